@@ -1,4 +1,4 @@
-/** Keeps docs/architecture.md honest: who may import whom, and who may touch the machine. */
+/** Enforces the import rules of docs/architecture.md, and which files may access the machine. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -32,7 +32,7 @@ const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
   remote: ['transactions'],
   restore: ['remote', 'transactions', 'groups'],
 };
-/** Folder of src/broker → the folders of src/broker that it may import, besides itself. `.` is the files directly in it. */
+/** Folder of src/broker → the others that it may import. `.` stands for the files directly in src/broker. */
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   security: [],
   config: ['security'],
@@ -50,7 +50,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   '.': ['cluster', 'config', 'coordinator', 'network', 'replicas', 'security'],
   http: ['cluster', 'config'],
 };
-/** Implementations of the interfaces to the machine, whatever wraps a library that touches it, and browsers. */
+/** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */
 const TOUCHES_THE_MACHINE = [
   /^src\/node\//,
   /^src\/raft\/grpc\//,
@@ -124,7 +124,7 @@ describe('source tree', () => {
 
   it('has files', () => expect(files.length).toBeGreaterThan(50));
 
-  it('lets no import go back against the flow of data', () => {
+  it('has only imports that point down', () => {
     const violations = brokenRules(files, 'src/', MAY_IMPORT);
     const transportUsesNode = /^src\/raft\/grpc\/\S+ imports src\/node\//;
     expect(violations.filter((violation) => !transportUsesNode.test(violation))).toEqual([]);
@@ -149,16 +149,16 @@ describe('source tree', () => {
     },
   );
 
-  it('imports nothing of the tests and scripts', () => {
+  it('imports nothing from tests and scripts', () => {
     const targets = files.filter((file) => !isTest(file)).flatMap(importsOf);
     expect(targets.filter((target) => !target.startsWith('src/'))).toEqual([]);
   });
 
-  it('allows no circle between folders', () => {
+  it('allows no import cycle between folders', () => {
     expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
   });
 
-  it('has no circle between files, not even of types', () => {
+  it('has no import cycle between files, even for types', () => {
     const imports = Object.fromEntries(files.map((file) => [file.path, importsOf(file)]));
     expect(inCircles(imports)).toEqual([]);
   });
@@ -174,7 +174,7 @@ describe('source tree', () => {
     expect(violations).toEqual([]);
   });
 
-  it('lets the command line write only through terminal.ts, which escapes what would steer a terminal', () => {
+  it('lets the command line write only through terminal.ts, which escapes control characters', () => {
     const writing = files.filter(
       (file) =>
         /^src\/(cli\/|bin\/flotilla\.ts)/.test(file.path) && !isTest(file) && file.path !== 'src/cli/terminal.ts',
@@ -183,7 +183,7 @@ describe('source tree', () => {
     expect(writing.flatMap(({ path, text }) => text.match(raw)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);
   });
 
-  it('changes no field by an awaited amount: the old value would be read before the wait', () => {
+  it('has no compound assignment of an awaited value, which would read the field before the wait', () => {
     const stale = /\.#?\w+ [-+*]= .*\bawait\b.*/g;
     expect(files.flatMap(({ path, text }) => text.match(stale)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);
   });

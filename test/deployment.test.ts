@@ -1,4 +1,4 @@
-/** The files in `deploy/` say what brokers understand. What other programs say of them is checked by `npm run verify -- deployment`. */
+/** Checks the broker properties in `deploy/`. `npm run verify -- deployment` checks the files with external tools. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -11,7 +11,7 @@ const parse = (text: string, environment: Record<string, string> = {}) =>
     environment,
   });
 
-test('the example is a correct file once its Raft port is protected, also with each line that it offers in its comments', () => {
+test('the example is valid once its Raft port is protected, also with its commented-out properties', () => {
   const text = readFileSync(fileURLToPath(new URL('../deploy/broker.properties', import.meta.url)), 'utf8');
   expect(() => parse(text)).toThrow('raft.tls.mode=required, or raft.network.trusted=true');
   const { config, warnings } = parse(text.replace('#raft.network.trusted', 'raft.network.trusted'));
@@ -25,7 +25,7 @@ test('the example is a correct file once its Raft port is protected, also with e
   ]);
 });
 
-test('the pods in Kubernetes are brokers of one cluster, under the names that they have there', () => {
+test('the Kubernetes pods form one cluster under their DNS names', () => {
   const voters = ['0', '1', '2'].map((index) => {
     const { config, warnings } = parse(kubernetesProperties(), {
       POD_INDEX: index,

@@ -1,4 +1,4 @@
-/** What a project gets that installs the packed tarball. */
+/** Tests the packed tarball as a project that installs it would use it. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

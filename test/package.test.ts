@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
-it('the package is built when it is packed, also for a git URL: its command is in it', () => {
+it('packing builds the package, so an install from a git URL has the command', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
   try {
     const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));

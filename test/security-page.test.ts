@@ -5,7 +5,7 @@ import { kafkaHandlers } from './fakes/kafka-handlers.ts';
 
 const RIGHT = /\b(?:TOPIC|GROUP|CLUSTER|TRANSACTIONAL_ID) [A-Z_]+/g;
 
-test('docs/security.md names the rights that handlers ask for', () => {
+test('docs/security.md lists the permissions that handlers check', () => {
   const handlers = kafkaHandlers();
   const asked = [...handlers.all()].map(({ api, access }) => [
     api.name,

@@ -1,4 +1,4 @@
-/** Users with and without rights, as kafkajs sees them: allowed at once, refused at once, on whichever broker; and kept to a quota. */
+/** ACLs and quotas as kafkajs sees them. A change takes effect immediately on every broker. */
 import kafkajs, { type AclEntry } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KafkaClient } from '../../src/client/kafka-client.ts';
@@ -49,7 +49,7 @@ function acl(changes: Partial<AclEntry>): AclEntry {
 }
 
 describe('a user', () => {
-  test('may do what ACLs allow, from their answer on and until they are gone', async () => {
+  test('has a permission as soon as its ACL is created, and until it is deleted', async () => {
     const [root, admin, producer] = [superUser().admin(), alice().admin(), alice().producer()];
     const consumer = alice().consumer({ groupId: 'g', maxWaitTimeInMs: 1_500 });
     await Promise.all([root, admin, producer, consumer].map((client) => client.connect()));
@@ -68,7 +68,7 @@ describe('a user', () => {
     await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) });
     await until(() => values.length === 1);
 
-    // Its next fetch waits by now, and comes back without the record.
+    // The next fetch is already waiting, and must return without the record.
     const { filterResponses } = await root.deleteAcls({ filters: [read] });
     expect(filterResponses[0]?.matchingAcls).toHaveLength(1);
     await send('two');
@@ -77,7 +77,7 @@ describe('a user', () => {
     await Promise.all([root, admin, producer, consumer].map((client) => client.disconnect()));
   });
 
-  test('waits when it is above its quota', async () => {
+  test('is throttled above its quota', async () => {
     const client = new KafkaClient({
       bootstrap: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }],
       connect: connectSocket,
@@ -108,7 +108,7 @@ describe('a user', () => {
   });
 });
 
-test('a transaction needs rights for its id, its topics and its group', async () => {
+test('a transaction needs permissions for its id, its topics and its group', async () => {
   const root = superUser().admin();
   const producer = alice().producer({ transactionalId: 'billing-1', idempotent: true, maxInFlightRequests: 1 });
   const write = { operation: AclOperationTypes.WRITE };

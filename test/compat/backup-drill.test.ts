@@ -1,4 +1,4 @@
-/** The whole way: a cluster backs itself up, is lost with all its disks, and another one goes on from there. */
+/** End to end: a cluster backs itself up, loses all its disks, and is restored into a new cluster. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ async function consume(count: number): Promise<number[]> {
   return values.sort((a, b) => a - b);
 }
 
-/** Of each partition of the topic, byte for byte. */
+/** The stored bytes of each partition of the topic. */
 async function stored(): Promise<string[]> {
   const { image } = cluster.driver(1).get(METADATA_GROUP_ID)!.stateMachine as MetadataStateMachine;
   const { partitions } = image.topics.get('orders')!;
@@ -63,7 +63,7 @@ async function stored(): Promise<string[]> {
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
-test('what one cluster wrote another one has, and groups go on where they were', async () => {
+test('a restored cluster has every record, and groups resume from their committed offsets', async () => {
   const admin = client().admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: PARTITIONS }] });

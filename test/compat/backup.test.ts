@@ -1,4 +1,4 @@
-/** A cluster backs itself up into a folder, and `flotilla backup` tells the truth about it. */
+/** `flotilla backup` against a cluster that backs up into a folder. */
 import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -75,7 +75,7 @@ async function valuesIn(folder: BackupFolder, point: Point, topicId: string): Pr
   );
 }
 
-test('a point has what was acknowledged before it was asked for, wherever leaders are', async () => {
+test('a recovery point has every record acknowledged before it was requested, wherever the leaders are', async () => {
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 2 }], waitForLeaders: true });
   await send('orders', 0, 100);
   await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '20' }] });
@@ -102,7 +102,7 @@ test('a point has what was acknowledged before it was asked for, wherever leader
   expect(await cluster.total('backup_failures_total')).toBe(0);
 });
 
-test('a new cluster takes it over while the old one runs', async () => {
+test('a new cluster is restored from the backup while the old one is running', async () => {
   const { result } = await flotilla('now');
   const other = await TestCluster.start(1);
   const { bootstrap } = other;

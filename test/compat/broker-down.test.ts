@@ -60,7 +60,7 @@ describe('with the first of three brokers down', () => {
     const [first, ...others] = cluster.bootstrap;
     expect(await cluster.flotilla(['topics', 'create', 'payments', '--partitions', '2'])).toEqual({
       stdout: 'Created payments: 2 partitions, 3 replicas each\n',
-      stderr: `flotilla: ${first} does not answer (connection refused); trying ${others.join(', ')}\n`,
+      stderr: `flotilla: ${first} is not responding (connection refused); trying ${others.join(', ')}\n`,
       code: 0,
     });
     expect(await cluster.flotilla(['topics', 'alter', 'payments', '--partitions', '4'])).toMatchObject({ code: 0 });
@@ -93,7 +93,7 @@ describe('with the first of three brokers down', () => {
     await cluster.command('pause', '1');
     const { stdout, stderr } = await cluster.flotilla(['topics', 'list', '--json']);
     await cluster.command('resume', '1');
-    expect(stderr).toContain(`${cluster.bootstrap[0]} does not answer (silent for 1 s); trying`);
+    expect(stderr).toContain(`${cluster.bootstrap[0]} is not responding (silent for 1 s); trying`);
     expect(JSON.parse(stdout)).toHaveLength(3);
   });
 });

@@ -1,7 +1,7 @@
 /**
- * Ports for brokers in tests. They must be known before anybody listens on them, so a block of them is claimed by listening on
- * its first one: other test runs on the machine leave the rest alone. A client that reached a broker of another run would
- * find topics of the same names there.
+ * Ports for test brokers, which must be known before the brokers start. A test claims a block by listening on its first
+ * port, so that concurrent runs avoid the rest. Otherwise a client could reach a broker of another run, which has
+ * topics with the same names.
  */
 import { createServer, type Server } from 'node:net';
 

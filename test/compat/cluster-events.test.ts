@@ -15,7 +15,7 @@ afterAll(() => cluster.close());
 const listen = (id: number, init: RequestInit = {}) =>
   fetch(`http://127.0.0.1:${cluster.httpPort(id)}/events`, { headers, ...init });
 
-test('it is guarded like the other routes, and has room for a limited number of readers', async () => {
+test('/events is protected like the other routes, and limits its number of readers', async () => {
   expect((await cluster.http(1, '/events')).status).toBe(401);
   expect(await cluster.httpStatus(1, { path: '/events', headers: { ...headers, origin: 'http://a.test' } })).toBe(403);
   expect((await listen(1, { method: 'POST' })).status).toBe(405);
@@ -28,7 +28,7 @@ test('it is guarded like the other routes, and has room for a limited number of 
   await until(async () => (await listen(1)).status === 200);
 });
 
-test('it tells of the election, the absence and the catch-up', async () => {
+test('/events reports the election, the offline broker and the catch-up', async () => {
   await runFlotilla(cluster, 'topics', 'create', 'orders', '--partitions', '1');
   await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
   const [topic] = await flotillaJson<{ partitions: { leader: number }[] }[]>(cluster, 'topics', 'describe', 'orders');

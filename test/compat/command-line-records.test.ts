@@ -1,4 +1,4 @@
-/** `flotilla produce`, `consume`, `groups reset`, `configs` and completion against three brokers, checked by kafkajs. */
+/** `flotilla produce`, `consume`, `groups reset`, `configs` and completion, checked with kafkajs. */
 import { Readable } from 'node:stream';
 import kafkajs, { Kafka, logLevel, Partitioners, type ProducerConfig } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -99,17 +99,17 @@ test('a topic is copied through JSON, byte for byte', async () => {
   expect(await flotilla('consume copy --json')).toBe(original.replaceAll('original', 'copy'));
 });
 
-test('batches shrink to what a topic takes, and a failure says how far the input is written', async () => {
+test("batches shrink to the topic's size limit, and a failure reports how much input was written", async () => {
   await flotilla('topics create small --partitions 1 --config max.message.bytes=2000');
   await produce('small', numbers(500).join('\n'));
-  await expect(produce('small', 'x'.repeat(3000))).rejects.toThrow(/MESSAGE_TOO_LARGE.*Not confirmed: line 1$/);
+  await expect(produce('small', 'x'.repeat(3000))).rejects.toThrow(/MESSAGE_TOO_LARGE.*Not acknowledged: line 1$/);
   await expect(produce('small --key-separator :', 'a:500\nb\nc:1\n')).rejects.toThrow(
-    'Line 2: There is no ":" between key and value. All up to line 1 is written, and no more',
+    'Line 2: There is no ":" between key and value. Everything up to line 1 was written, and nothing after it',
   );
   expect(await lines('consume small')).toEqual(numbers(501));
 });
 
-test('a reader says which offsets were deleted, and stops at the end of the partition', async () => {
+test('a reader reports deleted offsets, and stops at the end of the partition', async () => {
   await flotilla('topics create trimmed --partitions 1');
   await produce('trimmed', 'a\nb\nc\n');
   const admin = kafka.admin();
@@ -123,12 +123,12 @@ test('a reader says which offsets were deleted, and stops at the end of the part
   expect(pieces).toMatchObject([{ problem: 'Offsets 0 to 1 of trimmed-0 were deleted' }, { records: [{ offset: 2 }] }]);
 });
 
-test('a reset is a dry run until told, waits for members to leave, and refuses a plan that was outrun', async () => {
+test('a reset is a dry run by default, waits for members to leave, and rejects an outdated plan', async () => {
   await flotilla('topics create jobs --partitions 1');
   await produce('jobs', numbers(10).join('\n'));
   const jobs = { topic: 'jobs', partition: 0 };
   const position = async () => (await committedOffsets(client, 'workers'))[0]?.offset;
-  await expect(flotilla('groups reset workers --to latest')).rejects.toThrow('has no positions');
+  await expect(flotilla('groups reset workers --to latest')).rejects.toThrow('has no committed offsets');
   await flotilla('groups reset workers --topic jobs --to-offset 4 --execute');
   expect(await flotilla('groups reset workers --shift-by -100')).toContain('would read 4 records again. Add --execute');
   expect(await position()).toBe(4);
@@ -144,11 +144,11 @@ test('a reset is a dry run until told, waits for members to leave, and refuses a
   expect(await position()).toBe(5);
 
   await commitOffsets(client, 'workers', [{ ...jobs, offset: 9 }]);
-  await expect(applyReset(client, plan)).rejects.toThrow('has moved in jobs-0 since the dry run');
+  await expect(applyReset(client, plan)).rejects.toThrow('has committed another offset in jobs-0 since the dry run');
   expect(await position()).toBe(9);
 });
 
-test('configs are set, tried and reset', async () => {
+test('configs are validated in a dry run, set and reset', async () => {
   await flotilla('topics create tuned --partitions 1');
   const retention = async () => JSON.parse(await flotilla('configs describe --topic tuned retention.ms --json'))[0];
   expect(await flotilla('configs set --topic tuned retention.ms=5000 --dry-run')).toContain('Nothing was changed');
@@ -160,8 +160,8 @@ test('configs are set, tried and reset', async () => {
   expect(await retention()).toMatchObject({ source: 'cluster', value: '86400000' });
   expect(await flotilla('configs describe --broker 2')).toMatch(/node\.id +file +2/);
   await expect(flotilla('configs set --topic tuned retention.ms=soon --dry-run')).rejects.toThrow('retention.ms');
-  await expect(flotilla('configs describe --broker 9')).rejects.toThrow('Broker 9 is not among those that run');
-  await expect(flotilla('configs describe')).rejects.toThrow('Give one of --topic, --broker and --cluster');
+  await expect(flotilla('configs describe --broker 9')).rejects.toThrow('Broker 9 is not running');
+  await expect(flotilla('configs describe')).rejects.toThrow('Specify exactly one of --topic, --broker and --cluster');
 });
 
 test('commands, options, choices and the names in a cluster are completed', async () => {
@@ -179,12 +179,12 @@ test('commands, options, choices and the names in a cluster are completed', asyn
   expect(await complete('groups reset a --to=e')).toBe('--to=earliest');
   expect(await complete('consume --command-config ')).toBe('files');
   expect(await complete('__')).toBe('');
-  // It gives a cluster only a second.
+  // Completion waits only one second for the cluster.
   await until(async () => (await complete('consume HERE -f z')) === 'zebra');
   await until(async () => (await complete('configs set HERE --topic zebra retention.m')) === 'retention.ms=');
 });
 
-test('records arrive once and in order while answers get lost and each broker stops in turn', async () => {
+test('records arrive once and in order while responses are lost and each broker stops in turn', async () => {
   await flotilla('topics create moving --partitions 3');
   const askOnce = client.askOnce.bind(client);
   let answers = 0;

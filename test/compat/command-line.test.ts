@@ -1,4 +1,4 @@
-/** The command `flotilla` against three brokers, with a kafkajs group to look at. */
+/** The `flotilla` command against three brokers and a kafkajs consumer group. */
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runFlotilla } from '../support/run-flotilla.ts';
@@ -19,7 +19,7 @@ test('topics are created, described, altered, listed and deleted', async () => {
   const create = ['topics', 'create', 'orders', '--partitions', '2', '--config', 'retention.ms=1000'];
   expect(await flotilla(...create)).toBe('Created orders: 2 partitions, 3 replicas each\n');
   await expect(flotilla(...create)).rejects.toThrow(/^Topic orders: TOPIC_ALREADY_EXISTS/);
-  expect(await flotilla(...create, '--if-not-exists')).toBe('Topic orders exists already\n');
+  expect(await flotilla(...create, '--if-not-exists')).toBe('Topic orders already exists\n');
   await flotilla('topics', 'alter', 'orders', 'retention.ms=', 'segment.ms=5000', '--partitions', '3');
   const [topic] = await json('topics', 'describe', 'orders');
   expect(topic.configs).toEqual({ 'segment.ms': '5000' });
@@ -44,10 +44,8 @@ test('a config without effect is stored, and both the command and the log say so
   for (const config of ['compression.type=lz4', 'segment.jitter.ms=5']) {
     expect(cluster.lines.filter((line) => line.startsWith(`Config ${config} has no effect`))).toHaveLength(1);
   }
-  await expect(flotilla('configs', 'reset', '--topic', 'mirrored', 'retention.mss')).rejects.toThrow(
-    'There is no config',
-  );
-  await expect(flotilla('topics', 'alter', 'mirrored', 'retention.mss=')).rejects.toThrow('There is no config');
+  await expect(flotilla('configs', 'reset', '--topic', 'mirrored', 'retention.mss')).rejects.toThrow('Unknown config');
+  await expect(flotilla('topics', 'alter', 'mirrored', 'retention.mss=')).rejects.toThrow('Unknown config');
   await flotilla('topics', 'delete', 'mirrored');
 });
 
@@ -64,7 +62,7 @@ test('clients of each listener are told the addresses of that listener', async (
   expect(await addressesFrom(cluster.externalBootstrap[1]!)).toEqual(cluster.externalBootstrap.toSorted());
 });
 
-test('groups are listed and described with their lag, moved while they do not run, and deleted', async () => {
+test('groups are listed, described with their lag, reset while empty, and deleted', async () => {
   await flotilla('topics', 'create', 'invoices', '--partitions', '1');
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
@@ -94,7 +92,7 @@ test('groups are listed and described with their lag, moved while they do not ru
   await producer.disconnect();
 });
 
-test('moved offsets and a deleted group are in the audit log', async () => {
+test('an offset reset and a group deletion are in the audit log', async () => {
   await flotilla('topics', 'create', 'audited', '--partitions', '1');
   // kafkajs commits as a member of the group, which is not audited.
   const admin = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING }).admin();

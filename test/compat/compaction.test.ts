@@ -1,4 +1,3 @@
-/** A compacted topic as clients see it: the last value of every key, whatever happened to the brokers. */
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
 import { runFlotilla } from '../support/run-flotilla.ts';
@@ -7,7 +6,7 @@ import { TestCluster, until } from './test-cluster.ts';
 const KEYS = 40;
 const TOPIC = 'profiles';
 
-/** All that a new reader gets, by key; a deleted key is gone. */
+/** What a new consumer reads, by key, without deleted keys. */
 async function readAll(kafka: kafkajs.Kafka): Promise<{ records: number; values: Map<string, string> }> {
   const admin = kafka.admin();
   await admin.connect();
@@ -34,7 +33,7 @@ async function readAll(kafka: kafkajs.Kafka): Promise<{ records: number; values:
   return { records, values };
 }
 
-test('keeps the last value of every key, forgets deleted ones, and takes no record without a key', async () => {
+test('keeps the last value of every key, removes deleted keys, and rejects records without a key', async () => {
   const cluster = await TestCluster.start(3, { 'log.cleaner.backoff.ms': 100, 'log.retention.check.interval.ms': 100 });
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
@@ -84,9 +83,9 @@ test('keeps the last value of every key, forgets deleted ones, and takes no reco
   expect(cluster.failures).toEqual([]);
 }, 60_000);
 
-test('its pace can be raised while brokers run', async () => {
+test('the compaction rate can be raised at run time', async () => {
   const rate = 'log.cleaner.io.max.bytes.per.second';
-  // At the pace of the file it would take an hour.
+  // At this initial rate, compaction would take an hour.
   const cluster = await TestCluster.start(1, { 'log.cleaner.backoff.ms': 100, [rate]: 1024 });
   const flotilla = (line: string) => runFlotilla(cluster, ...line.split(' '));
   await flotilla(`configs set --cluster ${rate}=100000000`);

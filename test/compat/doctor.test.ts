@@ -1,23 +1,22 @@
-/** What `flotilla doctor` says of clusters with something wrong, and its exit codes. */
 import { expect, test } from 'vitest';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
-test('flotilla doctor names brokers that are away, and what their absence costs', async () => {
+test('flotilla doctor reports offline brokers and the consequences', async () => {
   const cluster = await TestCluster.start(3);
   const doctor = (...args: string[]) => runFlotilla(cluster, 'doctor', '--timeout', '3', ...args);
   const codes = async (): Promise<string[]> =>
     JSON.parse((await doctor('--json')).output).problems.map(({ code }: { code: string }) => code);
   await runFlotilla(cluster, 'topics', 'create', 'orders', '--partitions', '3');
   await until(async () => (await codes()).length === 0);
-  expect(await doctor()).toEqual({ output: '3 brokers, and nothing is wrong\n', code: 0 });
+  expect(await doctor()).toEqual({ output: '3 brokers, no problems found\n', code: 0 });
 
   await cluster.stopBroker(3);
   await until(async () => (await codes()).includes('next-failure-stops-writes'));
   const { output, code } = await doctor();
   expect(code).toBe(1);
-  expect(output).toMatch(/^warning {2}Broker 3 \(127\.0\.0\.1:\d+\) is away$/m);
-  // The last three brokers can not be decommissioned.
+  expect(output).toMatch(/^warning {2}Broker 3 \(127\.0\.0\.1:\d+\) is offline$/m);
+  // The last three brokers cannot be decommissioned.
   expect(output).toMatch(/^ {2}do {8}Start it\. If its disk is lost, start a broker with node.id=3 /m);
 
   await cluster.stopBroker(2);

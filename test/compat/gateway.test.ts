@@ -45,7 +45,7 @@ async function createTopic(numPartitions = PARTITIONS, configs: Record<string, s
   return topic;
 }
 
-/** A connection that begins as that of the named client does. */
+/** Opens a connection with the same first requests as the named client. */
 async function connectionOf(client: 'kafkajs' | 'java' | 'kafka-go', broker: number) {
   const connection = await openBareConnection({ host: '127.0.0.1', port: cluster.kafkaPort(broker) });
   onTestFinished(() => connection.close());
@@ -134,7 +134,7 @@ describe('metadata', () => {
 });
 
 describe('a gateway without a replica', () => {
-  test('has duplicates judged by content for kafkajs, and by sequence alone for other batches', async () => {
+  test('detects duplicates by content for kafkajs batches, and by sequence alone for others', async () => {
     const topic = await createTopic(1);
     const connection = await connectionOf('kafkajs', (await rolesIn(topic)).stranger);
     const results = async (leaderEpoch: number) => {
@@ -191,7 +191,7 @@ describe('a gateway without a replica', () => {
     expect((await cluster.metric(1, 'gateway_closed_connections_total')).get('reason="empty_request"')).toBe(1);
   });
 
-  test("passes on the leader's verdict on a bad batch and a bad offset", async () => {
+  test("forwards the leader's errors for a bad batch and a bad offset", async () => {
     const topic = await createTopic(1, { 'max.message.bytes': '1000' });
     const connection = await connectionOf('kafkajs', (await rolesIn(topic)).stranger);
     const damaged = plainBatch('one');
@@ -227,7 +227,7 @@ test('a send is stored once after its topic was created again with fewer partiti
   expect(await recordsOf(topic)).toBe(30);
 });
 
-test('a send is not taken for an earlier one with the same bytes that was rejected and stored', async () => {
+test('a send is not mistaken for an identical earlier one that failed but was stored', async () => {
   const [topic, small] = [await createTopic(1), await createTopic(1, { 'max.message.bytes': '1000' })];
   const producer = await producerOf(true);
   const send = (value: string, otherBytes: number) =>
@@ -279,7 +279,7 @@ test('metadata names no broker whose disk is full, until it has space again', as
 });
 
 // From here on brokers are stopped, after which a new connection's first Fetch is a prompt to rejoin.
-test('a gateway retries a batch that the leader rejects for now, and then passes the error on', async () => {
+test('a gateway retries a batch after a retriable error, and finally forwards the error', async () => {
   const topic = await createTopic(1, { 'min.insync.replicas': '3' });
   const { leader, stranger } = await rolesIn(topic);
   const { replicaNodes } = (await partitionsOf(await connectionOf('java', stranger), topic))[0]!;

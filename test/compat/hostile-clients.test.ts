@@ -1,4 +1,4 @@
-/** Clients that send garbage, too much, too slowly, or never read, beside one that just works. */
+/** Clients that send garbage, send too much or too slowly, or never read, alongside a well-behaved client. */
 import { connect, type Socket } from 'node:net';
 import kafkajs, { type Producer } from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -38,7 +38,7 @@ beforeAll(async () => {
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
-  // Whatever happened: the others are served, and the broker lives.
+  // After every test, the brokers must still serve other clients.
   await producer.send({ topic: TOPIC, messages: [{ value: 'still here' }] });
   expect(cluster.failures).toEqual([]);
   await until(async () => (await cluster.total('connections')) <= 3);
@@ -104,12 +104,12 @@ describe('a client that sends', () => {
     ['a negative size', Buffer.from([0x80, 0, 0, 0])],
     ['an unknown API', Buffer.from([0, 0, 0, 10, 0x03, 0xe7, 0, 0, 0, 0, 0, 1, 0xff, 0xff])],
     ['an array that claims two billion elements', claimsMany()],
-  ])('%s is closed', async (_, bytes) => {
+  ])('%s is disconnected', async (_, bytes) => {
     await closesAfter(bytes);
-    await until(() => cluster.lines.some((line) => line.startsWith('Closing the connection of a client')));
+    await until(() => cluster.lines.some((line) => line.startsWith('Closing a client connection')));
   });
 
-  test('random bytes, framed or not, costs only its own connection', async () => {
+  test('random bytes, framed or not, loses only its own connection', async () => {
     const random = new SeededRandom(7);
     for (let round = 0; round < 60; round++) {
       const socket = await open();
@@ -117,7 +117,7 @@ describe('a client that sends', () => {
       const garbage = Buffer.from(random.bytes(1 + random.below(400)));
       const size = Buffer.alloc(4);
       size.writeInt32BE(garbage.length);
-      // A known API and version in front makes the decoders meet the rest.
+      // A plausible API key and version let the random bytes reach the decoders.
       garbage.writeInt16BE(random.below(48), 0);
       if (garbage.length > 4) garbage.writeInt16BE(random.below(12), 2);
       socket.end(round % 3 === 0 ? garbage : Buffer.concat([size, garbage]));
@@ -125,7 +125,7 @@ describe('a client that sends', () => {
     }
   });
 
-  test('valid frames with damaged records is told so', async () => {
+  test('valid frames with corrupt records gets responses', async () => {
     const random = new SeededRandom(8);
     const socket = await open();
     let answers = 0;
@@ -143,7 +143,7 @@ describe('a client that sends', () => {
 });
 
 describe('a client that', () => {
-  test('stops in the middle of a request holds no more than it sent', async () => {
+  test('stops in the middle of a request holds no more memory than it sent', async () => {
     for (let client = 0; client < 5; client++) {
       const socket = await open();
       socket.write(Buffer.from([0, 0x10, 0, 0, 0, 0]));
@@ -152,7 +152,7 @@ describe('a client that', () => {
     await until(async () => (await held('requests')) === 5 * 1006);
   });
 
-  test('never reads its answers is not served for ever', async () => {
+  test('never reads its responses stops being served', async () => {
     const socket = await open();
     socket.pause();
     for (let request = 0; request < 400; request++) socket.write(fetchFrame(request));
@@ -164,12 +164,12 @@ describe('a client that', () => {
       await new Promise((resolve) => setTimeout(resolve, 100));
       return isStill;
     });
-    // The kernel's buffers took some; our own memory holds little.
+    // Some responses are in the kernel's buffers, but few are in the broker's memory.
     expect(previous).toBeLessThan(400 * 100_000);
     expect(await held('responses')).toBeLessThan(600_000);
   });
 
-  test('is one too many is turned away, and the others stay', async () => {
+  test('exceeds the connection limit is rejected, and the others stay connected', async () => {
     const many = await Promise.all(Array.from({ length: 45 }, () => open().catch(() => undefined)));
     await until(() => many.filter((socket) => socket?.isClosed === true).length >= 5);
     expect(await cluster.total('connections')).toBeLessThanOrEqual(40);
@@ -194,7 +194,7 @@ function claimsMany(): Buffer {
   return frame;
 }
 
-describe('a request that names one thing many times', () => {
+describe('a request that names one resource many times', () => {
   const often = <T>(item: T, length = 1000): T[] => Array.from({ length }, () => item);
   const openClient = () => {
     const client = createClient({ bootstrapServer: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }], timeout: 60 });
@@ -227,7 +227,7 @@ describe('a request that names one thing many times', () => {
     expect(listed.topics[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([0, 42]);
   });
 
-  test('is refused if its response would still be too large', async () => {
+  test('is rejected if its response would still be too large', async () => {
     const client = openClient();
     await client.ask({
       api: findCoordinatorApi,

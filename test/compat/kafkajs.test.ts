@@ -54,7 +54,7 @@ async function newProducer(
   return producer;
 }
 
-/** Everything from the beginning (or where `seekTo` says) on, until `count` messages came. */
+/** Consumes `count` messages from the beginning, or from `seekTo`. */
 async function consume(
   topic: string,
   count: number,
@@ -111,7 +111,7 @@ describe('topics', () => {
     expect(values(await consume(topic, 1))).toEqual(['new']);
   });
 
-  test('are refused with reasons', async () => {
+  test('are rejected with specific errors', async () => {
     const topic = await newTopic();
     const create = (options: object) => admin.createTopics({ topics: [{ topic: `x-${topic}`, ...options }] });
     expect(await admin.createTopics({ topics: [{ topic }] })).toBe(false);
@@ -171,7 +171,7 @@ describe('topics', () => {
     });
   });
 
-  test('come to be when they are first used', async () => {
+  test('are created automatically on first use', async () => {
     const topic = `auto-${++topicNumber}`;
     const producer = await newProducer();
     await producer.send({ topic, messages: [{ value: 'first' }] });
@@ -189,7 +189,7 @@ describe('produce', () => {
     expect(values(await consume(topic, 2))).toEqual(['a', 'b']);
   });
 
-  test('keeps keys, headers, timestamps, and what is null', async () => {
+  test('preserves keys, headers, timestamps and nulls', async () => {
     const topic = await newTopic();
     const producer = await newProducer();
     const headers: IHeaders = { one: 'x', many: ['y', 'z'], empty: '' };
@@ -231,7 +231,7 @@ describe('produce', () => {
     expect(values(await consume(topic, 200))).toEqual(sent);
   });
 
-  test('takes a record of 1 MB, and says MESSAGE_TOO_LARGE above the limit', async () => {
+  test('accepts a record of 1 MB, and returns MESSAGE_TOO_LARGE above the limit', async () => {
     const topic = await newTopic();
     const producer = await newProducer({}, 0);
     const value = Buffer.alloc(1_048_000, 7);
@@ -273,13 +273,13 @@ describe('fetch', () => {
     return topic;
   }
 
-  test('starts where it is told, inside of a batch too', async () => {
+  test('starts at the requested offset, even inside a batch', async () => {
     const topic = await numbered(50);
     const messages = await consume(topic, 7, { seekTo: '43' });
     expect(values(messages.slice(-7))).toEqual(['43', '44', '45', '46', '47', '48', '49']);
   });
 
-  test('gets on with limits smaller than a batch', async () => {
+  test('makes progress with limits smaller than a batch', async () => {
     const topic = await numbered(30);
     const consumer = { groupId: `tiny-${++topicNumber}`, maxBytes: 1, maxBytesPerPartition: 1, minBytes: 1 };
     expect(values(await consume(topic, 30, { consumer }))).toEqual(
@@ -304,7 +304,7 @@ describe('fetch', () => {
     expect(await at(1_600_000_999_000)).toBe('40');
   });
 
-  test('goes back to where it may read when its offset is out of range', async () => {
+  test('resets to the log start when its offset is out of range', async () => {
     const topic = await numbered(20);
     // kafkajs looks the leader up in metadata that this loads.
     await admin.fetchTopicOffsets(topic);
@@ -316,7 +316,7 @@ describe('fetch', () => {
 });
 
 describe('idempotent producer', () => {
-  test('neither loses nor doubles while the leader moves and brokers restart', async () => {
+  test('neither loses nor duplicates records while the leader moves and brokers restart', async () => {
     const topic = await newTopic();
     const producer = await newProducer({ idempotent: true, maxInFlightRequests: 1 }, 40);
     let sent = 0;
@@ -339,12 +339,12 @@ describe('idempotent producer', () => {
     const messages = await consume(topic, sent);
     expect(values(messages)).toEqual(Array.from({ length: sent }, (_, index) => `${index}`));
     expect(messages.map(({ offset }) => Number(offset))).toEqual(Array.from({ length: sent }, (_, index) => index));
-    // Who comes next has the cluster as it was.
+    // Leave a healthy cluster for the next test.
     for (const id of cluster.ids) await cluster.untilReady(id);
     await until(async () => (await cluster.total('partitions_leaderless')) === 0);
   });
 
-  test('goes on when its topic was deleted and created again', async () => {
+  test('continues after its topic is deleted and recreated', async () => {
     const topic = await newTopic();
     const producer = await newProducer({ idempotent: true, maxInFlightRequests: 1 });
     const send = (value: string) => producer.send({ topic, messages: [{ value }] });
@@ -357,7 +357,7 @@ describe('idempotent producer', () => {
 });
 
 describe('consumer groups', () => {
-  test('go on behind what was committed', async () => {
+  test('resume from the committed offset', async () => {
     const topic = await newTopic();
     const producer = await newProducer();
     const groupId = `group-${++topicNumber}`;

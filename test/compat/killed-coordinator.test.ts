@@ -1,4 +1,4 @@
-/** Transactions go on through kill -9 of every broker, the one that coordinates them included: whole or not at all. */
+/** Transactions stay atomic while each broker, including their coordinator, is killed with SIGKILL. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ const kafka = () =>
 /** Writes one transaction after the other, with a new producer after each failure. */
 class Writer {
   readonly committed = new Set<string>();
-  /** Nobody was told how they ended. */
+  /** Transactions whose outcome the producer never learned. */
   readonly unknown = new Set<string>();
   isStopped = false;
   readonly #name: string;
@@ -62,7 +62,7 @@ class Writer {
 
   async run(): Promise<void> {
     while (!this.isStopped) await this.write(`${this.#name}${this.#number++}`);
-    // Its last transaction may be open still, and would keep readers waiting.
+    // The last transaction may still be open, which would block consumers.
     while (!(await this.write(`${this.#name}-end`)));
     await this.#producer?.disconnect();
   }
@@ -111,7 +111,7 @@ afterAll(async () => {
 });
 
 describe('transactions', () => {
-  test('are whole or not there at all, whichever broker dies', { timeout: 120_000 }, async () => {
+  test('are atomic, whichever broker is killed', { timeout: 120_000 }, async () => {
     await Promise.all(IDS.map(start));
     const admin = kafka().admin();
     await admin.connect();

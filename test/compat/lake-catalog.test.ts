@@ -1,4 +1,4 @@
-/** Topics become tables of a REST catalog, or of a bucket without one; whoever reads logs or configurations finds no secrets there. */
+/** Export to a REST catalog, or to a bucket without a catalog. Logs and configs must not reveal secrets. */
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { TableMetadata } from '../../src/iceberg/table-metadata.ts';
@@ -45,7 +45,7 @@ function rowsIn(metadata: TableMetadata | undefined): number {
   return Number(metadata?.snapshots?.at(-1)?.summary['total-records'] ?? 0);
 }
 
-test('a catalog gets the rows, gives out credentials for its bucket and renews them, and no secret shows', async () => {
+test('exports to a catalog that vends and renews bucket credentials, without revealing a secret', async () => {
   const keys = { 's3.access-key-id': FAKE_KEYS.accessKeyId, 's3.secret-access-key': FAKE_KEYS.secretAccessKey };
   let passes = 0;
   const newPass = () => {
@@ -85,7 +85,7 @@ test('a catalog gets the rows, gives out credentials for its bucket and renews t
   }
 });
 
-test('a bucket that overwrites is refused until it does not', async () => {
+test('the export waits while the bucket ignores conditional writes', async () => {
   bucket.ignoresConditions = true;
   await start({
     'iceberg.warehouse': `s3://${FAKE_BUCKET}/tables`,

@@ -1,4 +1,3 @@
-/** What a broker says of its exports at /metrics. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +5,7 @@ import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
 import { TestCluster, until } from './test-cluster.ts';
 
-test('a table has its metrics where its topic is exported, from the first record on', async () => {
+test('the exporting broker has metrics for a table from the first record', async () => {
   const warehouse = mkdtempSync(join(tmpdir(), 'flotilla-lake-'));
   const cluster = await TestCluster.start(1, { 'iceberg.warehouse': warehouse, 'iceberg.retention.hold.bytes': 5_000 });
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });

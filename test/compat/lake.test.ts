@@ -1,4 +1,4 @@
-/** Topics become tables in a folder, while brokers come and go. */
+/** Iceberg export into a folder while brokers restart. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ import { truePartitions } from '../support/true-partitions.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const { ConfigResourceTypes, Kafka, logLevel, Partitioners } = kafkajs;
-/** So many that what `flotilla lake` says of them is longer than a sentence may be. */
+/** Enough partitions that the responses to `flotilla lake` exceed the length limit of an error message. */
 const PARTITIONS = 20;
 
 let cluster: TestCluster;
@@ -47,7 +47,7 @@ async function send(topic: string, from: number, count: number): Promise<void> {
   await producer.send({ topic, messages });
 }
 
-/** Value by partition and offset; rejects if one is there twice. */
+/** Values by partition and offset. Rejects on a duplicate. */
 async function table(name: string): Promise<Map<string, string>> {
   const store = await FolderObjectStore.open(warehouse);
   const catalog = new FolderCatalog({ store, warehouse: '', environment: { clock: nodeClock, random: nodeRandom } });
@@ -62,7 +62,7 @@ async function table(name: string): Promise<Map<string, string>> {
   return rows;
 }
 
-test('each record is in the table once, wherever its partition is and whoever exports it', async () => {
+test('each record is in the table once, whichever brokers hold and export it', async () => {
   const configEntries = [
     { name: 'iceberg.enable', value: 'true' },
     { name: 'iceberg.commit.interval.ms', value: '200' },
@@ -81,7 +81,7 @@ test('each record is in the table once, wherever its partition is and whoever ex
   expect(cluster.failures).toEqual([]);
 });
 
-test('operators see how far a table is, compare it with its topic, and set it back', async () => {
+test("operators can see a table's progress, verify it against its topic, and rewind it", async () => {
   // Readers see a commit a moment before the exporter learns that it is durable.
   await until(async () => (await status()).lagRecords === 0);
   expect(await status()).toMatchObject({ topic: 'orders', state: 'running', lagRecords: 0 });
@@ -90,7 +90,7 @@ test('operators see how far a table is, compare it with its topic, and set it ba
   expect(await flotilla('rewind', 'orders', '--to', '3:0')).toMatchObject({ repeated: 50, isDone: false });
   await flotilla('pause', 'orders');
   await until(async () => (await status()).state === 'paused');
-  await expect(flotilla('trigger', 'orders')).rejects.toThrow('paused: flotilla lake resume orders');
+  await expect(flotilla('trigger', 'orders')).rejects.toThrow('paused. To resume it: flotilla lake resume orders');
   await send('orders', 1000, 5);
   await flotilla('resume', 'orders');
   await until(async () => (await table('orders')).size === 1005);
@@ -116,7 +116,7 @@ test('a table keeps the mode that it was created with', async () => {
   await until(async () => (await table('orders')).size === 1010);
 });
 
-test('a topic can be exported only where tables have a place', async () => {
+test('the export cannot be enabled without a warehouse', async () => {
   const other = await TestCluster.start(1);
   try {
     const otherAdmin = new Kafka({ brokers: other.bootstrap, logLevel: logLevel.NOTHING }).admin();

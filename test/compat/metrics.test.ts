@@ -1,4 +1,4 @@
-/** Every metric that a broker has, by what makes it move. A metric that no test moves fails here. */
+/** Exercises every broker metric. The last test fails for any metric that no test asserts. */
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
@@ -12,7 +12,7 @@ let cluster: TestCluster;
 let kafka: InstanceType<typeof kafkajs.Kafka>;
 const FETCHED = ['count', 'sum', 'bucket'].map((part) => `fetch_duration_seconds_${part}`);
 const seen = new Set<string>();
-/** What the first broker said while it waited for the others. */
+/** The first broker's metrics while it was waiting for the others. */
 let textAlone: string;
 
 beforeAll(async () => {
@@ -40,7 +40,7 @@ async function total(name: string): Promise<number> {
   return cluster.total(name);
 }
 
-/** Does something and waits until each metric has grown by it. */
+/** Runs `action`, and waits until each metric has increased. */
 async function grows(names: readonly string[], action: () => Promise<unknown>): Promise<void> {
   const before = new Map<string, number>();
   for (const name of names) before.set(name, await total(name));
@@ -55,14 +55,14 @@ async function produce(count: number): Promise<void> {
   await producer.disconnect();
 }
 
-test('a broker without an export has no metrics of it', async () => {
+test('a broker without an export has no export metrics', async () => {
   const { text } = await cluster.http(1, '/metrics');
   expect(text).toContain('flotilla_transactions_open');
   expect(text).not.toMatch(/offload|watermark_/);
 });
 
 describe('metrics', () => {
-  test('are there before there is a cluster', () => {
+  test('are served before the cluster has formed', () => {
     expect(textAlone).toMatch(/^flotilla_ready 0$/m);
     expect(textAlone).toMatch(/^flotilla_build_info\{version="development"\} 1$/m);
     expect(textAlone).toMatch(/^process_open_fds \d+$/m);
@@ -152,7 +152,7 @@ describe('metrics', () => {
     });
   });
 
-  test('show consumers, what they read and how far behind their groups are', async () => {
+  test('show consumers, their fetches and group lag', async () => {
     const consumer = kafka.consumer({ groupId: 'measured-group', maxWaitTimeInMs: 100 });
     await consumer.connect();
     await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
@@ -169,7 +169,7 @@ describe('metrics', () => {
     expect(await groupLabels()).toContain(`group="measured-group",topic="${TOPIC}",partition="0"`);
   });
 
-  test('show replicas that are missing, and leaders that changed', async () => {
+  test('show under-replicated partitions and leader changes', async () => {
     expect(await total('partitions_under_replicated')).toBe(0);
     const [lost, moved] = [await total('raft_leaderships_lost_total'), await total('raft_links_lost_total')];
     await cluster.stopBroker(3);
@@ -181,7 +181,7 @@ describe('metrics', () => {
     await until(async () => (await total('partitions_under_replicated')) === 0);
   });
 
-  test('count what brings a broker back that was away for longer than the WAL remembers', async () => {
+  test('count snapshot transfers to a broker whose missing entries have left the WAL', async () => {
     const names = ['wal_segments_reused_total', 'raft_checkpoints_total', 'raft_catch_ups_sent_total'];
     await grows([...names, 'raft_catch_up_bytes_sent_total', 'raft_catch_ups_installed_total'], async () => {
       const before = await total('wal_segments_reused_total');
@@ -189,7 +189,7 @@ describe('metrics', () => {
       const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
       await producer.connect();
       const value = Buffer.alloc(500_000, 1);
-      // Until every segment of the WAL was used again at least once.
+      // Produce until every WAL segment has been reused at least once.
       while ((await total('wal_segments_reused_total')) - before < 40) {
         await producer.send({ topic: TOPIC, messages: [0, 1, 2].map((partition) => ({ partition, value })) });
       }
@@ -200,7 +200,7 @@ describe('metrics', () => {
     await until(async () => (await total('partitions_under_replicated')) === 0);
   });
 
-  test('show that a broker is filled again: it holds as much as the leaders', async () => {
+  test('show that a broker that has caught up holds as much as the leaders', async () => {
     await until(async () => (await total('replicas_behind')) === 0);
     const sizeOfThird = async () => {
       const sizes = await cluster.metric(3, 'replica_size_bytes');
@@ -211,7 +211,7 @@ describe('metrics', () => {
     expect(await sizeOfThird()).toBe((await total('replica_size_bytes')) / 3);
   });
 
-  test('do not go quiet when the quorum is lost: the last broker counts what it holds', async () => {
+  test('are still reported by the last broker when the quorum is lost', async () => {
     const lag = await total('consumer_group_lag');
     const highWatermark = await total('partition_high_watermark');
     const names = ['partitions_leaderless', 'partitions_under_replicated', 'partitions_under_min_isr'];
@@ -220,7 +220,7 @@ describe('metrics', () => {
     expect(lag).toBeGreaterThan(0);
     expect(await valuesOf(names)).toEqual([0, 0, 0]);
     await cluster.stopBroker(3);
-    // Each partition takes records as long as no second broker stops.
+    // Each partition accepts records until a second broker stops.
     await until(async () => (await total('partitions_at_min_isr')) === (await cluster.metric(1, 'partitions')).get(''));
     await cluster.stopBroker(2);
     const held = await total('partitions');
@@ -236,7 +236,7 @@ describe('metrics', () => {
     expect(await valuesOf(names)).toEqual([0, 0, 0]);
   });
 
-  test('count what a search for damage reads, compares, finds and repairs', async () => {
+  test('count what a scrub reads, compares, finds and repairs', async () => {
     const names = ['scrub_bytes_total', 'scrub_ranges_verified_total', 'scrub_damage_found_total'];
     await grows([...names, 'scrub_bytes_repaired_total', 'replicas_repaired_total'], async () => {
       flipByte(join(cluster.dataDirectory(2), 'topics'));
@@ -245,7 +245,7 @@ describe('metrics', () => {
     expect(await total('scrub_age_seconds')).toBeGreaterThanOrEqual(0);
   });
 
-  test('are not for web pages that are open on the machine', async () => {
+  test('are not served to web pages in a local browser', async () => {
     const statusOf = (headers: Record<string, string>, path = '/status', method = 'GET') =>
       cluster.httpStatus(1, { path, method, headers });
     expect(await statusOf({})).toBe(200);
@@ -284,7 +284,7 @@ describe('metrics', () => {
     }
   });
 
-  test('name version and process as dashboards of Prometheus expect it', async () => {
+  test('report the version and the process under standard Prometheus names', async () => {
     expect([...(await cluster.metric(1, 'build_info'))]).toEqual([['version="development"', 1]]);
     seen.add('build_info');
     const { text } = await cluster.http(1, '/metrics');
@@ -297,14 +297,14 @@ describe('metrics', () => {
     expect(value('process_cpu_seconds_total')).toBeGreaterThan(0);
   });
 
-  test('have no metric that is not asserted somewhere', async () => {
+  test('are all asserted by some test', async () => {
     const { text } = await cluster.http(1, '/metrics');
     const names = [...text.matchAll(/^flotilla_(\w+)/gm)].map(([, name]) => name!);
     expect([...new Set(names)].filter((name) => !seen.has(name) && !ASSERTED_ELSEWHERE.has(name))).toEqual([]);
   });
 });
 
-/** In the first batch of the largest log file below `directory`. */
+/** Corrupts the first batch of the largest log file under `directory`. */
 function flipByte(directory: string): void {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.log'))
@@ -323,7 +323,6 @@ async function groupLabels(): Promise<string[]> {
   return labels.flatMap((values) => [...values.keys()]);
 }
 
-/** Moved by tests of the parts that count them. */
 const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   // src/broker/metrics/broker-metrics.test.ts, test/compat/hostile-clients.test.ts
   'memory_pool_used_bytes',

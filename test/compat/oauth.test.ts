@@ -1,4 +1,4 @@
-/** Real clients log in with tokens that somebody else signed. */
+/** Real clients authenticate with tokens from an identity provider. */
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ let keys: Awaited<ReturnType<typeof generateKeyPair>>;
 beforeAll(async () => {
   keys = await generateKeyPair('RS256');
   directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
-  // The provider's certificate is of a company's own CA.
+  // The provider's certificate is signed by a private CA.
   const span = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
   const issuer = issueCertificate({ subject: [['CN', 'Company']], ...span });
   const { key, certificate: cert } = issueCertificate({

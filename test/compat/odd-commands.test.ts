@@ -1,4 +1,4 @@
-/** The commands of `flotilla` with names and options that it never sends: each is answered, and the broker lives. */
+/** Admin commands with names and options that `flotilla` never sends must get a response, and not crash the broker. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

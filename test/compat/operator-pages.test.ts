@@ -1,4 +1,4 @@
-/** The commands that the manual gives to operators, run as they stand there. */
+/** Runs the commands in the manual's operator pages as written. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -64,27 +64,27 @@ test('each command in the pages for operators does what they say', async () => {
     ['backup now', /point/i],
     ['backup status', /point/i],
     ['recover', /Nothing to recover/],
-    ['cluster raise', /the highest that the brokers know/],
+    ['cluster raise', /the highest that the brokers support/],
     ['cluster throttle 50', /Brokers 1, 2, 3 and 4: at most 50 MB\/s each/],
     ['partitions move orders 0 --to 1,2,4', /is on brokers 1, 2, 4/],
-    ['drain 4', /Broker 4 holds nothing/],
+    ['drain 4', /Broker 4 is drained/],
     ['cluster status', /^ +4 +\S+ +- +0 +0 +0$/m],
-    ['undrain 4', /Broker 4 gets partitions again/],
+    ['undrain 4', /Broker 4 can hold partitions again/],
     ['rebalance', /Broker 4 holds [56] replicas/],
     ['cluster throttle off', /no limit/],
   ];
   for (const [command, says] of steps) expect(await flotilla(command), command).toMatch(says);
 
-  await expect(flotilla('cluster unregister 4')).rejects.toThrow('Broker 4 is alive');
+  await expect(flotilla('cluster unregister 4')).rejects.toThrow('Broker 4 is running');
   await cluster.stopBroker(4);
   await until(async () => (await flotilla('doctor')).includes('If it is gone for good: flotilla decommission 4'));
-  expect(await flotilla('decommission 4')).toContain('Broker 4 is no part of the cluster any more');
+  expect(await flotilla('decommission 4')).toContain('Broker 4 was removed from the cluster');
   await expect(flotilla('decommission 3 --timeout 2')).rejects.toThrow('no other broker can take them');
   expect([...untried]).toEqual([]);
   expect(cluster.failures).toEqual([]);
 });
 
-test('the page of flotilla doctor names each code that it can give', () => {
+test('doctor.md lists every finding code', () => {
   const findings = readdirSync(join(DOCS, '../src/broker/findings')).filter((name) => name.endsWith('-findings.ts'));
   const files = ['client/diagnose-cluster.ts', ...findings.map((name) => `broker/findings/${name}`)];
   const sources = files.map((file) => readFileSync(join(DOCS, '../src', file), 'utf8')).join('\n');

@@ -1,4 +1,4 @@
-/** @platformatic/kafka, which speaks the flexible protocol versions, topic ids and fetch sessions, against three brokers. */
+/** @platformatic/kafka against three brokers. It uses flexible versions, topic ids and fetch sessions. */
 import {
   Admin,
   Consumer,
@@ -119,7 +119,7 @@ describe('@platformatic/kafka', () => {
     for (const { topic, value } of messages) expect(value).toBe(`for ${topic}`);
   });
 
-  test('creates a topic when it is first used, and a recreated one is another', async () => {
+  test('creates a topic on first use, and treats a recreated topic as new', async () => {
     const topic = `auto-${++number}`;
     const producer = newProducer({ autocreateTopics: true });
     await producer.send({ messages: [{ topic, value: 'old' }] });
@@ -133,7 +133,7 @@ describe('@platformatic/kafka', () => {
     expect((await consume([topic], 1)).map(({ value }) => value)).toEqual(['new']);
   });
 
-  test('goes on behind what its group committed', async () => {
+  test("resumes from its group's committed offset", async () => {
     const topic = await newTopic();
     const groupId = `group-${++number}`;
     const producer = newProducer();
@@ -147,14 +147,14 @@ describe('@platformatic/kafka', () => {
     expect([...groups.keys()]).toContain(groupId);
   });
 
-  test('gets on when the leader goes', async () => {
+  test('continues when the leader stops', async () => {
     const topic = await newTopic();
     const producer = newProducer({ idempotent: true, acks: ProduceAcks.ALL });
     await producer.send({ messages: [{ topic, value: '0' }] });
     const { topics } = await admin.metadata({ topics: [topic], forceUpdate: true });
     const leader = topics.get(topic)!.partitions[0]!.leader;
     await cluster.stopBroker(leader);
-    // This client asks a broker that is gone again and again; a new one asks the others.
+    // This client keeps retrying the stopped broker; a new instance tries the others.
     await newProducer({ idempotent: true, acks: ProduceAcks.ALL }).send({ messages: [{ topic, value: '1' }] });
     await cluster.startBroker(leader);
     await cluster.untilReady(leader);

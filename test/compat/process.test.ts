@@ -1,4 +1,4 @@
-/** The broker as a process: how it starts, how it refuses to, how it ends, and what kill -9 leaves. */
+/** The broker as a process: startup, startup errors, shutdown and SIGKILL. */
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -76,13 +76,11 @@ describe('flotilla-broker', () => {
     expect(broker.lastLine).toMatch(line);
   });
 
-  test('keeps everything acknowledged through kill -9, lets nobody else in, and stops gracefully', async () => {
+  test('keeps acknowledged records through kill -9, locks its data directory, and stops gracefully', async () => {
     const first = start({ 'log.retension.ms': 1 });
     await first.serves();
-    expect(first.output).toContain('"msg":"Flotilla development starts"');
-    expect(first.output).toMatch(
-      /Unknown property log.retension.ms does nothing; the closest known one is log.retention.ms/,
-    );
+    expect(first.output).toContain('"msg":"Starting Flotilla development"');
+    expect(first.output).toMatch(/Unknown property log.retension.ms is ignored; did you mean log.retention.ms\?/);
 
     const second = start({ 'http.listener': '127.0.0.1:0', 'raft.listener': `127.0.0.1:${ports[1]}` });
     expect(await second.ended()).toBe(2);
@@ -90,7 +88,8 @@ describe('flotilla-broker', () => {
 
     for (const signal of ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) {
       first.signal(signal);
-      await until(() => first.output.includes(`"msg":"${signal}`));
+      const message = signal === 'SIGHUP' ? 'SIGHUP: reloading' : `Ignoring ${signal}`;
+      await until(() => first.output.includes(`"msg":"${message}`));
     }
 
     const producer = client().producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
@@ -126,7 +125,7 @@ describe('flotilla-broker', () => {
     expect(again.lastLine).toMatch(/"Stopped"/);
   });
 
-  test('reads its users again on SIGHUP, and begins a new audit log', async () => {
+  test('reloads its users and reopens the audit log on SIGHUP', async () => {
     const auditFile = join(directory, 'audit.log');
     const propertiesFile = join(directory, `broker-${processes.length}.properties`);
     const broker = start({
@@ -181,7 +180,7 @@ function freePort(): Promise<number> {
   });
 }
 
-describe('a directory with files of others', () => {
+describe('a data directory with unrelated files', () => {
   function project(name: string, file: string): { path: string; modes(): string[] } {
     const path = join(directory, name);
     mkdirSync(join(path, '.git'), { recursive: true });
@@ -194,7 +193,7 @@ describe('a directory with files of others', () => {
     };
   }
 
-  test('is refused by the start and by --check, and stays as it was', async () => {
+  test('is rejected at startup and by --check, and left unchanged', async () => {
     const { path, modes } = project('project', 'deploy.sh');
     const before = modes();
     const broker = start({ 'log.dirs': path });
@@ -205,7 +204,7 @@ describe('a directory with files of others', () => {
     expect([checked.status, modes()]).toEqual([2, before]);
   });
 
-  test('keeps the modes of hidden files and lock files, which are no reason to refuse it', async () => {
+  test('is accepted if they are hidden files or lock files, whose modes are kept', async () => {
     const { path, modes } = project('hidden', 'yarn.lock');
     await makePrivate(path);
     expect(modes().sort()).toEqual(['. 700', '.git 755', '.git/hook 755', 'yarn.lock 755']);

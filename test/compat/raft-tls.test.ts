@@ -1,4 +1,4 @@
-/** TLS between the brokers of a cluster that runs: it is turned on, and who is trusted changes. */
+/** Enables TLS between the brokers of a running cluster, and changes which certificates are trusted. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -92,7 +92,7 @@ test.each([
   );
   await Promise.all(
     cluster.ids.map((id) => {
-      // Who stole a key does not heed its revocation.
+      // The holder of a stolen key would ignore its revocation.
       const whose = id === outcast ? 'outcast' : 'others';
       return cluster.startBroker(id, {
         'listener.name.raft.ssl.keystore.location': write(`${id}.pem`, keys[id - 1]!.key + keys[id - 1]!.certificate),
@@ -131,7 +131,7 @@ test('brokers link with a trust store that has only their intermediate CA', asyn
   await until(() => [...cluster.driver(1).peers.values()].filter(({ link }) => link?.isEncrypted).length === 2);
 });
 
-test('a certificate for servers only is refused before a broker starts with it', async () => {
+test('a server-only certificate is rejected before the broker starts', async () => {
   const issuer = issueCertificate({ subject: [['CN', 'CA']], ...span });
   const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], issuer, isServerOnly: true, ...span });
   const lines = Object.entries({

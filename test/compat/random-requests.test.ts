@@ -1,4 +1,7 @@
-/** Every API in every version with random contents, over a socket: whatever a client asks, it gets an answer that can be read, or a closed connection, and the broker lives. */
+/**
+ * Sends every version of every API with random contents. The broker must send a decodable response or close the
+ * connection, and must not crash.
+ */
 import { connect, type Socket } from 'node:net';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -12,7 +15,7 @@ import { servedApis } from '../fakes/served-apis.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const REQUESTS_PER_VERSION = 12;
-/** Some requests may wait for longer than is worth waiting for: a group that never completes, a fetch of what never comes. */
+/** Some requests block for a long time, such as a join that never completes or a fetch without records. */
 const PATIENCE_MS = 400;
 
 let cluster: TestCluster;
@@ -57,7 +60,7 @@ class Client {
     });
   }
 
-  /** The answer; undefined if the connection was closed or the patience ended. */
+  /** Resolves with the response, or undefined on a timeout or a closed connection. */
   ask(request: Buffer): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => this.#frame?.(undefined), PATIENCE_MS);
@@ -83,7 +86,7 @@ const cases = servedApis().flatMap((api) =>
 );
 
 describe('random requests', () => {
-  test('are answered readably in every version of every API', async () => {
+  test('get decodable responses in every version of every API', async () => {
     const random = new SeededRandom(20);
     let client = new Client();
     let answers = 0;

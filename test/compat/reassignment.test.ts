@@ -1,4 +1,4 @@
-/** Partitions on their way to other brokers, as an operator asks for it with a Kafka client, while others write. */
+/** Partition reassignment through a Kafka client, while producers write. */
 
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { TestCluster, until } from './test-cluster.ts';
 
 const TOPIC = 'orders';
 
-test('partitions move to other brokers while clients write, with more replicas and fewer, a newer target replaces one that can not be reached, and a broker goes for good', async () => {
+test('reassigns partitions under load, changes their replica count, replaces an unreachable target, and decommissions a broker', async () => {
   const cluster = await TestCluster.start(4);
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
@@ -73,12 +73,12 @@ test('partitions move to other brokers while clients write, with more replicas a
   expect(await flotilla('partitions', 'move', TOPIC, '1', '--to', '2,3')).toBe(
     `Partition 1 of ${TOPIC} is on brokers 2, 3\n`,
   );
-  // It votes on the metadata, too.
+  // Broker 2 is also a metadata voter.
   const decommissioning = flotilla('cluster', 'decommission', '2');
   await until(async () => (await placed()).every(({ replicas }) => !replicas.includes(2)));
   await until(async () => (await moving()).length === 0);
   await cluster.stopBroker(2);
-  expect(await decommissioning).toContain('Broker 2 is no part of the cluster any more\n');
+  expect(await decommissioning).toContain('Broker 2 was removed from the cluster\n');
   expect((await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId).toSorted()).toEqual([1, 3, 4]);
   isWriting = false;
   await writing;

@@ -64,7 +64,7 @@ async function rowsOf(warehouse: string, name: string) {
   return rows.sort();
 }
 
-test('one broker of three that lacks the last records: table, backup and groups follow it', async () => {
+test('recovers from one of three brokers that lacks the last records, and table, backup and groups follow', async () => {
   const warehouse = folder();
   const cluster = await startCluster({ 'iceberg.warehouse': warehouse, 'remote.storage.url': `file://${folder()}` });
   await runFlotilla(cluster, 'topics', 'create', topic);
@@ -73,7 +73,7 @@ test('one broker of three that lacks the last records: table, backup and groups 
   await send(before, 'kept-1', 'kept-2');
   const admin = kafkaOf(cluster).admin();
   await admin.connect();
-  // Its coordinator may know more than the partition's survivor.
+  // The group's committed offset can be past the end of the surviving replica.
   await admin.setOffsets({ groupId: 'billing', topic, partitions: [{ partition: 0, offset: '4' }] });
   await admin.disconnect();
   const transactional = await producerOf(cluster, { transactionalId: 'billing' });
@@ -154,7 +154,7 @@ test('a topic whose only disk is lost holds up neither the backup nor a restart'
   expect(await read(cluster, 'copy')).toEqual(['saved']);
 }, 60_000);
 
-test('a broker that serves nobody without current ACLs recovers the metadata by a property', async () => {
+test('a broker that rejects clients because its ACLs are stale recovers the metadata through a property', async () => {
   const cluster = await startCluster({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
@@ -173,7 +173,7 @@ test('a broker that serves nobody without current ACLs recovers the metadata by 
   expect(await read(cluster)).toEqual(['kept']);
 }, 60_000);
 
-test('a broker that was restored from a snapshot of its last run is refused, and rejoins once it is empty', async () => {
+test('a broker restored from a disk snapshot of its last run is rejected, and rejoins once it is empty', async () => {
   const cluster = await startCluster({});
   await runFlotilla(cluster, 'topics', 'create', topic);
   const producer = await producerOf(cluster);
@@ -191,7 +191,7 @@ test('a broker that was restored from a snapshot of its last run is refused, and
 
   await cluster.startBroker(1);
   await until(() => cluster.failures.length > 0);
-  expect(String(cluster.failures[0])).toMatch(/restored from a snapshot.*Give an empty directory/);
+  expect(String(cluster.failures[0])).toMatch(/restored from a snapshot.*Use an empty directory/);
   await loseDisk(cluster, 1);
   await cluster.startBroker(1);
   await cluster.untilReady(1);

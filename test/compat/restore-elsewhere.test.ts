@@ -1,4 +1,4 @@
-/** What the new cluster has done or was given before a restore must not cost records. */
+/** The new cluster's state and configuration before a restore must not cause record loss. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ async function producerOf({ bootstrap }: TestCluster): Promise<(value: string) =
   };
 }
 
-test('a producer that got its id before the restore is not taken for one of the backup', async () => {
+test('a producer that got its id before the restore is not mistaken for one in the backup', async () => {
   const [old, cluster] = await Promise.all([start(), start()]);
   await runFlotilla(old, 'topics', 'create', 'orders');
   const sendOld = await producerOf(old);
@@ -72,13 +72,13 @@ test("a topic keeps the retention that it had from its cluster's defaults", asyn
   expect([...imageOf(cluster).topics.get('orders')!.configs]).toEqual([['retention.ms', '-1']]);
 });
 
-test('a point whose topic was being restored from an expired point is refused, or restored without its records', async () => {
+test('a recovery point whose topic was being restored from an expired one is rejected, or restored without those records', async () => {
   const [first, second, third] = await Promise.all([start(), start(), start()]);
   await runFlotilla(first, 'topics', 'create', 'orders');
   const source = await backUp(first);
   await flotillaJson(second, 'restore', '--from', source.from, '--topic', 'orders');
   const { from, folder } = await backUp(second);
-  // As the point would be just after the restore began.
+  // Rewrite the recovery point as if it had been made just after the restore began.
   const point = (await folder.readPoint(1))!;
   const state = decodeMetadataState(point.metadata);
   const restoredTopics = state.restoredTopics.withChanges(

@@ -1,4 +1,4 @@
-/** Single topics come back from the backup of a cluster that works. */
+/** Restores single topics from the backup of a running cluster. */
 import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ interface Stored {
   readonly producers: number;
 }
 
-/** Of each partition, once all replicas have the same. */
+/** The contents of each partition, once all its replicas agree. */
 async function stored(topic: string): Promise<Stored[]> {
   let partitions: Stored[][] = [];
   await until(async () => {
@@ -74,7 +74,7 @@ async function storedBy(broker: number, groupId: GroupId): Promise<Stored> {
   return { start, end, checksum: crc32c(batches), producers: decodeProducers(producers).count };
 }
 
-/** As several operators at a time. */
+/** Starts a restore on its own client, so that several can run concurrently. */
 function startRestore(topic: string, as: string): Promise<{ topic: string }> {
   const options = { bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 15 };
   return withClient(options, (client) => runCommand(client, RESTORE.startTopic, { topic, as }));
@@ -85,7 +85,7 @@ async function createTopic(topic: string): Promise<void> {
   await admin.createTopics({ topics: [{ topic, numPartitions: PARTITIONS, configEntries }], waitForLeaders: true });
 }
 
-test('a topic comes back beside the others, byte for byte, and groups go on where they were', async () => {
+test('a topic is restored beside the others, byte for byte, and groups resume from their committed offsets', async () => {
   for (const topic of ['orders', 'payments']) {
     await createTopic(topic);
     await send(topic, 100);
@@ -98,7 +98,7 @@ test('a topic comes back beside the others, byte for byte, and groups go on wher
   expect(copy).toMatchObject({ topic: 'orders-copy', partitions: PARTITIONS, behind: 0, incomplete: 0 });
   expect(await stored('orders-copy')).toEqual(before.map((partition) => ({ ...partition, producers: 0 })));
 
-  await expect(flotilla('restore', '--topic', 'orders')).rejects.toThrow(/There is a topic orders.*--as/);
+  await expect(flotilla('restore', '--topic', 'orders')).rejects.toThrow(/Topic orders already exists.*--as/);
   await admin.deleteTopics({ topics: ['orders'] });
   expect(await flotilla('restore', '--topic', 'orders', '--dry-run')).toMatchObject({ isRestored: false });
   expect(image().topics.has('orders')).toBe(false);
@@ -112,28 +112,28 @@ test('a topic comes back beside the others, byte for byte, and groups go on wher
   const [offsets] = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] });
   expect(offsets!.partitions.find(({ partition }) => partition === 1)!.offset).toBe('20');
 
-  // Again it is known, and groups stay where they are now.
+  // A repeated restore is recognized, and leaves the committed offsets alone.
   await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 1, offset: '30' }] });
   expect(await flotilla('restore', '--topic', 'orders', '--groups')).toMatchObject({ isRepeat: true });
   const [later] = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] });
   expect(later!.partitions.find(({ partition }) => partition === 1)!.offset).toBe('30');
   await send('orders', 10);
   expect((await stored('orders')).map(({ end }) => end)).toEqual(before.map(({ end }) => end + 5));
-  // Held until the cluster's own backup has the restored topics, too.
+  // The hold on the recovery point lasts until the backup includes the restored topics.
   await flotilla('backup', 'now');
   await until(() => !readdirSync(join(place, image().clusterId)).includes('holds'));
   expect(cluster.failures).toEqual([]);
 }, 60_000);
 
-test('what can not be restored is refused with a way out', async () => {
+test('an impossible restore is rejected with advice', async () => {
   await expect(flotilla('restore', '--topic', 'nothing')).rejects.toThrow('There was no topic nothing at');
   await expect(flotilla('restore', '--topic', '__consumer_offsets')).rejects.toThrow('is internal');
   await expect(flotilla('restore', '--topic', 'payments', '--as', 'a/b')).rejects.toThrow('is illegal');
-  await expect(flotilla('restore')).rejects.toThrow('Say with --from');
-  await expect(flotilla('restore', '--from', `file://${place}`, '--as', 'a')).rejects.toThrow('for one --topic');
+  await expect(flotilla('restore')).rejects.toThrow('Specify the backup location with --from');
+  await expect(flotilla('restore', '--from', `file://${place}`, '--as', 'a')).rejects.toThrow('require --topic');
 });
 
-test('a deleted topic is listed with the command that brings all of it back, however soon it was deleted', async () => {
+test('a deleted topic is listed with the command that fully restores it, however soon it was deleted', async () => {
   await createTopic('invoices');
   await send('invoices', 100);
   const before = await stored('invoices');
@@ -152,7 +152,7 @@ test('a deleted topic is listed with the command that brings all of it back, how
   expect(cluster.failures).toEqual([]);
 }, 60_000);
 
-test('what is missing in the backup is left out and named, and excluded topics come back empty', async () => {
+test('data missing from the backup is skipped and reported, and excluded topics are restored empty', async () => {
   const excluded = [{ name: 'backup.enable', value: 'false' }];
   await admin.createTopics({ topics: [{ topic: 'scratch', numPartitions: 1, configEntries: excluded }] });
   await producer.send({ topic: 'scratch', messages: [{ value: 'x' }] });

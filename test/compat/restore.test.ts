@@ -1,4 +1,4 @@
-/** A cluster is backed up into a folder and lost with all its disks; another one takes everything over. */
+/** A cluster is backed up into a folder, loses all its disks, and is restored into a new cluster. */
 import { cpSync, mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ function client(): Kafka {
 
 const metadata = (id = 1) => (cluster.driver(id).get(METADATA_GROUP_ID)!.stateMachine as MetadataStateMachine).image;
 
-/** Reads as a group until it had `count` records, in the order of their partitions and offsets. */
+/** Consumes `count` records as a group, and returns them sorted. */
 async function consume(groupId: string, count: number): Promise<string[]> {
   const consumer = client().consumer({ groupId });
   const values: string[] = [];
@@ -92,8 +92,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('a backup that is not whole is found out before anything is created', async () => {
-  await expect(flotilla('--dry-run', '--replication-factor', '4')).rejects.toThrow('3 brokers are there');
+test('an incomplete backup is detected before anything is created', async () => {
+  await expect(flotilla('--dry-run', '--replication-factor', '4')).rejects.toThrow('3 brokers are live');
   expect(await flotilla('--dry-run')).toMatchObject({ clusterId, point: 1, partitions: 7, isRestored: false });
   const data = join(folder, clusterId, 'data', '000000000001');
   const name = readdirSync(data).find((each) => each.startsWith('log-'))!;
@@ -109,11 +109,11 @@ test('a backup that is not whole is found out before anything is created', async
   expect(metadata().topics.size).toBe(0);
 });
 
-test('everything is as it was, byte for byte, and groups go on where they were', async () => {
-  await expect(flotilla('--point', '99')).rejects.toThrow('has no point 99');
+test('everything is restored byte for byte, and groups resume from their committed offsets', async () => {
+  await expect(flotilla('--point', '99')).rejects.toThrow('has no recovery point 99');
   expect(await flotilla()).toMatchObject({ clusterId, isRestored: true, isEven: true });
-  await expect(flotilla('--point', '99')).rejects.toThrow('Point 99 needs a new, empty cluster');
-  // Asked again it has nothing to do.
+  await expect(flotilla('--point', '99')).rejects.toThrow('Restoring point 99 needs a new, empty cluster');
+  // A repeated restore does nothing.
   expect(await flotilla()).toMatchObject({ isRepeat: true, isRestored: true });
   const { topics } = metadata();
   expect([...topics.keys()].sort()).toEqual(['__consumer_offsets', 'never-written', 'orders']);
@@ -126,7 +126,7 @@ test('everything is as it was, byte for byte, and groups go on where they were',
   }
   await send(330, 30);
   expect(await consume('billing', 60)).toEqual(numbers(300, 360));
-  // All that there was, although retention looks every moment.
+  // No restored record has expired, although retention checks run constantly.
   expect(await consume('audit', 310)).toEqual([
     ...numbers(0, 360).filter((n) => Number(n) % 3 > 0 || Number(n) >= 150),
   ]);

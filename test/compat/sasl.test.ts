@@ -1,4 +1,4 @@
-/** kafkajs and @platformatic/kafka, unmodified, log in with every mechanism at brokers that know nobody else. */
+/** Unmodified kafkajs and @platformatic/kafka authenticate with every mechanism on a listener that requires SASL. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -97,12 +97,12 @@ describe.each(MECHANISMS)('%s', (mechanism) => {
     await Promise.all([admin.close(), producer.close(), consumer.close(true)]);
   });
 
-  test('refuses a wrong password', async () => {
+  test('rejects a wrong password', async () => {
     await expect(kafkajsOf(mechanism, 'wrong').admin().connect()).rejects.toThrow(/Authentication failed/);
   });
 });
 
-test('clients log in again on their connections before a session ends', async () => {
+test('clients reauthenticate on their connections before the session expires', async () => {
   const topic = 'long';
   const sasl = { mechanism: 'SCRAM-SHA-256', username: 'alice', password: PASSWORD } as const;
   const platformatic = new Producer({
@@ -145,7 +145,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
   const flotilla = (config: string, ...args: string[]) =>
     runFlotilla({ bootstrap: cluster.externalBootstrap }, ...args, '--command-config', config, '--timeout', '10');
 
-  test('are created, changed and deleted by the command line, which logs in itself', async () => {
+  test('are created, changed and deleted by an authenticated command line', async () => {
     const alice = clientProperties('alice', 's3cret, = \\\\" \\u00f8');
     const password = file('password', 'bobs\n');
     await flotilla(alice, 'users', 'create', 'bob', '--password-file', password);
@@ -155,7 +155,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
     const bob = clientProperties('bob', 'bobs');
     await flotilla(bob, 'topics', 'list');
     await flotilla(alice, 'users', 'alter', 'bob', '--password-file', file('password', 'new'));
-    await expect(flotilla(bob, 'topics', 'list')).rejects.toThrow(/^Login as bob: SASL_AUTHENTICATION_FAILED/);
+    await expect(flotilla(bob, 'topics', 'list')).rejects.toThrow(/^Authentication as bob: SASL_AUTHENTICATION_FAILED/);
     await flotilla(alice, 'users', 'delete', 'bob');
     await expect(flotilla(alice, 'users', 'delete', 'bob')).rejects.toThrow('User bob: RESOURCE_NOT_FOUND');
   });

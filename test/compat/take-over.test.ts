@@ -1,4 +1,4 @@
-/** A cluster takes the place of another one, which comes back later with all its data: what people and their clients see of it. */
+/** A cluster takes over from a lost one, which later returns with all its data. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,12 +50,12 @@ afterAll(async () => {
   rmSync(place, { recursive: true });
 });
 
-test('a cluster that waits for its backup takes no topic of a client, and then the place of the lost one', async () => {
+test('a cluster that expects a restore rejects new topics, and then takes over from the lost one', async () => {
   const admin = clientOf(heir).admin();
   await admin.connect();
   const { bootstrap } = heir;
   await expect(runFlotilla({ bootstrap }, 'topics', 'create', 'orders', '--replication-factor', '1')).rejects.toThrow(
-    'waits for its backup (restore.expected)',
+    'is waiting for a restore (restore.expected)',
   );
   expect(await admin.listTopics()).toEqual([]);
   await admin.disconnect();
@@ -67,7 +67,7 @@ test('a cluster that waits for its backup takes no topic of a client, and then t
   expect(takenOver).toMatchObject([{ clusterId: restored.clusterId }]);
 });
 
-test('the lost one comes back: consumers read, producers are told who took over, until it is to go on', async () => {
+test('the lost cluster returns: it serves consumers, and rejects producers until it is reopened', async () => {
   await old.startBroker(1);
   await old.untilReady(1);
   await expect(send(old, 'late')).rejects.toMatchObject({ type: 'POLICY_VIOLATION' });
@@ -81,6 +81,6 @@ test('the lost one comes back: consumers read, producers are told who took over,
   await runFlotilla(old, 'backup', 'reopen');
   await send(old, 'late');
   expect(await valuesIn(old, 1)).toEqual(['late']);
-  expect((await runFlotilla(old, 'backup', 'now')).output).toMatch(/Point 20000000\d\d has everything/);
+  expect((await runFlotilla(old, 'backup', 'now')).output).toMatch(/Recovery point 20000000\d\d has everything/);
   expect([...old.failures, ...heir.failures]).toEqual([]);
 });

@@ -1,5 +1,6 @@
 /**
- * Brokers in this process for tests with real clients: real sockets, real disk, everything but processes of their own. Data lives in a temporary directory; {@link TestCluster.close} removes it.
+ * In-process brokers with real sockets and disks, for tests with real clients. {@link TestCluster.close} removes their
+ * temporary data directories.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:http';
@@ -13,7 +14,7 @@ import { openNodeMachine } from '../../src/server/node/node-machine.ts';
 import type { Log } from '../../src/std/log.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 
-/** One small WAL per broker is enough, and nothing waits for more members of a group than a test has. */
+/** A small WAL is enough, and groups need not wait for more members. */
 const PROPERTIES = {
   'wal.segment.bytes': 2 ** 22,
   'wal.max.bytes': 2 ** 25,
@@ -30,18 +31,18 @@ const PROPERTIES = {
 
 interface Ports {
   readonly kafka: number;
-  /** Of a second listener, EXTERNAL. */
+  /** The port of the second listener, EXTERNAL. */
   readonly external: number;
   readonly raft: number;
   readonly http: number;
 }
 
 export class TestCluster {
-  /** What brokers logged as warnings or errors. */
+  /** The warnings and errors that brokers logged. */
   readonly lines: string[] = [];
   /** The fields of the audit lines for changes and logins. */
   readonly audited: object[] = [];
-  /** Why brokers stopped by themselves; a test that does not expect any should find none. */
+  /** Fatal errors that stopped brokers. Most tests should assert that there are none. */
   readonly failures: unknown[] = [];
   readonly #directory: string;
   readonly #claimed: ClaimedPorts;
@@ -76,7 +77,7 @@ export class TestCluster {
     return cluster;
   }
 
-  /** None of its brokers runs yet. */
+  /** Creates the cluster without starting its brokers. */
   static async create(
     brokers: number,
     properties: Record<string, string | number | boolean> = {},
@@ -98,7 +99,7 @@ export class TestCluster {
     return this.#ports.map(({ kafka }) => `127.0.0.1:${kafka}`);
   }
 
-  /** Where clients outside of the brokers' network come in. */
+  /** The addresses of the EXTERNAL listener. */
   get externalBootstrap(): string[] {
     return this.#ports.map(({ external }) => `localhost:${external}`);
   }
@@ -119,7 +120,7 @@ export class TestCluster {
   async startBroker(id: number, changes: Record<string, string> = {}): Promise<void> {
     const { kafka, external, raft, http } = this.#ports[id - 1]!;
     const directory = this.dataDirectory(id);
-    // An odd number; the last one of four only follows.
+    // The number of voters is odd, so the last of four brokers does not vote.
     const voters = this.#ports.slice(0, this.#ports.length - 1 + (this.#ports.length % 2));
     const properties = {
       'node.id': id,
@@ -146,12 +147,12 @@ export class TestCluster {
     await instance.start();
   }
 
-  /** The replicas of a broker that runs. */
+  /** The broker must be running. */
   driver(id: number): RaftDriver {
     return this.#instances.get(id)!.driver!;
   }
 
-  /** The brokers look for new certificates of their Raft ports now. */
+  /** Makes the brokers check for new Raft certificates now. */
   async checkPeerCertificates(): Promise<void> {
     for (const machine of this.#machines.values()) await machine.checkCertificates();
   }
@@ -218,7 +219,7 @@ export class TestCluster {
   }
 }
 
-/** Asks again until it holds; the test's time-out ends it. */
+/** Polls until the condition holds or the test times out. */
 export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 20));
 }

@@ -1,4 +1,4 @@
-/** Records whose only place is the bucket, read by a client who notices nothing, while brokers are restarted and killed. */
+/** A client reads records that exist only in the bucket, while brokers are restarted and killed. */
 
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Of the listeners for clients, brokers and metrics. */
+/** `listener` is 0 for Kafka, 1 for Raft and 2 for HTTP. */
 const port = (id: number, listener: number): number => claimed.ports[3 * (id - 1) + listener]!;
 
 function start(id: number): void {
@@ -120,7 +120,9 @@ function localStart(id: number): number {
   return Math.min(...segments.map((name) => Number.parseInt(name, 10)));
 }
 
-test('every record is read once and in order, wherever it is and whoever leads', { timeout: 150_000 }, async () => {
+test('every record is read once and in order, from disk or bucket, across leader changes', {
+  timeout: 150_000,
+}, async () => {
   const configEntries = Object.entries({
     'remote.storage.enable': 'true',
     'segment.bytes': '30000',
@@ -129,7 +131,7 @@ test('every record is read once and in order, wherever it is and whoever leads',
   }).map(([name, value]) => ({ name, value }));
   await withAdmin((admin) => admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 1, configEntries }] }));
   await produce(0, 500);
-  // Files go when what replaces them is durable everywhere.
+  // Local segments are deleted once their tiering is durable on every replica.
   await until(() => IDS.every((id) => localStart(id) >= 400));
   expect(existsSync(bucket)).toBe(true);
   expect(await consume('first', 500)).toEqual(everything(500));

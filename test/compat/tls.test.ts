@@ -43,7 +43,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test('what kafkajs writes over TLS, @platformatic/kafka reads, and both find all brokers there', async () => {
+test('@platformatic/kafka reads what kafkajs writes over TLS, and both discover all brokers', async () => {
   const kafka = new kafkajs.Kafka({ brokers: cluster.externalBootstrap, ssl: tls, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();
@@ -71,7 +71,7 @@ test('what kafkajs writes over TLS, @platformatic/kafka reads, and both find all
   expect(cluster.failures).toEqual([]);
 });
 
-test('@platformatic/kafka writes over TLS; without a certificate nobody does', async () => {
+test('@platformatic/kafka writes over TLS, but not without a client certificate', async () => {
   const options = { clientId: 'p', bootstrapBrokers: cluster.externalBootstrap, retries: 0 };
   const producer = new Producer({ ...options, tls });
   const message = { topic: 'over-tls', value: Buffer.from('x'), partition: 0 };
@@ -81,10 +81,10 @@ test('@platformatic/kafka writes over TLS; without a certificate nobody does', a
   const stranger = new Producer({ ...options, tls: { ca: ca.certificate } });
   await expect(stranger.send({ messages: [message], acks: ProduceAcks.ALL })).rejects.toThrow();
   await stranger.close();
-  expect(cluster.lines.filter((line) => line.includes('It shows no certificate')).length).toBeGreaterThan(0);
+  expect(cluster.lines.filter((line) => line.includes('The client sent no certificate')).length).toBeGreaterThan(0);
 });
 
-test('the HTTP port speaks TLS, and tells strangers only how the broker is', async () => {
+test('the HTTP port uses TLS, and serves only health checks without a token', async () => {
   const ask = (path: string, headers = {}): Promise<{ status: number | undefined; text: string }> =>
     new Promise((resolve, reject) => {
       const options = { host: 'localhost', port: cluster.httpPort(1), path, headers, ca: ca.certificate };
@@ -99,7 +99,7 @@ test('the HTTP port speaks TLS, and tells strangers only how the broker is', asy
         .end();
     });
   expect((await ask('/healthz')).status).toBe(200);
-  expect(await ask('/metrics')).toEqual({ status: 401, text: '/metrics needs the token of http.token\n' });
+  expect(await ask('/metrics')).toEqual({ status: 401, text: '/metrics needs the bearer token (http.token)\n' });
   const { status, text } = await ask('/metrics', { authorization: 'Bearer 0123456789abcdef' });
   expect(status).toBe(200);
   expect(text).toMatch(/flotilla_certificate_expiry_seconds\{listener="EXTERNAL"\} 2[56]\d{5}/);
@@ -107,7 +107,7 @@ test('the HTTP port speaks TLS, and tells strangers only how the broker is', asy
 });
 
 // Other systems have one loopback address only.
-test.skipIf(process.platform !== 'linux')('clients get in beside a crowd that connects and says nothing', async () => {
+test.skipIf(process.platform !== 'linux')('clients can connect despite many silent connections', async () => {
   const crowd = Array.from({ length: 100 }, () => {
     const port = Number(cluster.externalBootstrap[0]!.split(':')[1]);
     return connect({ host: '127.0.0.1', port, localAddress: '127.0.0.2' }).on('error', () => {});
@@ -119,7 +119,7 @@ test.skipIf(process.platform !== 'linux')('clients get in beside a crowd that co
   await admin.connect();
   expect(await admin.listTopics()).toContain('over-tls');
   await admin.disconnect();
-  // One of them made room, or had not begun yet.
+  // Only a few silent connections may have been closed to make room.
   expect(crowd.filter(({ closed }) => closed).length).toBeLessThan(10);
   for (const socket of crowd) socket.destroy();
 });

@@ -71,7 +71,7 @@ async function newProducer(transactionalId = `producer-${++names}`): Promise<Pro
   return producer;
 }
 
-/** Values that a new group reads, as they come. */
+/** Starts a new group, and returns an array that grows as values arrive. */
 async function read(topic: string, readUncommitted = false): Promise<string[]> {
   const consumer: Consumer = kafka().consumer({ groupId: `group-${++names}`, readUncommitted, maxWaitTimeInMs: 100 });
   clients.push(consumer);
@@ -100,7 +100,7 @@ describe('kafkajs', () => {
     expect(errors).toEqual([]);
   });
 
-  test('moves a group on together with what was made of its records', async () => {
+  test("commits a group's offsets atomically with the output records", async () => {
     const [input, output] = [await newTopic(2), await newTopic(2)];
     const source = kafka().producer({ createPartitioner: Partitioners.DefaultPartitioner });
     clients.push(source);
@@ -152,7 +152,7 @@ describe('kafkajs', () => {
 });
 
 describe('tools', () => {
-  test('see what is open, where, and since when', async () => {
+  test('list open transactions with their partitions and start times', async () => {
     const topic = await newTopic(2);
     const producer = await newProducer('watched');
     const transaction = await producer.transaction();
@@ -200,7 +200,7 @@ describe('tools', () => {
     await transaction.abort();
   });
 
-  test('find a transaction that hangs, and end it', async () => {
+  test('find and abort a hanging transaction', async () => {
     const flotilla = async (...args: string[]) => (await runFlotilla(cluster, 'transactions', ...args)).output;
     const held = async () => [
       await cluster.total('transactions_open'),
@@ -261,7 +261,7 @@ describe('@platformatic/kafka', () => {
     return { consumer, messages };
   }
 
-  test('shows what was committed, also by a producer that starts again', async () => {
+  test('shows committed records, across producer restarts', async () => {
     const topic = await newTopic(2);
     const transactionalId = `producer-${++names}`;
     for (const start of [0, 1, 2]) {

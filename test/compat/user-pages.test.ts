@@ -1,4 +1,4 @@
-/** The terminal sessions that the manual shows to users, run as they stand there. */
+/** Runs the terminal sessions in the manual's user pages as written. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ async function flotilla(command: string, input = ''): Promise<string> {
   }
 }
 
-/** Gives a function that runs the next command of the page. None may be left when the test ends. */
+/** Returns a function that runs the page's next command. The test fails unless it runs them all. */
 function sessionOf(page: string): () => Promise<string> {
   const text = readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8');
   const left = [...text.matchAll(/^\$ (?:echo '(.*)' \| )?flotilla (.*?)(?: +#.*)?$/gm)]
@@ -121,9 +121,9 @@ test('backup.md', async () => {
   await flotilla('topics create payments');
   await flotilla('produce payments --partition 0', 'paid');
   await commit('payments', 1);
-  expect(await next()).toMatch(/^Point \d+ has everything acknowledged before/);
+  expect(await next()).toMatch(/^Recovery point \d+ has everything acknowledged before/);
   expect(await next()).toMatch(/^Recovery point: /);
-  expect(await next()).toMatch(/there with their sizes/);
+  expect(await next()).toMatch(/present with the expected sizes/);
   expect(await next()).toContain('payments');
   await flotilla('backup now');
   expect(await next()).toMatch(/^payments .* flotilla restore --topic payments --as-of/m);

@@ -1,7 +1,7 @@
-/** What the programs of the project take on their command lines, without running them. */
+/** Lists the commands and options of the project's programs without running them. */
 import { Command } from 'commander';
 
-/** cluster.sh parses its arguments when it is imported: that is where it is stopped. */
+/** The program of cluster.sh parses its arguments on import, so this intercepts the parse. */
 export async function clusterProgram(): Promise<Command> {
   const { parseAsync } = Command.prototype;
   const { exitCode } = process;

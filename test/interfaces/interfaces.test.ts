@@ -1,4 +1,7 @@
-/** Nothing that people build on goes away: released.json has what releases had. Labels of metrics are checked on running brokers (test/compat/metrics.test.ts). */
+/**
+ * No public name in released.json may disappear. Metric labels are checked on running brokers, in
+ * test/compat/metrics.test.ts.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
@@ -25,7 +28,7 @@ test('brokers log the events that the simulation looks for', () => {
   expect(now['log events']).toEqual(expect.arrayContaining([...RECOVERY_EVENTS, ...DAMAGE_EVENTS]));
 });
 
-test('a command that did not do what it says still exits with 1 (those of the broker: test/compat/process.test.ts)', async () => {
+test('a failed command still exits with 1 (broker exit codes: test/compat/process.test.ts)', async () => {
   const file = fileURLToPath(new URL('../../scripts/cluster.ts', import.meta.url));
   const environment = { ...process.env, FLOTILLA_DIR: join(tmpdir(), 'flotilla-is-not-here') };
   const child = spawn(process.execPath, ['--import', 'tsx', file, 'status'], { env: environment, stdio: 'ignore' });

@@ -1,4 +1,4 @@
-/** What people and their programs build on, as lists of names. released.json has those that must stay. */
+/** The public interfaces, as lists of names. released.json has those that must stay. */
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { METRICS } from '../../scripts/metrics-page.ts';

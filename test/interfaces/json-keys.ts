@@ -100,7 +100,7 @@ export class JsonKeys {
       return within(checker.getTypeArguments(type)[0], path);
     }
     const prefix = path === '' ? '' : `${path}.`;
-    // The methods of a Map, or of a branded number, are no keys.
+    // The methods of a Map or a branded number are not keys.
     const own = checker
       .getPropertiesOfType(type)
       .filter(

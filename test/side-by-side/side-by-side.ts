@@ -1,7 +1,8 @@
 /**
- * `npm run side-by-side -- DIRECTORY`: the version in DIRECTORY (a work tree of an older commit) and this one in one cluster, upgraded, rolled back and upgraded again, broker by broker, while producers
- * write. Every record must be there once and in order, all replicas equal, and the feature level can be raised at the end and not before. Exit code 1 if not. Ports from FLOTILLA_PORT on.
- * With `--tls` the brokers use mutual TLS between them.
+ * `npm run side-by-side -- DIRECTORY` runs the version in DIRECTORY (a work tree of an older commit) and this one in
+ * one cluster. It upgrades, rolls back and upgrades again, broker by broker, while producers write. It exits with 1
+ * unless every record is stored once and in order, all replicas are equal, and the feature level can be raised only at
+ * the end. Ports start at FLOTILLA_PORT. `--tls` enables mutual TLS between brokers.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -62,10 +63,11 @@ function goBack(): Promise<void> {
   return upgrade('--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
 }
 
-/** The first broker does not start with the older version, and no second one is touched. */
+/** The first broker must fail to start with the older version, and the rollback must stop there. */
 async function expectNoWayBack(): Promise<void> {
   const refusal = await goBack().catch((error: { stdout: string; stderr: string }) => error);
-  if (refusal?.stdout.match(/restarts$/gm)?.length !== 1) throw new Error('The older version was not kept out');
+  if (refusal?.stdout.match(/^Restarting broker \d+$/gm)?.length !== 1)
+    throw new Error('The older version was not kept out');
   console.log(`going back after the level was raised:\n${refusal.stdout}${refusal.stderr}`);
 }
 
@@ -83,7 +85,7 @@ async function write(kafka: Kafka, partition: number, isWanted: () => boolean): 
   return next;
 }
 
-/** What is wrong with the records, undefined if nothing. */
+/** Describes the first problem with the records, or returns undefined. */
 async function check(kafka: Kafka, counts: readonly number[]): Promise<string | undefined> {
   const consumer = kafka.consumer({ groupId: 'checker' });
   await consumer.connect();
@@ -131,7 +133,7 @@ try {
     if (id < BROKERS.length) await expectLevel(false);
   }
   for (const id of BROKERS) {
-    // A version that is given up is not always stopped gracefully.
+    // A rollback does not always follow a graceful stop.
     await run(newer, 'kill', `${id}`);
     await run(older, 'restart', `${id}`);
   }

@@ -1,4 +1,4 @@
-/** A data directory as one small file: most of it is a WAL that was filled with zeros. */
+/** Packs a data directory into one file, which is small because the WAL is mostly zeros. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';

@@ -1,4 +1,4 @@
-/** What is written into the data that later versions must open, and how a broker's whole content is read back. */
+/** Writes the data that later versions must open, and reads back a broker's contents. */
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
 import { openBareConnection } from '../../scripts/bench/raw-client.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../src/kafka-protocol/api.ts';
@@ -24,7 +24,7 @@ const CODECS = {
   zstd: CompressionTypes.ZSTD,
 } as const;
 
-/** A batch of an idempotent producer and the offset that it got: sent again, it must get it again. */
+/** An idempotent batch and its offset. A retry must return the same offset. */
 export interface SentBatch {
   readonly topic: string;
   readonly batch: string;
@@ -55,7 +55,7 @@ export async function writeFirst(kafka: Kafka, port: number): Promise<SentBatch>
   }));
   await admin.createTopics({ topics, waitForLeaders: true });
   await admin.deleteTopics({ topics: ['deleted'] });
-  // kafkajs knows no defaults of the whole cluster.
+  // kafkajs cannot set cluster-wide defaults.
   const configs = [{ name: 'log.retention.ms', configOperation: 0, value: '-1' }];
   const resources = [{ resourceType: ConfigResourceTypes.BROKER, resourceName: '', configs }];
   const { responses } = await ask(port, incrementalAlterConfigsApi, 0, { resources, validateOnly: false });
@@ -68,7 +68,7 @@ export async function writeFirst(kafka: Kafka, port: number): Promise<SentBatch>
   return sendIdempotent(port, 'zstd');
 }
 
-/** After a restart, so that some of it is in checkpoints and this in the WAL. */
+/** Called after a restart, so that the earlier data is in checkpoints and this data in the WAL. */
 export async function writeLast(kafka: Kafka, port: number): Promise<void> {
   const admin = kafka.admin();
   await admin.connect();
@@ -78,9 +78,9 @@ export async function writeLast(kafka: Kafka, port: number): Promise<void> {
   await admin.disconnect();
 }
 
-/** kafkajs commits no metadata. */
+/** Sends a raw OffsetCommit, because kafkajs cannot commit metadata. */
 async function commit(admin: Admin, port: number, name: string, offsets: readonly number[]): Promise<void> {
-  // From then on there is a coordinator.
+  // Ensures that the coordinator exists.
   await admin.fetchOffsets({ groupId: 'readers' });
   const partitions = offsets.map((committedOffset, partitionIndex) => ({
     partitionIndex,
@@ -120,7 +120,7 @@ async function send(kafka: Kafka, topic: string, from: number, to: number): Prom
   await producer.disconnect();
 }
 
-/** A batch with leader epoch 0 counts as one of kafkajs. */
+/** Leader epoch 0 marks a batch as coming from kafkajs. */
 export async function sendIdempotent(port: number, topic: string, leaderEpoch = -1): Promise<SentBatch> {
   const request = { transactionalId: null, transactionTimeoutMs: 60_000 };
   const { producerId, producerEpoch } = await ask(port, initProducerIdApi, 1, request);
@@ -131,7 +131,7 @@ export async function sendIdempotent(port: number, topic: string, leaderEpoch = 
   return { topic, batch, offset: await sendBatch(port, { topic, batch }) };
 }
 
-/** The offset that it gets. */
+/** Returns the batch's base offset. */
 export async function sendBatch(port: number, { topic, batch }: Omit<SentBatch, 'offset'>): Promise<number> {
   const partitionData = [{ index: 0, records: Buffer.from(batch, 'base64') }];
   const answer = await ask(port, produceApi, PRODUCE_VERSION, {
@@ -202,7 +202,7 @@ async function readRecords(kafka: Kafka, topics: KnownData['topics']): Promise<v
         const texts = Object.entries(headers ?? {}).map(([name, header]) => [name, `${header}`]);
         const record = [offset, timestamp, key?.toString() ?? null, value?.toString() ?? null] as const;
         const { records, end } = topics[topic]!.partitions[partition]!;
-        // How far compaction has come is a matter of time.
+        // Compaction progress depends on timing, so keep only the last record of each key.
         const isCompacted = topics[topic]!.configs['cleanup.policy'] === 'compact';
         const older = isCompacted ? records.findIndex(([, , other]) => other === record[2]) : -1;
         if (older >= 0) records.splice(older, 1);

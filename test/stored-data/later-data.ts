@@ -8,7 +8,7 @@ import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/descr
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 
-/** Feature levels from which on there are these. */
+/** The feature level that introduced each kind of data. */
 export const SINCE = {
   bucket: 5,
   security: 6,
@@ -104,7 +104,7 @@ async function transact(kafka: Kafka, transactionalId: string): Promise<void> {
   await producer.disconnect();
 }
 
-/** Their producers start again, which aborts what they left open. */
+/** Restarts the producers, which aborts their open transactions. */
 export async function endTransactions(kafka: Kafka): Promise<void> {
   for (const transactionalId of ['first', 'last']) {
     const producer = kafka.producer({ ...PRODUCER, transactionalId, retry: { retries: 20 } });
@@ -118,7 +118,7 @@ export async function endTransactions(kafka: Kafka): Promise<void> {
   await producer.disconnect();
 }
 
-/** Users, ACLs and quotas, one a line. */
+/** Users, ACLs and quotas, one per line. */
 export async function readSecurity(port: number): Promise<string[]> {
   const { results } = await ask(port, describeUserScramCredentialsApi, 0, { users: null });
   const { entries } = await ask(port, describeClientQuotasApi, 1, { components: [], strict: false });

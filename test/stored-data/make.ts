@@ -1,7 +1,7 @@
 /**
- * `npx tsx test/stored-data/make.ts BUILD LEVEL`: lets the broker that is built in the directory BUILD, whose highest
- * feature level is LEVEL, store known data, and keeps it here. version-LEVEL.br is its data directory after kill -9,
- * .bucket its backup and tiered records, .json what clients read from it. stored-data.test.ts opens them.
+ * `npx tsx test/stored-data/make.ts BUILD LEVEL` makes fixtures for stored-data.test.ts with the broker built in the
+ * directory BUILD, whose highest feature level is LEVEL. version-LEVEL.br is its data directory after kill -9, .bucket
+ * is its backup and tiered records, and .json is what clients read from it.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from 
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
-/** For copies into the bucket, and compaction. */
+/** The time allowed for uploads and compaction. */
 const HOUSEKEEPING_MS = 3_000;
 const build = process.argv[2];
 const level = Number(process.argv[3]);
@@ -130,6 +130,6 @@ if (level >= SINCE.transactions) await endTransactions(kafka);
 const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 await end(third, 'SIGKILL');
-// A record a line.
+// One record per line.
 writeFileSync(`${name}.json`, `${JSON.stringify({ sent, digested, data, security }).replaceAll('],["', '],\n["')}\n`);
 rmSync(directory, { recursive: true });

@@ -1,4 +1,4 @@
-/** What an older version stored opens whole: one version a file, made by make.ts. */
+/** Data stored by older versions must open without loss. make.ts creates the fixtures for each version. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ const SECURED = {
 const logLevel = kafkajs.logLevel.NOTHING;
 const clientOf = ({ bootstrap }: TestCluster) => new kafkajs.Kafka({ brokers: bootstrap, logLevel });
 
-/** The end of transactions that were open takes offsets, unless a restore ended them. */
+/** Ignores the offsets taken by ending open transactions, which differ if a restore ended them. */
 function comparable({ topics: { transactions, ...topics }, ...rest }: KnownData) {
   return { ...rest, topics, transactions: transactions?.partitions[0]?.records.slice(0, -1) };
 }
@@ -75,12 +75,12 @@ describe.each(levels)('version %i', (level) => {
     await user.disconnect();
   }
 
-  test('everything is there, before and after the feature level is raised', async () => {
+  test('all data is readable before and after the feature level is raised', async () => {
     const { cluster } = await start((directory) => unpackDirectory(stored('br'), directory));
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
     const port = cluster.kafkaPort(1);
-    // The producer did not hear of it and sends it again.
+    // A retry, as after a lost acknowledgement.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
     expect(
       (await withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, raiseFeatureLevel)).now,
@@ -92,7 +92,7 @@ describe.each(levels)('version %i', (level) => {
   });
 
   if (level < SINCE.bucket) return;
-  test('everything comes back from its backup', async () => {
+  test('all data is restored from its backup', async () => {
     const { cluster, bucket } = await start();
     await runFlotilla(cluster, 'restore', '--from', bucket, '--replication-factor', '1');
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));

@@ -1,4 +1,4 @@
-/** A broker as a process of its own, which a test can stop and kill. */
+/** A broker in a child process, which a test can stop and kill. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** A bucket in memory as partitions read it, and uploads into it without anybody who does them in the background. */
+/** An in-memory bucket for partitions to read. Tests upload to it explicitly. */
 import type { LogRead } from '../../src/broker/partition/log/segmented-log.ts';
 import { storedMaxTimestampMs } from '../../src/broker/partition/log/stored-batch.ts';
 import { encodeTierCommand } from '../../src/broker/partition/partition-command.ts';
@@ -11,15 +11,15 @@ import { type PartitionFixture, type StoredBatch, splitBatches } from './partiti
 
 export class FakeBucket implements ColdReader {
   readonly objects = new Map<string, readonly StoredBatch[]>();
-  /** Offsets that were asked for before they were read. */
+  /** The offsets that were prefetched. */
   readonly prepared: number[] = [];
   isAway = false;
   reads = 0;
-  /** Called before an object is looked for. */
+  /** Called before each object lookup. */
   onRead: () => Promise<void> | void = () => undefined;
   #uploads = 0;
 
-  /** Names whole batches, `next` being where the last of them ends, as an extent of `term`. */
+  /** Stores whole batches as an extent of `term`. */
   put(log: Pick<ColdLog, 'topicId' | 'partition'>, batches: readonly StoredBatch[], term: number): TieredExtent {
     const times = batches.map(({ bytes }) => storedMaxTimestampMs(bytes, 0));
     const extent: TieredExtent = {
@@ -83,7 +83,7 @@ export class FakeBucket implements ColdReader {
 
 export const ORDERS = { topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 3 };
 
-/** Copies the next records that are not in the bucket, up to `to` or the end of the batch that holds it. False: there are none. */
+/** Uploads the next untiered records, up to `to` or the end of its batch. Returns false if there are none. */
 export async function tierUp(
   fixture: PartitionFixture,
   bucket: FakeBucket,

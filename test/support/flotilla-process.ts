@@ -4,7 +4,7 @@ import type { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
 
 const TIMEOUT_MS = 120_000;
 
-/** Runs the built `flotilla` against a cluster of real processes. `output` includes what it said went wrong. */
+/** Runs the built `flotilla` against a cluster of real processes. `output` includes its error messages. */
 export function flotillaProcess(
   { options, bootstrap }: Pick<ChaosCluster, 'options' | 'bootstrap'>,
   args: readonly string[],

@@ -1,4 +1,4 @@
-/** kafkajs has gzip only and takes the other codecs from whoever uses it. Imported for what it does. */
+/** Imported for its side effect: registers the codecs that kafkajs lacks, which is all but gzip. */
 import { compress as zstdCompress, decompress as zstdDecompress } from '@cloudpss/zstd';
 import kafkajs from 'kafkajs';
 import SnappyCodec from 'kafkajs-snappy';

@@ -1,4 +1,4 @@
-/** What query engines do to a table when somebody deletes rows: by files of deletes, or by writing data files anew. */
+/** Deletes rows from a table as query engines do: with delete files, or by rewriting data files. */
 
 import { AvroFileWriter } from '../../src/iceberg/avro-file.ts';
 import { list, optional, record, required } from '../../src/iceberg/avro-schema.ts';
@@ -31,7 +31,7 @@ interface Deletes {
   readonly file: Uint8Array;
   readonly rows: number;
   readonly equalityIds?: readonly number[];
-  /** Of the table's partition spec. */
+  /** The partition value. */
   readonly day: number;
 }
 
@@ -50,7 +50,7 @@ export class OtherEngine {
     this.#machine = machine;
   }
 
-  /** Rows by their places in a data file. */
+  /** Commits position deletes for a data file. */
   deletePlaces(path: string, places: readonly number[], day = 10): Promise<void> {
     const writer = new ParquetWriter(PLACE_COLUMNS, {
       compression: pageCompression,
@@ -65,7 +65,7 @@ export class OtherEngine {
     return this.#addDeletes({ content: 1, file: contentOf(writer), rows: places.length, day });
   }
 
-  /** All rows of a day that have one of these offsets by now. */
+  /** Commits equality deletes for the day's existing rows with these offsets. */
   deleteOffsets(offsets: readonly number[], day = 10): Promise<void> {
     const columns = [{ id: 2, name: 'offset', required: true, type: 'long' }] as const;
     const writer = new ParquetWriter(columns, { compression: pageCompression, sortedBy: [], metadata: new Map() });
@@ -76,7 +76,7 @@ export class OtherEngine {
     return this.#addDeletes({ content: 2, file: contentOf(writer), rows: offsets.length, equalityIds: [2], day });
   }
 
-  /** As a query does it that writes the rest of the file anew, and as a compaction that applies deletes. */
+  /** Replaces a data file, as a copy-on-write delete or a compaction does. */
   async replace(path: string, by: readonly DataFile[]): Promise<void> {
     const table = await this.#load();
     const before = (await manifestsOf(table))!;
@@ -158,7 +158,7 @@ export class OtherEngine {
     const growth = { records: 0, dataFiles: 0, filesSize: 0 };
     const content = { id, operation: 'overwrite', ...manifests, growth, summary: {} } as const;
     const snapshot = await writeSnapshot(table, content, this.#machine);
-    // What only this broker writes.
+    // Drop the summary fields that only Flotilla writes.
     const change = mainChange(table, { ...snapshot, summary: { operation: 'overwrite' } });
     assert(typeof (await this.#catalog.commit(table, change)) === 'object', 'Nobody else commits now');
   }

@@ -3,10 +3,10 @@ import { decompressPage } from '../../src/modules/lake/export/encoding/page-code
 import { liveFiles } from '../../src/modules/lake/export/live-files.ts';
 import { ParquetReader } from '../../src/parquet/parquet-reader.ts';
 
-/** Nothing here keeps others waiting. */
+/** These reads need not yield to the event loop. */
 const TIMERS = { soon: queueMicrotask, after: () => ({ cancel() {} }) };
 
-/** The data files of a table, all of which our writer made. */
+/** The data files of a table that only our writer has written. */
 export async function* ownFiles(
   catalog: Catalog,
   identifier: TableIdentifier,

@@ -31,7 +31,6 @@ export interface TestBatch {
   readonly options?: BatchOptions;
 }
 
-/** A batch of `records` records whose values have `valueBytes` bytes. */
 export function testBatch(batch: TestBatch = {}): Uint8Array {
   const { records = 1, valueBytes = 20, timestampMs = 1_000, options = {} } = batch;
   return encodeRecordBatch(
@@ -85,7 +84,7 @@ export class PartitionFixture {
   readonly platter: SimulatedDisk;
   readonly options: FixtureOptions;
   settings: LogSettings;
-  /** What new records and commands are stamped with. */
+  /** The timestamp for new records and commands. */
   stampMs: (clock: Clock) => number | undefined = (clock) => Math.round(clock.wallMs());
   failures: Error[] = [];
   damages: PartitionDamageError[] = [];
@@ -99,7 +98,7 @@ export class PartitionFixture {
     this.settings = { segmentBytes: 1 << 30, segmentMs: 2 ** 40, indexIntervalBytes: 4096, ...options.settings };
   }
 
-  /** Compacts the files as far as commands say; false if that has to begin anew. */
+  /** Runs the compaction that applied commands call for. Returns false if it has to start over. */
   async compact(tableBytes = 100_000): Promise<boolean> {
     return (await this.tryToCompact({ tableBytes })).kind === 'done';
   }
@@ -133,13 +132,13 @@ export class PartitionFixture {
     return outcome;
   }
 
-  /** A new process on the disk as it is: restores `checkpoint`. */
+  /** Starts a new process on the existing disk, and restores `checkpoint`. */
   async start(checkpoint?: StateCheckpoint): Promise<PartitionStateMachine> {
     await this.time.settle(this.launch(checkpoint));
     return this.machine;
   }
 
-  /** As {@link start}, for who wants to run time himself. */
+  /** Like {@link start}, but the caller advances the simulated time. */
   launch(checkpoint?: StateCheckpoint): Promise<void> {
     const machineTime = this.time.machine();
     this.resources = createPartitionResources({
@@ -168,7 +167,7 @@ export class PartitionFixture {
     return this.machine.apply({ index: logIndex(this.machine.appliedIndex + 1), term: term(entryTerm), payload });
   }
 
-  /** What a backup has of a partition without a coordinator. */
+  /** The state that a backup stores for a partition without a coordinator. */
   capture(): { readonly state: Uint8Array; readonly logStartOffset: number } {
     const { state, logStartOffset } = this.machine.capture();
     if (typeof state === 'function') throw new Error('The state of a coordinator is encoded in steps');

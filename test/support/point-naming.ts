@@ -1,6 +1,6 @@
 import { encodePoint, type Point } from '../../src/modules/remote/backup/point.ts';
 
-/** A point that names some data, without saying whose they are. */
+/** A recovery point that references data objects without assigning them to partitions. */
 export function pointNaming(number: number, keys: readonly string[]): Point {
   return {
     number,

@@ -1,8 +1,9 @@
 import type { Consumer, EachMessagePayload } from 'kafkajs';
 
 /**
- * Runs a consumer that keeps its own positions. When its coordinator moves, kafkajs joins the group again and returns to
- * the last committed offsets, which would look like duplicates in the log. Nothing is filtered, so real ones still show.
+ * Runs a consumer that keeps its own positions. When its coordinator moves, kafkajs rejoins the group and returns to
+ * the last committed offsets, which would look like duplicates in the log. Nothing is filtered, so real duplicates
+ * still show.
  */
 export function readEachOnce(consumer: Consumer, onRecord: (record: EachMessagePayload) => void): Promise<void> {
   const positions = new Map<string, { topic: string; partition: number; offset: string }>();

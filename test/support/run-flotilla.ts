@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 import { createProgram } from '../../src/cli/program.ts';
 
-/** Runs `flotilla` in this process: what it prints, and its exit code. Rejects with what it says went wrong. */
+/** Runs `flotilla` in this process, and returns its output and exit code. Rejects with the command's error. */
 export async function runFlotilla(
   { bootstrap }: { readonly bootstrap: readonly string[] },
   ...args: readonly string[]
@@ -16,12 +16,12 @@ export async function runFlotilla(
     return { output, code: Number(process.exitCode ?? 0) };
   } finally {
     write.mockRestore();
-    // An exit code that says "not done" is not that of the tests.
+    // The command's exit code must not become that of the test process.
     process.exitCode = undefined;
   }
 }
 
-/** What it prints with `--json`. */
+/** Runs `flotilla` with `--json`, and parses its output. */
 export async function flotillaJson<Answer = Record<string, unknown>>(
   cluster: { readonly bootstrap: readonly string[] },
   ...args: readonly string[]

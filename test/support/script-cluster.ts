@@ -41,7 +41,7 @@ export class ScriptCluster {
     throw new Error(`All ports from ${FIRST_PORT} on are claimed by other tests`);
   }
 
-  /** Of the default three brokers. */
+  /** The addresses of the default three brokers. */
   get bootstrap(): string[] {
     return [0, 1, 2].map((index) => `127.0.0.1:${this.port + index}`);
   }

@@ -16,7 +16,7 @@ export class SharingProxy {
   readonly #sockets = new Set<Socket>();
   #upstream: ClientHttp2Session | undefined;
   upstreamConnections = 0;
-  /** The next so many health checks get 502, although the backend is up. */
+  /** The number of upcoming health checks that get 502, although the backend is up. */
   failingChecks = 0;
 
   private constructor(backendPort: number) {

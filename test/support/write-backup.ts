@@ -1,4 +1,4 @@
-/** Writes a point of a backup from brokers that run in this process, without any of the code that keeps backups. */
+/** Writes a recovery point from in-process brokers, independently of the backup leader's code. */
 
 import { encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
@@ -21,7 +21,7 @@ export interface PartitionContent {
   readonly batches: Uint8Array;
 }
 
-/** What the replica of a group would give to a follower that has nothing. */
+/** The snapshot that a replica would send to an empty follower. */
 export async function contentOf(driver: RaftDriver, groupId: GroupId): Promise<PartitionContent> {
   const position = encodeCatchUpPosition({ logEndOffset: 0, lastEpoch: -1 });
   const source = await driver.get(groupId)!.stateMachine.openCatchUp(position);
@@ -43,7 +43,7 @@ export interface WrittenBackup {
   readonly prefix?: string;
   readonly number?: number;
   readonly startedMs: number;
-  /** Of groups that are in the point as they were before. */
+  /** Older contents to store for these groups, in place of their current contents. */
   readonly earlier?: ReadonlyMap<GroupId, PartitionContent>;
 }
 
