@@ -108,7 +108,7 @@ export const BROKER_PROPERTIES = {
     words: ['PLAINTEXT', 'SSL'],
     default: 'PLAINTEXT',
     documentation:
-      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If it requests client certificates, clients with neither one nor http.token get only /healthz and /readyz.',
+      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If the listener requests client certificates, clients with neither a certificate nor http.token get only /healthz and /readyz.',
   }),
   'http.token': secret(
     'Token (`Authorization: Bearer …`) required for all routes except /healthz and /readyz. Never shown.',
@@ -143,7 +143,7 @@ export const BROKER_PROPERTIES = {
   'replaced.directory.id': text({
     allowed: 'a directory.id from meta.properties',
     documentation:
-      'Permanently lost data directory of this node.id that this broker replaces. Needed only if the Raft address has also changed. Safe to leave set.',
+      'Id of the permanently lost data directory that this broker replaces under the same node.id. Needed only if the Raft address has also changed. Safe to leave set.',
     parse: parseDirectoryId,
   }),
   'recovery.lost.directory.ids': text({
@@ -300,7 +300,7 @@ export const BROKER_PROPERTIES = {
     min: 1,
     max: 32_767,
     documentation:
-      'Replication factor of __consumer_offsets, which is created once that many brokers are online. If not set, the number of brokers at creation, up to 3.',
+      'Replication factor of __consumer_offsets. If set, the topic is created once the cluster has that many brokers. If not set, it grows with the cluster, up to 3.',
   }),
   'offsets.retention.minutes': int({
     default: 10_080,

@@ -9,7 +9,7 @@ export const CONNECTION_PROPERTIES = {
       default: 10_000,
       min: 1,
       documentation:
-        'Maximum client connections; further ones are closed immediately. Lowered to fit `ulimit -n`, with a log message at startup. A listener can have its own lower limit.',
+        'Maximum client connections; a further one is closed, or replaces one that is still waiting to be admitted. Lowered to fit `ulimit -n`, with a log message at startup. A listener can have its own lower limit.',
     }),
     'max.connection.creation.rate': int({
       default: NO_LIMIT,
@@ -44,7 +44,7 @@ export const CONNECTION_PROPERTIES = {
     default: 500,
     min: 1,
     documentation:
-      'Maximum connections in a TLS handshake or authentication. Above this, the broker closes the oldest one from the address with the most.',
+      'Maximum connections in a TLS handshake or authentication. Above this, the broker closes the oldest such connection from the address that has the most of them.',
   }),
   'connection.authentication.timeout.ms': int({
     default: 20_000,

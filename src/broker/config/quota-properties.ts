@@ -5,7 +5,8 @@ export const QUOTA_PROPERTIES = {
     default: 11,
     min: 2,
     max: 3600,
-    documentation: 'Number of quota windows. An idle client can burst up to its quota for all windows but one.',
+    documentation:
+      'Number of quota windows. An idle client can use the combined quota of all windows but one in a single burst.',
   }),
   'quota.window.size.seconds': int({
     default: 1,

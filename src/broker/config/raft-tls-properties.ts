@@ -12,7 +12,7 @@ export const RAFT_TLS_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: 'comma-separated host names or addresses',
     documentation:
-      "A certificate for one of these names may authenticate any broker. Others must match the broker's address as registered or in controller.quorum.voters, so a broker that joins or changes address needs this.",
+      "A certificate for one of these names may authenticate any broker. Any other certificate must match the broker's address as registered or in controller.quorum.voters, so a broker that joins or changes address needs this.",
     parse: (value) =>
       value
         .split(',')

@@ -23,7 +23,8 @@ export const TIER_PROPERTIES = {
   'remote.log.manager.fetch.max.bytes.per.second': long({
     default: 2n ** 63n - 1n,
     min: 1024,
-    documentation: 'Maximum average rate at which a broker reads from the bucket for consumers and restores.',
+    documentation:
+      'Maximum average rate at which a broker reads from the bucket for consumers and, separately, for restores.',
   }),
   'remote.fetch.max.wait.ms': int({
     default: 500,

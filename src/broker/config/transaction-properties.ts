@@ -39,6 +39,6 @@ export const TRANSACTION_PROPERTIES = {
     min: 1,
     max: 32_767,
     documentation:
-      'Replication factor of __transaction_state, which is created once that many brokers are online. If not set, the number of brokers at creation, up to 3.',
+      'Replication factor of __transaction_state. If set, the topic is created once the cluster has that many brokers. If not set, it grows with the cluster, up to 3.',
   }),
 };

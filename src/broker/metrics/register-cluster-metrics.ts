@@ -80,7 +80,7 @@ function registerTime(registry: Registry, { time }: MetricSources): void {
     registry,
     {
       name: 'cluster_time_disagreement_seconds',
-      help: 'Time for which no majority of metadata voters has had known, agreeing clocks; otherwise 0. Time-based deletion is paused meanwhile',
+      help: 'How long no majority of metadata voters has been known to agree on the time; 0 while a majority agrees. Time-based deletion is paused meanwhile',
       watch: 'above 0 for minutes',
     },
     () => time.disagreementMs() * SECONDS_PER_MS,

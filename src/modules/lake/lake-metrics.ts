@@ -58,7 +58,7 @@ function registerProgress(registry: Registry, { enabled, exports }: ExportedTabl
   gauge(
     describe(
       'offload_lag_records',
-      'Records not yet exported, or not known to be while the table is unreadable',
+      'Records not yet exported; while the table is unreadable, records not known to be exported',
       'rising for hours: the export cannot keep up with producers',
     ),
     ({ lagRecords }) => lagRecords,
