@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';
 import type { ConfigDefinition } from '../src/broker/config/config-definition.ts';
-import { OWN_CONFIGS } from '../src/broker/config/own-configs.ts';
+import { PER_BROKER_CONFIGS } from '../src/broker/config/per-broker-configs.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
 
@@ -19,7 +19,7 @@ export function configurationPage(): string {
       definition.documentation,
     ]),
   );
-  const ownRows = Object.entries(OWN_CONFIGS).map(([name, { allowed, documentation }]) =>
+  const ownRows = Object.entries(PER_BROKER_CONFIGS).map(([name, { allowed, documentation }]) =>
     row([code(name), allowed, documentation]),
   );
   const topicRows = Object.entries(TOPIC_CONFIGS)

@@ -44,7 +44,7 @@ for (const count of [10, 10_000]) {
     acls: () => acls,
     superUsers: new Set(['User:admin']),
     superUserListeners: undefined,
-    allowsUnnamed: false,
+    allowsIfNoAcl: false,
   });
   const clients = [1, 2].map((user): Client => ({ principal: `User:${user}`, clientHost: '10.0.0.1', listener: 'A' }));
   // As in real requests, equal names are distinct string objects.

@@ -60,7 +60,7 @@ export class BrokerProcess {
   }
 
   /** True if the last process was killed or crashed, rather than stopped by cluster.sh. */
-  endedUnasked(): boolean {
+  exitedUnexpectedly(): boolean {
     return this.#recorded() !== undefined && this.live() === undefined;
   }
 

@@ -92,7 +92,7 @@ export class ClusterFiles {
   /** Computes the cluster's configuration for this start, without writing anything. */
   static plan(
     environment: NodeJS.ProcessEnv,
-    wish: {
+    request: {
       nodes: number | undefined;
       properties: Readonly<Record<string, string>>;
       secure?: boolean;
@@ -100,24 +100,24 @@ export class ClusterFiles {
     },
   ): ClusterFiles {
     const existing = ClusterFiles.find(environment);
-    if (existing !== undefined && wish.nodes !== undefined && wish.nodes < existing.nodes && !wish.mayShrink) {
+    if (existing !== undefined && request.nodes !== undefined && request.nodes < existing.nodes && !request.mayShrink) {
       throw new ClusterError(
         `The cluster in ${existing.directory} has ${existing.nodes} brokers. To shrink it, keep it running and first remove the highest-numbered brokers with flotilla decommission; ./cluster.sh wipe deletes it with its data`,
       );
     }
-    if (existing !== undefined && wish.secure === true && existing.secure === undefined) {
+    if (existing !== undefined && request.secure === true && existing.secure === undefined) {
       throw new ClusterError(
         `The cluster in ${existing.directory} was created without --secure, so it has no users; ./cluster.sh wipe deletes it with its data`,
       );
     }
     return new ClusterFiles(ClusterFiles.directoryOf(environment), {
-      secure: existing === undefined ? wish.secure === true : existing.secure !== undefined,
-      nodes: wish.nodes ?? existing?.nodes ?? NODES_DEFAULT,
+      secure: existing === undefined ? request.secure === true : existing.secure !== undefined,
+      nodes: request.nodes ?? existing?.nodes ?? NODES_DEFAULT,
       ...(existing === undefined ? {} : { firstNodes: existing.#firstNodes }),
       port: existing?.port ?? portIn(environment) ?? LOCAL_PORT_DEFAULT,
       properties: {
-        ...(existing === undefined && wish.secure ? secureProperties() : existing?.properties),
-        ...wish.properties,
+        ...(existing === undefined && request.secure ? secureProperties() : existing?.properties),
+        ...request.properties,
       },
     });
   }

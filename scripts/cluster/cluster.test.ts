@@ -141,16 +141,16 @@ describe('BrokerProcess', () => {
     const files = plan(1);
     files.write();
     const broker = new BrokerProcess(files, 1);
-    expect(broker.endedUnasked()).toBe(false);
+    expect(broker.exitedUnexpectedly()).toBe(false);
     const identity = inspectProcess(process.pid)?.identity as string;
     writeFileSync(files.pidFile(1), identity);
     expect(broker.live()?.pid).toBe(process.pid);
     writeFileSync(files.pidFile(1), identity.replace(/^\d+ \S+/, `${process.pid} 12345`));
     expect(broker.live()).toBeUndefined();
-    expect(broker.endedUnasked()).toBe(true);
+    expect(broker.exitedUnexpectedly()).toBe(true);
     expect(() => broker.signal('SIGKILL')).toThrow('Broker 1 is not running');
     broker.forget();
-    expect(broker.endedUnasked()).toBe(false);
+    expect(broker.exitedUnexpectedly()).toBe(false);
   });
 
   it('detects whether a process is running, paused or gone', async () => {

@@ -34,9 +34,9 @@ export async function start(options: {
   const begin = performance.now();
   if (isInPackage(process.env, REPOSITORY)) await leavePackage();
   const retired = await retiredBrokers(options.nodes);
-  const wish = { ...options, mayShrink: retired.length > 0 };
-  const before = ClusterFiles.plan(process.env, { ...wish, properties: {} });
-  const files = ClusterFiles.plan(process.env, wish);
+  const request = { ...options, mayShrink: retired.length > 0 };
+  const before = ClusterFiles.plan(process.env, { ...request, properties: {} });
+  const files = ClusterFiles.plan(process.env, request);
   const all = files.ids.map((id) => new BrokerProcess(files, id));
   const paused = all.filter((broker) => broker.live()?.stopped === true);
   if (paused.length > 0) {
@@ -47,7 +47,7 @@ export async function start(options: {
     throw new ClusterError('Properties cannot be changed while brokers are running; stop them first');
   }
   for (const broker of missing) await broker.checkFree();
-  if (missing.length > 0 || wish.mayShrink) files.write();
+  if (missing.length > 0 || request.mayShrink) files.write();
   for (const id of retired) print(`Broker ${id} has left the cluster; ${files.brokerDirectory(id)} can be deleted`);
   try {
     await startBrokers(missing);
@@ -118,7 +118,7 @@ export async function restart(id: number): Promise<void> {
     );
   }
   const state = hasQuorum(files)
-    ? await waitForWhatCanBe(broker, files)
+    ? await waitUntilReadyOrBlocked(broker, files)
     : 'accepts connections, and is waiting for a quorum';
   progress('');
   print(`Broker ${id} ${state} ${style('dim', `(${seconds(performance.now() - begin)})`)}`);
@@ -133,7 +133,7 @@ async function leavePackage(): Promise<void> {
 }
 
 /** Waits until the broker is ready, or is blocked only by brokers that are not running. Returns its state as text. */
-async function waitForWhatCanBe(broker: BrokerProcess, files: ClusterFiles): Promise<string> {
+async function waitUntilReadyOrBlocked(broker: BrokerProcess, files: ClusterFiles): Promise<string> {
   let leaderlessSince: number | undefined;
   let last: BrokerStatus | undefined;
   const settled = await broker.waitFor(async () => {

@@ -56,7 +56,7 @@ async function rowOf(files: ClusterFiles, id: number): Promise<BrokerRow> {
   const live = broker.live();
   const answer = live === undefined || live.stopped ? undefined : await broker.status();
   const state = (): State => {
-    if (live === undefined) return broker.endedUnasked() ? 'dead' : 'stopped';
+    if (live === undefined) return broker.exitedUnexpectedly() ? 'dead' : 'stopped';
     if (live.stopped) return 'paused';
     return answer?.ready === true ? 'ready' : 'starting';
   };

@@ -7,7 +7,7 @@ import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
 import { print, printError, progress } from './terminal.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /**
  * Reports the progress of a cluster or topic restore, and resolves when all replicas have their records. Once clients
@@ -37,7 +37,7 @@ export async function untilRestored(client: KafkaClient, json: boolean, topic?: 
     const isAway = ({ replicas, problem }: Left): boolean => replicas === undefined && problem !== undefined;
     if (isServing === true && brokers.every((broker) => broker.replicas === 0 || isAway(broker))) break;
     said = text;
-    await sleep(nodeTimers, LOOK_MS);
+    await sleep(nodeTimers, POLL_MS);
   }
   progress('');
 }

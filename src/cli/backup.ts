@@ -111,7 +111,7 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
   if (options.json) print(JSON.stringify(answer));
   else {
     print(
-      `Recovery point: ${recoveryPointAgeMs === undefined ? 'unknown' : `${Math.ceil(recoveryPointAgeMs / 1000)} s`}`,
+      `Recovery point age: ${recoveryPointAgeMs === undefined ? 'unknown' : `${Math.ceil(recoveryPointAgeMs / 1000)} s`}`,
     );
     if (point === undefined)
       print(problem === undefined ? `There is no recovery point yet in ${address}` : `Location: ${address}`);
@@ -186,7 +186,7 @@ const TOPIC_COLUMNS: readonly Column<BackedUpTopic>[] = [
 const DELETED_COLUMNS: readonly Column<RestorableTopic>[] = [
   ...TOPIC_COLUMNS,
   { title: 'DELETED AFTER', text: ({ startedMs }) => timeOf(startedMs) },
-  { title: 'COMES BACK WITH', text: restoreCommand },
+  { title: 'RESTORE WITH', text: restoreCommand },
 ];
 
 async function topics(client: KafkaClient, { json }: Shown): Promise<void> {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { bufferOf } from '../client/bytes-as-text.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { ISOLATION_LEVELS, type Isolation, type Place, requireOffsets } from '../client/list-offsets.ts';
+import { ISOLATION_LEVELS, type Isolation, type OffsetSpec, requireOffsets } from '../client/list-offsets.ts';
 import type { ReadRange } from '../client/read-partitions.ts';
 import { partitionsOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
@@ -15,7 +15,7 @@ import { recordToJson } from './record-json.ts';
 import { recordLine } from './record-line.ts';
 import { hint, isTerminal, printableLines, printError } from './terminal.ts';
 
-type Bound = Place | { readonly offset: number };
+type Bound = OffsetSpec | { readonly offset: number };
 
 interface ConsumeOptions extends ConnectionOptions {
   readonly from?: Bound;
@@ -103,7 +103,7 @@ async function rangesOf(
   partitions: readonly TopicPartition[],
   { follow, from = follow ? 'latest' : 'earliest', until = 'latest', last, isolation }: ConsumeOptions,
 ): Promise<ReadRange[]> {
-  const ask = (place: Place): Promise<number[]> => requireOffsets(client, partitions, place, { isolation });
+  const ask = (place: OffsetSpec): Promise<number[]> => requireOffsets(client, partitions, place, { isolation });
   const [earliest, latest] = await Promise.all([ask('earliest'), ask('latest')]);
   const offsetsOf = async (bound: Bound): Promise<number[]> => {
     if (typeof bound === 'string') return { earliest, latest }[bound];

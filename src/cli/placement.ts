@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import { type BrokerPlacement, PLACEMENT } from '../admin-api/placement.ts';
 import { alterConfigs } from '../client/configs.ts';
-import { isRefusal, type KafkaClient } from '../client/kafka-client.ts';
+import { isFinalError, type KafkaClient } from '../client/kafka-client.ts';
 import { areMoving, startMoves } from '../client/move-partitions.ts';
 import { runCommand } from '../client/run-command.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
@@ -16,7 +16,7 @@ import { brokerList, wholeNumber } from './option-values.ts';
 import { brokers, print, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const SPACE_CHECK_MS = 2_000;
 
 export function addPlacementCommands(program: Command, cluster: Command): void {
@@ -89,7 +89,7 @@ async function decommission(client: KafkaClient, id: number): Promise<void> {
       await unregister(client, id);
       return undefined;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isFinalError(error)) throw error;
       return { waitsFor: `Broker ${id} is being unregistered`, obstacle: (error as Error).message };
     }
   });
@@ -144,7 +144,7 @@ async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefi
       if (obstacle === undefined) unhinderedMs = nowMs;
       else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(obstacle);
       progress(pending.waitsFor);
-      await sleep(nodeTimers, LOOK_MS);
+      await sleep(nodeTimers, POLL_MS);
     }
   } finally {
     progress('');

@@ -30,9 +30,9 @@ export interface RestoreTopicOptions {
 export async function restoreTopic(client: KafkaClient, options: RestoreTopicOptions): Promise<void> {
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
-  const wish = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
+  const request = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
   if (!json) progress('Checking the backup');
-  const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, wish);
+  const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, request);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);

@@ -81,9 +81,17 @@ export function addRestoreCommand(program: Command): void {
 async function restore(client: KafkaClient, options: Options & { readonly from: string }): Promise<void> {
   const { from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, takeOver, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
-  const wish = { from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged, takesOver: takeOver };
+  const request = {
+    from,
+    clusterId,
+    asOfMs,
+    point: options.point,
+    replicationFactor,
+    skipDamaged,
+    takesOver: takeOver,
+  };
   if (!json) progress('Checking the backup');
-  const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, wish);
+  const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, request);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found);

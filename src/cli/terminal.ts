@@ -7,19 +7,19 @@ export const isTerminal = process.stdout.isTTY === true;
 const hasColor = isTerminal && process.env.NO_COLOR === undefined;
 
 /** A colour sequence, or any control character but line feed and tab. */
-const STEERING = /[^\P{Cc}\n\t](?:\[\d+m)?/gu;
+const CONTROL_SEQUENCE = /[^\P{Cc}\n\t](?:\[\d+m)?/gu;
 /** The escape sequences produced by {@link style}. No others reach the terminal. */
 const ownSequences = new Set<string>();
 
 export function style(format: Style, text: string): string {
   if (!hasColor) return text;
-  for (const sequence of styleText(format, ' ').match(STEERING) ?? []) ownSequences.add(sequence);
+  for (const sequence of styleText(format, ' ').match(CONTROL_SEQUENCE) ?? []) ownSequences.add(sequence);
   return styleText(format, text);
 }
 
 /** Escapes control characters. All output passes through here, and JSON keeps its value. */
 export function printableLines(text: string): string {
-  return text.replace(STEERING, (found) => {
+  return text.replace(CONTROL_SEQUENCE, (found) => {
     if (ownSequences.has(found)) return found;
     // JSON.stringify does not escape DEL and the C1 controls, so their escapes must be valid in a JSON string.
     return found < ' ' ? printable(found) : printable(found).replace('\\x', '\\u00');

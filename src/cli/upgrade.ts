@@ -19,9 +19,9 @@ interface UpgradeOptions extends ConnectionOptions {
   readonly wait: number;
 }
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Short, because restarting brokers do not respond. */
-const LOOK_TIMEOUT_S = 5;
+const POLL_TIMEOUT_S = 5;
 
 export function addUpgradeCommand(program: Command): void {
   addConnectionOptions(
@@ -49,7 +49,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
   }
   const command = options.restartCommand ?? (await clusterShCommand(brokers.map(({ port }) => port)));
   // Bootstrap from all brokers, since any of them may be restarting.
-  const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, LOOK_TIMEOUT_S) };
+  const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, POLL_TIMEOUT_S) };
   await withClient(everywhere, async (client) => {
     const restarted = await upgradeBrokers({
       version: options.all ? undefined : VERSION,
@@ -57,7 +57,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       restart: (broker) => restartBroker(command, broker),
       say: print,
       nowMs: () => nodeClock.monotonicMs(),
-      pause: () => sleep(nodeTimers, LOOK_MS),
+      pause: () => sleep(nodeTimers, POLL_MS),
       waitMs: options.wait * 1000,
     });
     if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them anyway, pass --all`);

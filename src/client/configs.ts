@@ -2,7 +2,7 @@ import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { noEffectNoteIn } from '../kafka-protocol/config-note.ts';
 import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
 import { incrementalAlterConfigsApi } from '../kafka-protocol/messages/incremental-alter-configs.ts';
-import type { KafkaClient, Question } from './kafka-client.ts';
+import type { ClientRequest, KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 
 export interface ConfigResource {
@@ -82,7 +82,7 @@ export function expectKnownConfigs(known: readonly Config[], changes: readonly C
 async function askAbout<A extends AnyApi>(
   client: KafkaClient,
   { kind, name }: ConfigResource,
-  question: Question<A>,
+  question: ClientRequest<A>,
 ): Promise<DecodedResponseOf<A>> {
   if (kind === 'topic' || name === '') return client.ask(question);
   const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);

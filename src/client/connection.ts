@@ -14,7 +14,7 @@ const SILENCE_MAX_MS = 90_000;
 /** Shared instances: a simulation closes thousands of connections, and stack traces would dominate the cost. */
 export const CLOSED = new Error('The broker closed the connection');
 const CLOSED_HERE = new Error('The client closed the connection');
-export const NO_ANSWER = new Error('The request timed out');
+export const TIMED_OUT = new Error('The request timed out');
 
 export function isConnectionRefused(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
@@ -95,7 +95,7 @@ export class Connection {
     return new Promise((resolve, reject) => {
       if (timeoutMs === undefined) return this.send(api, version, body, resolve, reject);
       const timer = this.#options.timers.after(timeoutMs, () => {
-        reject(NO_ANSWER);
+        reject(TIMED_OUT);
         this.close();
       });
       const done = (response: DecodedResponseOf<A>): void => {

@@ -5,7 +5,7 @@
 
 import type { Finding } from '../admin-api/finding.ts';
 import { advise, bySeverity, hasTrait } from '../admin-api/finding.ts';
-import { isRefusal, type KafkaClient } from './kafka-client.ts';
+import { isFinalError, type KafkaClient } from './kafka-client.ts';
 import { type Visit, visitBrokers } from './visit-brokers.ts';
 
 export interface Diagnosis {
@@ -17,10 +17,10 @@ export interface Diagnosis {
 
 export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
   const metadata = await client.metadata([]).catch((error: Error) => {
-    if (isRefusal(error)) throw error;
+    if (isFinalError(error)) throw error;
     return error;
   });
-  if (metadata instanceof Error) return { brokers: [], problems: [nobodyAnswers(metadata.message)] };
+  if (metadata instanceof Error) return { brokers: [], problems: [noBrokerResponds(metadata.message)] };
   const visits = await visitBrokers(client, metadata.brokers);
   const listed = new Set(metadata.brokers.map(({ nodeId }) => nodeId));
   const present = visits.filter(({ id, failure }) => failure === undefined || listed.has(id));
@@ -85,7 +85,7 @@ function causeOf({ failure, outage }: Visit): string {
   return `It cannot be reached from here: ${failure}`;
 }
 
-function nobodyAnswers(failure: string): Finding {
+function noBrokerResponds(failure: string): Finding {
   return {
     code: 'no-answer',
     severity: 'critical',

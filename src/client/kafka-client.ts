@@ -38,7 +38,7 @@ export type Metadata = DecodedResponseOf<typeof metadataApi>;
 
 const RETRY_MS = 100;
 /** After this long without a response, a lookup is also sent to the next broker. */
-const SECOND_OPINION_MS = 1_000;
+const HEDGE_DELAY_MS = 1_000;
 /** Keeps one unresponsive broker from using up the whole timeout. */
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Long, because brokers delay the response to a failed authentication. */
@@ -50,7 +50,7 @@ const RENEWAL_SHARE = 0.8;
  * A request. `maxVersion` is the newest version that `body` fits. `codeOf` extracts the error code that decides whether
  * to retry.
  */
-export interface Question<A extends AnyApi> {
+export interface ClientRequest<A extends AnyApi> {
   readonly api: A;
   readonly body: EncodableRequestOf<A>;
   readonly maxVersion?: number;
@@ -98,7 +98,7 @@ export class KafkaClient {
   }
 
   /** Sends to any broker, starting with the one that responded last. */
-  async ask<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
+  async ask<A extends AnyApi>(question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     const servers = this.#serversInTurn();
     let asked: Endpoint | undefined;
     const response = await this.#retry(question, async (attempt) => {
@@ -117,14 +117,14 @@ export class KafkaClient {
     return metadata;
   }
 
-  askController<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
+  askController<A extends AnyApi>(question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
       const { brokers, controllerId } = await this.metadata([]);
       return brokers.find(({ nodeId }) => nodeId === controllerId);
     });
   }
 
-  askBroker<A extends AnyApi>(id: number, question: Question<A>): Promise<DecodedResponseOf<A>> {
+  askBroker<A extends AnyApi>(id: number, question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async (attempt) => {
       const known = (): Endpoint | undefined => this.#brokers.find(({ nodeId }) => nodeId === id);
       if (attempt > 0 || known() === undefined) await this.metadata([]);
@@ -132,7 +132,11 @@ export class KafkaClient {
     });
   }
 
-  askLeader<A extends AnyApi>(topic: string, partition: number, question: Question<A>): Promise<DecodedResponseOf<A>> {
+  askLeader<A extends AnyApi>(
+    topic: string,
+    partition: number,
+    question: ClientRequest<A>,
+  ): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
       const { brokers, topics } = await this.metadata([topic]);
       const [found] = topics;
@@ -145,7 +149,7 @@ export class KafkaClient {
     });
   }
 
-  askCoordinator<A extends AnyApi>(group: string, question: Question<A>): Promise<DecodedResponseOf<A>> {
+  askCoordinator<A extends AnyApi>(group: string, question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
       const found = await this.#lookUp({
         api: findCoordinatorApi,
@@ -163,14 +167,14 @@ export class KafkaClient {
   /** A single attempt, for callers with their own retry logic. */
   async askOnce<A extends AnyApi>(
     endpoint: Endpoint,
-    { api, body, maxVersion = Number.POSITIVE_INFINITY }: Question<A>,
+    { api, body, maxVersion = Number.POSITIVE_INFINITY }: ClientRequest<A>,
     timeoutMs: number,
   ): Promise<DecodedResponseOf<A>> {
     const { connection, versions } = await this.#connect(endpoint, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
     const served = api.isPrivate ? api.versions : versions.get(api.key);
     const version = Math.min(api.versions.max, maxVersion, served?.max ?? -1);
     if (served === undefined || version < Math.max(api.versions.min, served.min)) {
-      throw new UnservedApiError(
+      throw new UnsupportedApiError(
         `The broker at ${addressOf(endpoint)} does not support a compatible version of ${api.name}`,
       );
     }
@@ -199,7 +203,7 @@ export class KafkaClient {
   }
 
   /** Like `ask`, but hedged across brokers so that a frozen one cannot use up the timeout. For reads only. */
-  #lookUp<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
+  #lookUp<A extends AnyApi>(question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     const { timers, timeoutMs } = this.#options;
     const waits: TimerHandle[] = [];
     return new Promise<DecodedResponseOf<A>>((resolve, reject) => {
@@ -210,7 +214,7 @@ export class KafkaClient {
         resolve(response);
       };
       for (const [index, server] of this.#serversInTurn().entries()) {
-        if (index > 0) waits.push(timers.after(index * SECOND_OPINION_MS, () => askToo(server).catch(() => undefined)));
+        if (index > 0) waits.push(timers.after(index * HEDGE_DELAY_MS, () => askToo(server).catch(() => undefined)));
       }
       this.ask(question).then(resolve, reject);
     }).finally(() => {
@@ -219,7 +223,7 @@ export class KafkaClient {
   }
 
   async #retry<A extends AnyApi>(
-    question: Question<A>,
+    question: ClientRequest<A>,
     find: (attempt: number) => Promise<Endpoint | undefined>,
   ): Promise<DecodedResponseOf<A>> {
     const { clock, timeoutMs, bootstrap } = this.#options;
@@ -239,7 +243,7 @@ export class KafkaClient {
           [problem, cause] = [errorName(code), undefined];
         }
       } catch (error) {
-        if (isRefusal(error)) throw error;
+        if (isFinalError(error)) throw error;
         // The last attempt has so little time that its failure would hide the real cause.
         if (!isLast || attempt === 0) [problem, cause] = [(error as Error).message, error];
       }
@@ -281,7 +285,7 @@ export class KafkaClient {
     const report = (reason: string): void => {
       if (!this.#hasReachedBroker && !this.#isClosed) onUnanswered?.(endpoint, reason);
     };
-    const silence = onUnanswered && timers.after(SECOND_OPINION_MS, () => report('silent for 1 s'));
+    const silence = onUnanswered && timers.after(HEDGE_DELAY_MS, () => report('silent for 1 s'));
     try {
       const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
       if (this.#isClosed) connection.close();
@@ -317,14 +321,14 @@ export class KafkaClient {
 }
 
 /** Whether the error is final, so that a retry cannot help. */
-export function isRefusal(error: unknown): boolean {
-  return error instanceof RequestError || error instanceof UnservedApiError;
+export function isFinalError(error: unknown): boolean {
+  return error instanceof RequestError || error instanceof UnsupportedApiError;
 }
 
 export function addressOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
 
-class UnservedApiError extends Error {
+class UnsupportedApiError extends Error {
   override name = 'UnservedApiError';
 }

@@ -1,6 +1,6 @@
 /** Finds partition leaders, and sends each a request for the partitions that it leads. */
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
-import { type Endpoint, isRefusal, type KafkaClient } from './kafka-client.ts';
+import { type Endpoint, isFinalError, type KafkaClient } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
 import { nameOf, type TopicPartition } from './topic-partition.ts';
 
@@ -41,7 +41,7 @@ export function errorOf(partition: TopicPartition, code: number, message?: strin
   return isRetriable(code) ? new Error(refusal.message) : refusal;
 }
 
-export interface LeaderQuestion<P, Answer> {
+export interface LeaderRequest<P, Answer> {
   /** Sends one request. The results are keyed by `nameOf`. */
   ask(leader: Leader, share: readonly P[], timeoutMs: number): Promise<ReadonlyMap<string, Answer | Error>>;
   readonly timeoutMs?: number | undefined;
@@ -51,7 +51,7 @@ export interface LeaderQuestion<P, Answer> {
 export async function askLeaders<P extends TopicPartition, Answer>(
   client: KafkaClient,
   partitions: readonly P[],
-  { ask, timeoutMs = client.timeoutMs }: LeaderQuestion<P, Answer>,
+  { ask, timeoutMs = client.timeoutMs }: LeaderRequest<P, Answer>,
 ): Promise<(Answer | Error)[]> {
   const deadlineMs = client.clock.monotonicMs() + timeoutMs;
   const outcomes = new Map<P, Answer | Error>();
@@ -70,7 +70,7 @@ export async function askLeaders<P extends TopicPartition, Answer>(
       else shares.set(leader, [open[index]!]);
     }
     await Promise.all([...shares].map(askShare));
-    open = open.filter((each) => outcomes.get(each) instanceof Error && !isRefusal(outcomes.get(each)));
+    open = open.filter((each) => outcomes.get(each) instanceof Error && !isFinalError(outcomes.get(each)));
     if (open.length === 0 || client.clock.monotonicMs() >= deadlineMs) break;
     await client.pause();
   }

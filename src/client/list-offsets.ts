@@ -9,7 +9,7 @@ export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as co
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
 /** A timestamp in milliseconds means the first record at or after it, or the end if there is none. */
-export type Place = 'earliest' | 'latest' | number;
+export type OffsetSpec = 'earliest' | 'latest' | number;
 
 export interface OffsetOptions {
   readonly isolation?: Isolation | undefined;
@@ -35,7 +35,7 @@ export async function requireOffsets(...question: Parameters<typeof offsetsAt>):
 async function offsetsAt(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
-  place: Place,
+  place: OffsetSpec,
   { isolation = 'read_uncommitted', timeoutMs }: OffsetOptions = {},
 ): Promise<(number | Error)[]> {
   return askLeaders<TopicPartition, number>(client, partitions, {

@@ -6,7 +6,7 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { fetchApi } from '../kafka-protocol/messages/fetch.ts';
 import { type BatchFilter, fetchedPieces, type Piece, type ReadRange } from './fetched-pieces.ts';
-import { isRefusal, type KafkaClient } from './kafka-client.ts';
+import { isFinalError, type KafkaClient } from './kafka-client.ts';
 import { attemptMs, errorOf, findLeaders, type Leader } from './leaders.ts';
 import { ISOLATION_LEVELS, type Isolation, requireOffsets } from './list-offsets.ts';
 import { nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
@@ -204,7 +204,7 @@ class Reading {
 
   /** After the client's timeout, a bounded range is abandoned, and an unbounded one keeps retrying. */
   *#fail(cursor: Cursor, error: Error, tookMs: number): Generator<Piece> {
-    if (isRefusal(error)) throw error;
+    if (isFinalError(error)) throw error;
     cursor.leader = undefined;
     cursor.failingMs += Math.max(1, tookMs);
     if (cursor.failingMs < this.#client.timeoutMs) return;

@@ -6,7 +6,7 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import type { lakeApi } from '../kafka-protocol/command-api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import type { KafkaClient, Question } from './kafka-client.ts';
+import type { ClientRequest, KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 
 type Target<At> = At extends 'broker' ? [broker: number] : At extends 'topic' ? [topic: string] : [];
@@ -22,7 +22,7 @@ export async function runCommand<Shape extends OptionShape, Result extends objec
   const topic = typeof target === 'string' ? target : null;
   const sent = command.isLong && topic !== null ? { ...options, asksAgain: true } : options;
   for (;;) {
-    const response = await send(client, command.at, target, commandQuestion(command, sent, topic));
+    const response = await send(client, command.at, target, commandRequest(command, sent, topic));
     const result = commandResult(command, response, topic);
     if (!command.isLong || !('isDone' in result) || result.isDone !== false) return result;
   }
@@ -32,7 +32,7 @@ function send(
   client: KafkaClient,
   at: Destination,
   target: unknown,
-  question: Question<typeof lakeApi>,
+  question: ClientRequest<typeof lakeApi>,
 ): Promise<Response> {
   if (at === 'broker') return client.askBroker(Number(target), question);
   const retried = { ...question, codeOf: ({ errorCode }: Response) => errorCode };
@@ -40,11 +40,11 @@ function send(
   return at === 'controller' ? client.askController(retried) : client.ask(retried);
 }
 
-export function commandQuestion(
+export function commandRequest(
   { api, name }: AdminCommand,
   options: object,
   topic: string | null = null,
-): Question<typeof lakeApi> {
+): ClientRequest<typeof lakeApi> {
   return { api: api as typeof lakeApi, body: { command: name, topic, options: Buffer.from(JSON.stringify(options)) } };
 }
 

@@ -7,10 +7,10 @@ import type { Finding } from '../admin-api/finding.ts';
 import type { OptionShape } from '../admin-api/options.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { LEVEL } from '../std/feature-level.ts';
-import { isConnectionRefused, NO_ANSWER } from './connection.ts';
+import { isConnectionRefused, TIMED_OUT } from './connection.ts';
 import { featureLevelsIn, SOFTWARE } from './feature-level.ts';
-import { type Endpoint, isRefusal, type KafkaClient, type Metadata } from './kafka-client.ts';
-import { commandQuestion, commandResult } from './run-command.ts';
+import { type Endpoint, isFinalError, type KafkaClient, type Metadata } from './kafka-client.ts';
+import { commandRequest, commandResult } from './run-command.ts';
 
 export interface Visit extends Endpoint {
   readonly id: number;
@@ -40,7 +40,7 @@ export async function visitBrokers(client: KafkaClient, listed: Metadata['broker
 async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promise<Visit> {
   const silent = { id, ...endpoint, problems: [] };
   const ask = async <Result extends object>(command: AdminCommand<OptionShape, Result>): Promise<Result> =>
-    commandResult(command, await client.askOnce(endpoint, commandQuestion(command, {}), client.timeoutMs));
+    commandResult(command, await client.askOnce(endpoint, commandRequest(command, {}), client.timeoutMs));
   try {
     const versions = await client.askOnce(endpoint, { api: apiVersionsApi, body: SOFTWARE }, client.timeoutMs);
     const highestLevel = featureLevelsIn(versions).highest;
@@ -50,8 +50,8 @@ async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promi
     const { problems } = await ask(DOCTOR.problems);
     return { ...silent, highestLevel, status, problems };
   } catch (error) {
-    if (isRefusal(error)) throw error;
-    const outage = error === NO_ANSWER ? 'frozen' : isConnectionRefused(error) ? 'down' : undefined;
+    if (isFinalError(error)) throw error;
+    const outage = error === TIMED_OUT ? 'frozen' : isConnectionRefused(error) ? 'down' : undefined;
     return { ...silent, failure: (error as Error).message, outage };
   }
 }

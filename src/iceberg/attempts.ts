@@ -26,6 +26,6 @@ export class Attempts {
 }
 
 /** Yields to the event loop. */
-export function breathe({ timers }: Pick<Environment, 'timers'>): Promise<void> {
+export function yieldToEventLoop({ timers }: Pick<Environment, 'timers'>): Promise<void> {
   return new Promise((resolve) => timers.soon(resolve));
 }

@@ -226,7 +226,7 @@ describe('CatalogMaintenance', () => {
     for (let i = 0; i < 4; i++) await lake.append();
     const [planned] = await lake.maintenance.planRewrites(REWRITES);
     const finished = await lake.merge(planned!);
-    await lake.engine.deletePlaces(planned!.files[0]!.path, [0], 0);
+    await lake.engine.deletePositions(planned!.files[0]!.path, [0], 0);
     expect(await lake.maintenance.rewrite([finished])).toBe('outdated');
     expect(await lake.maintenance.planRewrites(REWRITES)).toEqual([]);
     for (let i = 0; i < 3; i++) await lake.append();

@@ -12,13 +12,13 @@ import { ADDED, toManifestDataFile } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import {
   FIRST_PARTITION_FIELD_ID,
-  isSameSplit,
+  isSamePartitioning,
   type PartitionSpec,
   partitionFields,
   type TimePartitioning,
 } from './partition-spec.ts';
 import { isDeletedFrom, planReplacements, replaceFiles, replacementCounts } from './rewrite-files.ts';
-import { exportedSchema, whyUnfit, withColumns } from './schema-changes.ts';
+import { exportedSchema, incompatibilityOf, withColumns } from './schema-changes.ts';
 import { mainChange, manifestsOf, type NewManifest, type SnapshotContent, writeSnapshot } from './snapshot-writer.ts';
 import type { Requirement, Update } from './table-change.ts';
 import { TableError } from './table-error.ts';
@@ -335,7 +335,7 @@ export class CatalogTable implements ExportTable {
         `Table ${name} has format version ${metadata['format-version']}, but only version 2 can be written. Rename the table so that a new one can be created`,
       );
     }
-    const reason = whyUnfit(this.schema, this.#options.columns);
+    const reason = incompatibilityOf(this.schema, this.#options.columns);
     if (reason !== undefined) throw new TableError('unsupported', `Table ${name}: ${reason}`);
     await this.#checkHistory(attempts);
   }
@@ -370,7 +370,7 @@ export class CatalogTable implements ExportTable {
       const specs = metadata['partition-specs'];
       const lastFieldId = metadata['last-partition-id'];
       const fields = this.#partitionFields(specs, lastFieldId);
-      const own = specs.find((spec) => isSameSplit(spec.fields, fields));
+      const own = specs.find((spec) => isSamePartitioning(spec.fields, fields));
       if (own !== undefined) return own;
       const assertions = [
         { type: 'assert-default-spec-id', 'default-spec-id': metadata['default-spec-id'] },

@@ -1,6 +1,6 @@
 /** Writes a manifest and computes its entry in the manifest list. */
 import type { Environment } from '../std/environment.ts';
-import { breathe } from './attempts.ts';
+import { yieldToEventLoop } from './attempts.ts';
 import type { LoadedTable } from './catalog.ts';
 import type { Long } from './exact-json.ts';
 import { newUuid } from './identities.ts';
@@ -27,7 +27,7 @@ export async function writeDataManifest(
     for (const partition of partitions) partition.add(entry.data_file);
     const number = entry.status === DELETED ? undefined : entry.sequence_number;
     if (number !== undefined) smallest = smallest === undefined ? number : smallerOf(smallest, number);
-    if (writer.add(entry)) await breathe(environment);
+    if (writer.add(entry)) await yieldToEventLoop(environment);
   }
   const content = writer.finish();
   const address = metadataAddress(table, `${newUuid(environment.random)}-m0.avro`);

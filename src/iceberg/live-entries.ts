@@ -1,6 +1,6 @@
 /** Reads manifest entries block by block, and fills in inherited snapshot ids and sequence numbers. */
 import type { Environment } from '../std/environment.ts';
-import { breathe } from './attempts.ts';
+import { yieldToEventLoop } from './attempts.ts';
 import type { LoadedTable } from './catalog.ts';
 import { ADDED, DELETED, type ManifestEntry, readManifest } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
@@ -27,7 +27,7 @@ export async function* liveEntries(
     const block = decodeFile(address, () => blocks.next());
     if (block.done) return;
     for (const entry of block.value) if (entry.status !== DELETED) yield inherit(entry, manifest);
-    await breathe(machine);
+    await yieldToEventLoop(machine);
   }
 }
 

@@ -42,7 +42,7 @@ export function partitionFields(
   return [used ?? { 'source-id': source.id, 'field-id': lastFieldId + 1, name, transform }];
 }
 
-export function isSameSplit(a: readonly PartitionField[], b: readonly PartitionField[]): boolean {
+export function isSamePartitioning(a: readonly PartitionField[], b: readonly PartitionField[]): boolean {
   const split = (fields: readonly PartitionField[]) =>
     fields.map((field) => `${field['source-id']} ${field.transform}`).join();
   return split(a) === split(b);

@@ -60,7 +60,7 @@ export function exportedSchema(metadata: TableMetadata, columns: readonly Field[
 }
 
 /** Why records with `columns` cannot be written to the table, or undefined if they can. */
-export function whyUnfit(schema: StructType, columns: readonly Field[]): string | undefined {
+export function incompatibilityOf(schema: StructType, columns: readonly Field[]): string | undefined {
   const known = new Map(columns.map((column) => [column.name, column]));
   for (const field of schema.fields) {
     const column = known.get(field.name);
@@ -77,5 +77,5 @@ export function whyUnfit(schema: StructType, columns: readonly Field[]): string 
 function holds(actual: FieldType, wanted: FieldType): boolean {
   if (typeof wanted === 'string') return actual === wanted || actual === WIDER[wanted];
   if (isList(wanted)) return isList(actual) && holds(actual.element, wanted.element);
-  return isStruct(wanted) && isStruct(actual) && whyUnfit(actual, wanted.fields) === undefined;
+  return isStruct(wanted) && isStruct(actual) && incompatibilityOf(actual, wanted.fields) === undefined;
 }

@@ -18,7 +18,7 @@ export class LogOutput {
   #waitingBytes = 0;
   #timer: NodeJS.Timeout | undefined;
   /** Dropped lines that are not yet reported. */
-  #untold = 0;
+  #unreported = 0;
   #retries = 0;
   dropped = 0;
 
@@ -27,7 +27,7 @@ export class LogOutput {
   }
 
   static open(fd = 1): LogOutput {
-    return new LogOutput(withoutWaiting(fd));
+    return new LogOutput(nonBlocking(fd));
   }
 
   /** Output has been stuck for seconds. A quiet broker may take days from here to drop its first line. */
@@ -40,7 +40,7 @@ export class LogOutput {
     const bytes = Buffer.from(line);
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes.length > WAITING_BYTES_MAX) {
       this.dropped++;
-      this.#untold++;
+      this.#unreported++;
       return;
     }
     this.#queue(bytes);
@@ -79,10 +79,10 @@ export class LogOutput {
         this.#waitingBytes -= written;
         this.#waiting = written === bytes.length ? [] : [bytes.subarray(written)];
       }
-      if (this.#untold === 0) return true;
+      if (this.#unreported === 0) return true;
       const time = new Date().toISOString();
-      this.#queue(Buffer.from(`${JSON.stringify({ level: 40, time, lines: this.#untold, msg: LOST_LINES })}\n`));
-      this.#untold = 0;
+      this.#queue(Buffer.from(`${JSON.stringify({ level: 40, time, lines: this.#unreported, msg: LOST_LINES })}\n`));
+      this.#unreported = 0;
     }
   }
 
@@ -99,7 +99,7 @@ export class LogOutput {
 const LOST_LINES = 'Log lines were dropped because the output was blocked or its disk was full';
 
 /** Returns a non-blocking descriptor for the same output. Regular files never block for long. */
-function withoutWaiting(fd: number): number {
+function nonBlocking(fd: number): number {
   try {
     if (fs.fstatSync(fd).isFile()) return fd;
   } catch {

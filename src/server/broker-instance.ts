@@ -8,13 +8,13 @@
 
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { commandHandlers } from '../broker/handlers/command-handlers.ts';
-import { httpAddress, refuseStranger } from '../broker/http/http-access.ts';
+import { httpAddress, rejectUnauthenticated } from '../broker/http/http-access.ts';
 import { ownNamesOf, refuseHttpRequest } from '../broker/http/refuse-http-request.ts';
 import { createProcessRegistry } from '../broker/metrics/broker-metrics.ts';
 import { EventLoopMonitor } from '../broker/metrics/event-loop-monitor.ts';
 import type { ProcessSources } from '../broker/metrics/metric-sources.ts';
 import type { ModuleParts } from '../broker/module.ts';
-import { PatientDisk } from '../broker/replicas/patient-disk.ts';
+import { RetryingDisk } from '../broker/replicas/retrying-disk.ts';
 import { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { HttpReply, HttpRequest } from '../std/http.ts';
@@ -41,12 +41,12 @@ export class BrokerInstance {
 
   /** `fail` is called when the broker cannot continue, and its process has to end without a graceful stop. */
   constructor(config: BrokerConfig, given: BrokerMachine, fail: (error: unknown) => void) {
-    const { clock, timers, log, disk: impatientDisk } = given;
-    const machine = { ...given, disk: new PatientDisk(impatientDisk, timers, log) };
+    const { clock, timers, log, disk: rawDisk } = given;
+    const machine = { ...given, disk: new RetryingDisk(rawDisk, timers, log) };
     const front = new ClientFront({ config, machine, onFailure: fail });
     this.#eventLoop = new EventLoopMonitor(clock, timers);
     const space = new SpaceWatcher({
-      disk: impatientDisk,
+      disk: rawDisk,
       timers,
       log,
       freeMinBytes: config['disk.free.min.bytes'],
@@ -65,7 +65,7 @@ export class BrokerInstance {
       disk: () => space,
       isReady: () => this.#observer !== undefined && this.#observer.admin.reasonNotReady() === undefined,
     };
-    this.#context = { config, machine, impatientDisk, space, front, processSources, shutdown: new Shutdown(), fail };
+    this.#context = { config, machine, rawDisk, space, front, processSources, shutdown: new Shutdown(), fail };
   }
 
   /** For tests that watch several brokers. */
@@ -148,7 +148,7 @@ export class BrokerInstance {
 
   async #answerHttp(request: HttpRequest): Promise<HttpReply> {
     const { config, processSources } = this.#context;
-    const refusal = refuseHttpRequest(request, ownNamesOf(config)) ?? refuseStranger(request, config);
+    const refusal = refuseHttpRequest(request, ownNamesOf(config)) ?? rejectUnauthenticated(request, config);
     if (refusal !== undefined) return refusal;
     const { path } = request;
     if (this.#observer !== undefined) return this.#observer.admin.answer(path, request.lastEventId);

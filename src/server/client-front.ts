@@ -93,7 +93,7 @@ export class ClientFront {
     const cluster = core.services.controller;
     let { credentials } = cluster.image.security;
     cluster.onImageChanged(({ security }) => {
-      if (security.credentials !== credentials) listener.closeWhoMayNotStay();
+      if (security.credentials !== credentials) listener.closeExpiredConnections();
       ({ credentials } = security);
     });
     return { listener, handlers };
@@ -103,7 +103,7 @@ export class ClientFront {
   reloadUsers(config: BrokerConfig): void {
     this.#reloadedUsers = config;
     this.#sasl?.reloadUsers(config);
-    this.#listener?.closeWhoMayNotStay();
+    this.#listener?.closeExpiredConnections();
   }
 
   async close(): Promise<void> {

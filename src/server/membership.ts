@@ -42,7 +42,7 @@ export class Membership {
     if (files > 0) log.warn({ files }, 'Removed index files to start on a full disk; they are rebuilt when needed');
     const store = await Store.open(disk, random, brokerId(context.config['node.id']));
     const sessions = await PeerSessionFile.open(disk);
-    return new Membership(context, store, sessions, await WalWitness.open(context.impatientDisk, store));
+    return new Membership(context, store, sessions, await WalWitness.open(context.rawDisk, store));
   }
 
   private constructor(context: StartContext, store: Store, sessions: PeerSessionFile, witness: WalWitness) {

@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import type { ProcessSources } from '../broker/metrics/metric-sources.ts';
-import type { PatientDisk } from '../broker/replicas/patient-disk.ts';
+import type { RetryingDisk } from '../broker/replicas/retrying-disk.ts';
 import type { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
 import type { Disk } from '../std/disk.ts';
 import type { BrokerMachine } from './broker-machine.ts';
@@ -10,9 +10,9 @@ import type { Shutdown } from './shutdown.ts';
 /** What all phases of a broker's start share. */
 export interface StartContext {
   readonly config: BrokerConfig;
-  /** Writes to its disk wait for free space. Those to `impatientDisk` fail instead. */
-  readonly machine: BrokerMachine & { readonly disk: PatientDisk };
-  readonly impatientDisk: Disk;
+  /** Writes to its disk wait for free space. Those to `rawDisk` fail instead. */
+  readonly machine: BrokerMachine & { readonly disk: RetryingDisk };
+  readonly rawDisk: Disk;
   readonly space: SpaceWatcher;
   readonly front: ClientFront;
   readonly processSources: ProcessSources;

@@ -34,7 +34,7 @@ export interface OpenOptions {
   readonly create?: boolean;
   readonly exclusive?: boolean;
   readonly direct?: boolean;
-  /** Reject immediately on a full disk. Otherwise an operation may wait for space, as in the broker's PatientDisk. */
+  /** Reject immediately on a full disk. Otherwise an operation may wait for space, as in the broker's RetryingDisk. */
   readonly failsWithoutSpace?: boolean;
   /** `wal` operations run first. `bulk`, the default, leaves at least two threads of the pool free. */
   readonly priority?: 'wal' | 'bulk';

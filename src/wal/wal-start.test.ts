@@ -1,7 +1,7 @@
 /** Starts that meet shortened files or a full disk, or that are interrupted. */
 import { describe, expect, it } from 'vitest';
 import { makeEntries, R1, R2, STORE_ID, WalFixture } from '../../test/simulation/wal-fixture.ts';
-import { PatientDisk } from '../broker/replicas/patient-disk.ts';
+import { RetryingDisk } from '../broker/replicas/retrying-disk.ts';
 import { logIndex, term } from '../std/brands.ts';
 import { SILENT_LOG } from '../std/log.ts';
 import { Wal } from './wal.ts';
@@ -110,7 +110,7 @@ describe('A WAL on a full disk', () => {
       return { error: 'ENOSPC' };
     };
     const machine = fixture.time.machine();
-    const disk = new PatientDisk(fixture.platter.mount(machine), machine, SILENT_LOG);
+    const disk = new RetryingDisk(fixture.platter.mount(machine), machine, SILENT_LOG);
     const options = { disk, clock: machine, timers: machine, directory: 'wal', storeId: STORE_ID };
     const again = await fixture.time.settle(Wal.open({ ...options, segmentBytes: 65_536 }));
     expect(isRefused).toBe(true);

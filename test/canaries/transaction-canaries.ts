@@ -221,7 +221,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     bug: 'A deposed coordinator says that a transaction does not exist, and its producer aborts',
     harness: 'story',
     story: 'uninformedCoordinator',
-    file: 'src/modules/transactions/partition-answers.ts',
+    file: 'src/modules/transactions/partition-verifier.ts',
     find: "answer.kind === 'refused' || ",
     replace: '',
   },
@@ -267,7 +267,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lateRequests',
     file: 'src/modules/transactions/handlers/init-producer-id.ts',
-    find: 'connections.doubtNewcomer(transactionalId, context)',
+    find: 'connections.mustRetryInit(transactionalId, context)',
     replace: 'false',
   },
   {

@@ -203,7 +203,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       failures.push(`Partitions ${unread.join(', ')} could not be read to their end after healing`);
     await workload.kafkajs.readTransactions().catch((error: Error) => failures.push(error.message));
     if (transactional !== undefined) failures.push(...(await transactional.finish()));
-    for (const id of cluster.diedUnasked) failures.push(`Broker ${id} exited unexpectedly after healing`);
+    for (const id of cluster.exitedUnexpectedly) failures.push(`Broker ${id} exited unexpectedly after healing`);
     phases.ended('read everything');
     if (tier !== undefined) {
       const bytes = await sumOf(cluster, 'flotilla_remote_fetch_bytes_total');
@@ -395,7 +395,7 @@ function watch(cluster: ChaosCluster, recorder: Recorder, failures: string[], st
     const now = recorder.now();
     if (now - last > (WATCH_MS + STALL_MIN_MS) * 1e6) stalls.push({ from: last, to: now });
     last = now;
-    const dead = cluster.diedUnasked;
+    const dead = cluster.exitedUnexpectedly;
     for (const id of dead) {
       if (known.has(id)) continue;
       known.add(id);

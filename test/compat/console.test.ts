@@ -9,7 +9,7 @@ import { STREAMS } from '../../src/console/actions/streams.ts';
 import { createApp } from '../../src/console/server/create-app.ts';
 import { SESSION_MS, Sessions } from '../../src/console/server/sessions.ts';
 import { VIEWS } from '../../src/console/views/views.ts';
-import { LOOK_MS } from '../../src/console/watch/look.ts';
+import { POLL_MS } from '../../src/console/watch/poll.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
@@ -156,7 +156,7 @@ it('stops polling when no page is open', async () => {
   await frame('/');
   const { watch } = sessions.find()!.access;
   const seen = vi.spyOn(watch.journal, 'see');
-  pass(LOOK_MS);
+  pass(POLL_MS);
   await watch.refresh();
   expect(seen).toHaveBeenCalledOnce();
 });

@@ -16,7 +16,7 @@ import { TestCluster } from './test-cluster.ts';
 
 const REQUESTS_PER_VERSION = 12;
 /** Some requests block for a long time, such as a join that never completes or a fetch without records. */
-const PATIENCE_MS = 400;
+const RESPONSE_TIMEOUT_MS = 400;
 
 let cluster: TestCluster;
 let words: RequestVocabulary;
@@ -63,7 +63,7 @@ class Client {
   /** Resolves with the response, or undefined on a timeout or a closed connection. */
   ask(request: Buffer): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
-      const timer = setTimeout(() => this.#frame?.(undefined), PATIENCE_MS);
+      const timer = setTimeout(() => this.#frame?.(undefined), RESPONSE_TIMEOUT_MS);
       this.#frame = (frame) => {
         clearTimeout(timer);
         this.#frame = undefined;

@@ -122,7 +122,7 @@ test('backup.md', async () => {
   await flotilla('produce payments --partition 0', 'paid');
   await commit('payments', 1);
   expect(await next()).toMatch(/^Recovery point \d+ has everything acknowledged before/);
-  expect(await next()).toMatch(/^Recovery point: /);
+  expect(await next()).toMatch(/^Recovery point age: /);
   expect(await next()).toMatch(/present with the expected sizes/);
   expect(await next()).toContain('payments');
   await flotilla('backup now');

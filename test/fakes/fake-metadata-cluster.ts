@@ -216,6 +216,6 @@ function authorizerOf(stateMachine: MetadataStateMachine): AclAuthorizer {
     acls: () => stateMachine.image.security.acls,
     superUsers: new Set(),
     superUserListeners: undefined,
-    allowsUnnamed: false,
+    allowsIfNoAcl: false,
   });
 }

@@ -108,8 +108,8 @@ export class RandomCluster {
 
   run(steps: number): RunReport {
     for (let i = 0; i < steps; i++) {
-      const dice = this.#random.next() * this.#weights[this.#weights.length - 1]!;
-      this.#actions[this.#weights.findIndex((weight) => dice < weight)]!();
+      const draw = this.#random.next() * this.#weights[this.#weights.length - 1]!;
+      this.#actions[this.#weights.findIndex((weight) => draw < weight)]!();
     }
     this.#recover();
     const terms = Math.max(...[...this.#cluster.replicas.values()].map((replica) => replica.core.term));

@@ -59,13 +59,13 @@ async function upgrade(...options: string[]): Promise<void> {
   console.log(`flotilla upgrade ${options.join(' ')}\n${stdout}`);
 }
 
-function goBack(): Promise<void> {
+function rollBack(): Promise<void> {
   return upgrade('--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
 }
 
 /** The first broker must fail to start with the older version, and the rollback must stop there. */
-async function expectNoWayBack(): Promise<void> {
-  const refusal = await goBack().catch((error: { stdout: string; stderr: string }) => error);
+async function expectRollbackFails(): Promise<void> {
+  const refusal = await rollBack().catch((error: { stdout: string; stderr: string }) => error);
   if (refusal?.stdout.match(/^Restarting broker \d+$/gm)?.length !== 1)
     throw new Error('The older version was not kept out');
   console.log(`going back after the level was raised:\n${refusal.stdout}${refusal.stderr}`);
@@ -138,10 +138,10 @@ try {
     await run(older, 'restart', `${id}`);
   }
   await upgrade();
-  await goBack();
+  await rollBack();
   await upgrade('--raise');
   await expectLevel(true);
-  await expectNoWayBack();
+  await expectRollbackFails();
   await upgrade();
   isWriting = false;
   const counts = await writers;

@@ -101,7 +101,7 @@ export class RaftFaults {
   /** Replaces the data directory of a broker that starts with irreparable corruption. */
   started(broker: SimulatedBroker): void {
     const { victim, fail } = this.#stage;
-    if (!broker.isCrippled) {
+    if (!broker.hasLostIdentity) {
       this.#groups.reconcile(broker);
       return;
     }

@@ -138,7 +138,7 @@ export class SimulatedBroker {
   }
 
   /** Whether corruption has cost a replica so much that it may no longer act under its id. */
-  get isCrippled(): boolean {
+  get hasLostIdentity(): boolean {
     return [...(this.driver?.replicas.values() ?? [])].some((replica) => replica.damage?.kind === 'identity');
   }
 
@@ -195,7 +195,7 @@ export class SimulatedBroker {
             if (!this.expectsDamage)
               failed(new Error(`Replica ${replicaId} reports unexpected corruption: ${error.message}`));
             for (const target of this.#targets()) {
-              if (target.group.replicaId === replicaId) this.#scrubber?.damageMet(target, error);
+              if (target.group.replicaId === replicaId) this.#scrubber?.repairNow(target, error);
             }
           })
         : {

@@ -21,7 +21,7 @@ import { assert } from '../../src/std/assert.ts';
 import type { Environment } from '../../src/std/environment.ts';
 import { toHex } from '../../src/std/hex.ts';
 
-const PLACE_COLUMNS = [
+const POSITION_COLUMNS = [
   { id: 2_147_483_546, name: 'file_path', required: true, type: 'string' },
   { id: 2_147_483_545, name: 'pos', required: true, type: 'long' },
 ] as const;
@@ -51,8 +51,8 @@ export class OtherEngine {
   }
 
   /** Commits position deletes for a data file. */
-  deletePlaces(path: string, places: readonly number[], day = 10): Promise<void> {
-    const writer = new ParquetWriter(PLACE_COLUMNS, {
+  deletePositions(path: string, places: readonly number[], day = 10): Promise<void> {
+    const writer = new ParquetWriter(POSITION_COLUMNS, {
       compression: pageCompression,
       sortedBy: [],
       metadata: new Map(),

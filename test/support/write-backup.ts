@@ -6,7 +6,7 @@ import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/part
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
 import { logKey, packKey, pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
-import { encodePoint, type Place, type PointRow } from '../../src/modules/remote/backup/point.ts';
+import { encodePoint, type ObjectRange, type PointRow } from '../../src/modules/remote/backup/point.ts';
 import type { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
@@ -61,7 +61,7 @@ export async function writeBackup(
     await store.create(folder.keyOf(key), [content]);
     objects.set(key, content.length);
   };
-  const placeOf = (key: string, position: number, content: Uint8Array): Place => {
+  const placeOf = (key: string, position: number, content: Uint8Array): ObjectRange => {
     return { key, position, sizeBytes: content.length, checksum: crc32c(content) };
   };
   for (const { topicId, isInternal, partitions } of image.topics.values()) {

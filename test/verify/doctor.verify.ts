@@ -180,4 +180,4 @@ test('a log that cannot be written', async () => {
   appendFileSync(cluster.logFile(3), '');
 });
 
-test('no acknowledged record was lost', () => loaded.expectPromiseKept());
+test('no acknowledged record was lost', () => loaded.expectNoViolations());

@@ -45,7 +45,7 @@ export class KillableCluster {
       await this.#brokers.start();
     });
     afterAll(async () => {
-      const { diedUnasked, ids } = this.#brokers;
+      const { exitedUnexpectedly: diedUnasked, ids } = this.#brokers;
       const log = ids.flatMap((id) => readFileSync(this.#brokers.logFile(id), 'utf8').split('\n'));
       await this.#brokers.destroy();
       rmSync(this.directory, { recursive: true, force: true });

@@ -8,7 +8,7 @@ import { openExportTable } from '../../src/iceberg/catalog-table.ts';
 import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
 import { initialColumns } from '../../src/modules/lake/export/encoding/initial-columns.ts';
 import { InlineEncoder } from '../../src/modules/lake/export/encoding/inline-encoder.ts';
-import { TableKeeper } from '../../src/modules/lake/export/table-keeper.ts';
+import { TableMaintainer } from '../../src/modules/lake/export/table-maintainer.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
@@ -85,12 +85,18 @@ async function mergeSmallFiles(place: string, topic: string): Promise<number> {
   const columns = { columns: initialColumns('raw'), partitioning, properties: {} };
   const table = await openExportTable(catalog, { ...options, ...columns }, machine);
   const maintenance = new CatalogMaintenance(catalog, options, machine);
-  const keeper = new TableKeeper({ table, maintenance, encoder: new InlineEncoder(), clock, random: nodeRandom });
+  const backupLeader = new TableMaintainer({
+    table,
+    maintenance,
+    encoder: new InlineEncoder(),
+    clock,
+    random: nodeRandom,
+  });
   const files = () => new Set(readdirSync(join(place, `kafka/${topic}/data`), { recursive: true }).map(String));
   const before = files();
   for (let round = 0; round < 5; round++) {
     nowMs += round < 2 ? 3_600_000 : 0;
-    await keeper.keep();
+    await backupLeader.keep();
   }
   return [...files()].filter((name) => name.endsWith('.parquet') && !before.has(name)).length;
 }

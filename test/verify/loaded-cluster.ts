@@ -15,7 +15,7 @@ export interface LoadedCluster {
   readonly cluster: ChaosCluster;
   readonly folder: string;
   /** Stops the load, reads everything and checks the history. */
-  expectPromiseKept(): Promise<void>;
+  expectNoViolations(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -59,7 +59,7 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
   return {
     cluster,
     folder,
-    async expectPromiseKept() {
+    async expectNoViolations() {
       await workload.stop();
       expect(await workload.readEverything(60_000)).toEqual([]);
       await workload.kafkajs.readTransactions();

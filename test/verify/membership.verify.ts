@@ -96,4 +96,4 @@ test("an offline broker's replicas are rebuilt, and it gets its share when it re
   await show();
 }, 300_000);
 
-test('no acknowledged record was lost', () => loaded.expectPromiseKept());
+test('no acknowledged record was lost', () => loaded.expectNoViolations());

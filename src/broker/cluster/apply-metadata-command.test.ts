@@ -5,7 +5,7 @@ import { brokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId, replicaId } 
 import { applyMetadataCommand } from './apply-metadata-command.ts';
 import type { Applied, ApplyResult } from './changes/applied.ts';
 import { decodeMetadataCommand, encodeMetadataCommand, type MetadataCommand } from './metadata-command.ts';
-import type { Tombstone } from './metadata-image.ts';
+import type { DeletionMarker } from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from './metadata-state-codec.ts';
 
@@ -104,16 +104,16 @@ describe('applyMetadataCommand()', () => {
             const owner = `${group} ${broker} ${storeId}`;
             expect(owners.get(id) ?? owner).toBe(owner);
             owners.set(id, owner);
-            expect(state.tombstones.has(id)).toBe(false);
+            expect(state.deletionMarkers.has(id)).toBe(false);
           }
           // An unassigned replica has a deletion marker, unless its data directory is retired.
           const placed = new Set(replicas.map(({ id }) => id));
           for (const { id, storeId } of replicasOf(before)) {
-            if (!placed.has(id) && !state.retiredStores.has(storeId)) expect(state.tombstones.has(id)).toBe(true);
+            if (!placed.has(id) && !state.retiredStores.has(storeId)) expect(state.deletionMarkers.has(id)).toBe(true);
           }
           // A marker is cleared only when the deletion is confirmed or the directory is retired.
-          for (const [id, tombstone] of before.tombstones) {
-            if (state.tombstones.has(id) || state.retiredStores.has(tombstone.storeId)) continue;
+          for (const [id, marker] of before.deletionMarkers) {
+            if (state.deletionMarkers.has(id) || state.retiredStores.has(marker.storeId)) continue;
             expect(command.kind === 'replicasRemoved' && command.replicaIds.includes(id)).toBe(true);
           }
           for (const topic of state.topics.values()) expect(state.topicById(topic.topicId)).toBe(topic);
@@ -147,16 +147,16 @@ describe('applyMetadataCommand()', () => {
     const { at, moved } = moveOrders();
     const { groupId, removing } = moved.topics.get('orders')!.partitions[0]!;
     const left = { ...removing[0]!, groupId };
-    const bury = (state: MetadataState, tombstone: Tombstone): Applied =>
-      applyMetadataCommand(state, { kind: 'buryReplicas', replicas: [tombstone] });
+    const bury = (state: MetadataState, marker: DeletionMarker): Applied =>
+      applyMetadataCommand(state, { kind: 'buryReplicas', replicas: [marker] });
     const refused = { kind: 'items', outcomes: ['conflict'] };
     expect(bury(moved, left).result, 'on its way out').toEqual(refused);
     const final = run([{ kind: 'replicasFinal', partitions: [{ ...at, version: 1 }] }], moved);
     const gone = run([{ kind: 'replicasRemoved', replicaIds: [left.replicaId] }], final);
-    expect(gone.tombstones.size).toBe(0);
+    expect(gone.deletionMarkers.size).toBe(0);
     const buried = bury(gone, left);
     expect(buried.result).toEqual({ kind: 'items', outcomes: ['done'] });
-    expect([...buried.state.tombstones.values()]).toEqual([left]);
+    expect([...buried.state.deletionMarkers.values()]).toEqual([left]);
     const placed = gone.topics.get('orders')!.partitions[0]!.replicas[0]!;
     expect(bury(gone, { ...placed, groupId }).result, 'placed').toEqual(refused);
     const future = { ...left, replicaId: replicaId(gone.nextReplicaId) };
@@ -173,11 +173,11 @@ describe('applyMetadataCommand()', () => {
     expect(placement.replicas.map((replica) => replica.brokerId)).toEqual([2, 3]);
     expect(placement.replicas[0]).toEqual(before.replicas[1]);
     expect(placement.removing).toEqual([before.replicas[0]]);
-    expect(moved.tombstones.size).toBe(0);
+    expect(moved.deletionMarkers.size).toBe(0);
 
     const final = run([{ kind: 'replicasFinal', partitions: [{ ...at, version: 1 }] }], moved);
     expect(final.topics.get('orders')!.partitions[0]!.removing).toEqual([]);
-    expect([...final.tombstones.values()]).toEqual([{ ...before.replicas[0], groupId: before.groupId }]);
+    expect([...final.deletionMarkers.values()]).toEqual([{ ...before.replicas[0], groupId: before.groupId }]);
 
     // A reverted reassignment reuses the same replica.
     const back = run(

@@ -138,7 +138,7 @@ describe('a cluster under faults', () => {
         expect(groups.sort(), context).toEqual(placed.map(({ groupId }) => groupId).sort());
         expect([...broker.registry.all()].length, context).toBe(placed.length);
       }
-      expect(image.tombstones.size, context).toBe(0);
+      expect(image.deletionMarkers.size, context).toBe(0);
       for (const [topicId, name] of run.created) {
         if (!run.deletionTried.has(topicId)) expect(image.topicById(topicId)?.name, context).toBe(name);
       }

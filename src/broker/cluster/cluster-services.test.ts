@@ -66,7 +66,7 @@ describe('ClusterServices', () => {
     await deleteTopic(cluster, 'orders');
     await cluster.time.runFor(5000);
     for (const { controller, raft } of cluster.brokers) {
-      expect(controller.image.tombstones.size).toBe(0);
+      expect(controller.image.deletionMarkers.size).toBe(0);
       expect(raft.removed).toHaveLength(2);
       expect([...raft.all()]).toHaveLength(1);
     }
@@ -80,12 +80,12 @@ describe('ClusterServices', () => {
     await deleteTopic(cluster, 'orders');
     await cluster.time.runFor(30_000);
     const { controller } = cluster.broker(1);
-    expect([...controller.image.tombstones.values()].map((tombstone) => tombstone.brokerId)).toEqual([3]);
+    expect([...controller.image.deletionMarkers.values()].map((marker) => marker.brokerId)).toEqual([3]);
     expect(cluster.broker(3).raft.removed).toHaveLength(0);
     cluster.network.setLive(brokerId(3), true);
     await cluster.time.runFor(5000);
     expect(cluster.broker(3).raft.removed).toHaveLength(1);
-    expect(controller.image.tombstones.size).toBe(0);
+    expect(controller.image.deletionMarkers.size).toBe(0);
     expectNoFailures(cluster);
   });
 
@@ -97,10 +97,10 @@ describe('ClusterServices', () => {
     await cluster.time.runFor(30_000);
     const { controller, raft } = cluster.broker(3);
     expect(raft.removed).toHaveLength(1);
-    expect(controller.image.tombstones.size).toBe(1);
+    expect(controller.image.deletionMarkers.size).toBe(1);
     cluster.network.loses = () => false;
     await cluster.time.runFor(30_000);
-    expect(controller.image.tombstones.size).toBe(0);
+    expect(controller.image.deletionMarkers.size).toBe(0);
   });
 
   test('a replica that is merely absent from the image is never deleted', async () => {
@@ -163,7 +163,7 @@ describe('ClusterServices', () => {
     expect(cluster.broker(3).raft.removed).toEqual([before.replicas[2]!.replicaId]);
     expect(cluster.broker(3).registry.get('orders', 0)).toBeUndefined();
     expect(cluster.broker(4).registry.get('orders', 0)).toBeDefined();
-    expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
+    expect(cluster.broker(1).controller.image.deletionMarkers.size).toBe(0);
     expectNoFailures(cluster);
   });
 
@@ -188,7 +188,7 @@ describe('ClusterServices', () => {
     }
     const { voters } = cluster.network.sharedGroup(METADATA_GROUP_ID).membership;
     expect(voters.map((voter) => voter.storeId)).toEqual(['store-1', 'store-2', 'new-store']);
-    expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
+    expect(cluster.broker(1).controller.image.deletionMarkers.size).toBe(0);
     expectNoFailures(cluster);
 
     // The old directory reappears and is rejected.
@@ -222,7 +222,7 @@ describe('ClusterServices', () => {
     await cluster.time.runFor(10_000);
     expect(registry.get('placed', 0)).toBeDefined();
     expect(raft.get(groupId)).toBeUndefined();
-    expect(controller.image.tombstones.size).toBe(0);
+    expect(controller.image.deletionMarkers.size).toBe(0);
     expectEqualImages(cluster);
   });
 
@@ -257,7 +257,7 @@ describe('ClusterServices', () => {
     await cluster.time.runFor(5_000);
     expect(raft.removed).toEqual([replicaId, replicaId]);
     expectEqualImages(cluster);
-    expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
+    expect(cluster.broker(1).controller.image.deletionMarkers.size).toBe(0);
   });
 
   test('replace replicas that may have forgotten a vote on the same broker, one at a time', async () => {
@@ -294,7 +294,7 @@ describe('ClusterServices', () => {
       expect(registry.get('orders', partition)).toBeDefined();
       expect(raft.get(groupId)!.replicaId).toBe(replicas[2]!.replicaId);
     }
-    expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
+    expect(cluster.broker(1).controller.image.deletionMarkers.size).toBe(0);
     expectNoFailures(cluster);
   });
 

@@ -29,7 +29,7 @@ import { Reassignment } from './reassignment.ts';
 import { RemovalReporter } from './removal-reporter.ts';
 import { ReplicaMover } from './replica-mover.ts';
 import { type DamagedReplica, ReplicaReplacement } from './replica-replacement.ts';
-import { securityFounderTask } from './security-founder.ts';
+import { securityBootstrapTask } from './security-bootstrap.ts';
 
 export interface ClusterServicesOptions {
   readonly broker: BrokerEndpoints;
@@ -180,7 +180,7 @@ export class ClusterServices {
       log: options.log,
       fail,
     });
-    const founder = securityFounderTask({
+    const founder = securityBootstrapTask({
       raft,
       stateMachine,
       changes,

@@ -8,7 +8,7 @@ import type { Clock, Timers } from '../../std/environment.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Refreshes per `maxMs`. */
-const QUESTIONS = 5;
+const REFRESHES_PER_PERIOD = 5;
 
 export interface MetadataFreshnessOptions {
   readonly cluster: Pick<Cluster, 'refresh'>;
@@ -30,12 +30,12 @@ export class MetadataFreshness {
   /** Assumes that the metadata is current. */
   constructor(options: MetadataFreshnessOptions) {
     this.#options = options;
-    this.#questionMs = options.maxMs / QUESTIONS;
+    this.#questionMs = options.maxMs / REFRESHES_PER_PERIOD;
     this.#knownMs = options.clock.monotonicMs();
     this.#task = new BackgroundTask({
       timers: options.timers,
       intervalMs: this.#questionMs,
-      run: () => this.#look(),
+      run: () => this.#poll(),
       fail: (error) => options.fail(error),
     });
   }
@@ -48,7 +48,7 @@ export class MetadataFreshness {
     this.#task.stop();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { cluster, clock, maxMs, onChange } = this.#options;
     const askedMs = clock.monotonicMs();
     if (await cluster.refresh(this.#questionMs)) this.#knownMs = askedMs;

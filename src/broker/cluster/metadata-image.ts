@@ -30,7 +30,7 @@ export interface PartitionPlacement {
 }
 
 /** A deletion marker for a replica. It is kept until the broker confirms that the data is deleted. */
-export interface Tombstone {
+export interface DeletionMarker {
   readonly replicaId: ReplicaId;
   readonly groupId: GroupId;
   readonly brokerId: BrokerId;
@@ -70,5 +70,5 @@ export interface MetadataImage {
   readonly security: SecurityState;
   readonly ownership: OwnershipState;
   /** Deletion markers. A broker deletes a replica only if it is listed here. */
-  readonly tombstones: ReadonlyMap<ReplicaId, Tombstone>;
+  readonly deletionMarkers: ReadonlyMap<ReplicaId, DeletionMarker>;
 }

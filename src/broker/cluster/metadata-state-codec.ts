@@ -13,11 +13,11 @@ import { readBrokerIds, writeBrokerIds } from './changes/partition-brokers.ts';
 import { readConfigs, writeConfigs } from './config-entries.ts';
 import { assertKnownLevel } from './known-level.ts';
 import { readList, writeList } from './list-codec.ts';
-import type { BrokerRegistration, PartitionPlacement, Tombstone, TopicImage } from './metadata-image.ts';
+import type { BrokerRegistration, DeletionMarker, PartitionPlacement, TopicImage } from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
 import { NO_OWNERSHIP, readOwnership, writeOwnership } from './ownership-state.ts';
 import { PersistentMap } from './persistent-map.ts';
-import { readReplica, readTombstone, writeReplica, writeTombstone } from './replica-codec.ts';
+import { readDeletionMarker, readReplica, writeDeletionMarker, writeReplica } from './replica-codec.ts';
 import { readRestoredFrom, writeRestoredFrom } from './restored-from.ts';
 import { type RestoredTopic, readRestoredTopic, writeRestoredTopic } from './restored-topic.ts';
 import { NO_SECURITY, readSecurity, writeSecurity } from './security-state.ts';
@@ -46,7 +46,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writer.compactString(name);
     writeConfigs(writer, [...configs]);
   });
-  writeList(writer, byNumber(state.tombstones), ([, tombstone]) => writeTombstone(writer, tombstone));
+  writeList(writer, byNumber(state.deletionMarkers), ([, marker]) => writeDeletionMarker(writer, marker));
   writeList(writer, byText(state.topics), ([, topic]) => {
     writer.compactString(topic.name);
     writer.uuid(topic.topicId);
@@ -116,9 +116,9 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     reader.compactString(),
     new Map(readConfigs(reader)),
   ]);
-  const tombstones = readList(reader, (): [ReplicaId, Tombstone] => {
-    const tombstone = readTombstone(reader);
-    return [tombstone.replicaId, tombstone];
+  const deletionMarkers = readList(reader, (): [ReplicaId, DeletionMarker] => {
+    const marker = readDeletionMarker(reader);
+    return [marker.replicaId, marker];
   });
   const topics = readList(reader, (): TopicImage => {
     const name = reader.compactString();
@@ -161,7 +161,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     retiredStores: new Set(retiredStores),
     deletedTopicIds,
     brokerConfigs: new Map(brokerConfigs),
-    tombstones: PersistentMap.from(tombstones),
+    deletionMarkers: PersistentMap.from(deletionMarkers),
     topics: PersistentMap.from(topics.map((topic) => [topic.name, topic])),
     topicNames: PersistentMap.from(topics.map((topic) => [topic.topicId, topic.name])),
     restored,

@@ -3,7 +3,7 @@
  * a state while apply continues.
  */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
-import type { BrokerRegistration, MetadataImage, Tombstone, TopicImage } from './metadata-image.ts';
+import type { BrokerRegistration, DeletionMarker, MetadataImage, TopicImage } from './metadata-image.ts';
 import { NO_OWNERSHIP, type OwnershipState } from './ownership-state.ts';
 import { PersistentMap } from './persistent-map.ts';
 import type { RestoredFrom } from './restored-from.ts';
@@ -30,7 +30,7 @@ export interface StateFields {
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
-  readonly tombstones: PersistentMap<ReplicaId, Tombstone>;
+  readonly deletionMarkers: PersistentMap<ReplicaId, DeletionMarker>;
   readonly retiredStores: ReadonlySet<string>;
   readonly nextGroupId: number;
   readonly nextReplicaId: number;
@@ -60,7 +60,7 @@ export class MetadataState implements MetadataImage {
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
-  readonly tombstones: PersistentMap<ReplicaId, Tombstone>;
+  readonly deletionMarkers: PersistentMap<ReplicaId, DeletionMarker>;
   readonly retiredStores: ReadonlySet<string>;
   /** The counters only increase. */
   readonly nextGroupId: number;
@@ -86,7 +86,7 @@ export class MetadataState implements MetadataImage {
     this.brokerConfigs = fields.brokerConfigs;
     this.featureLevel = fields.featureLevel;
     this.clusterTimeMs = fields.clusterTimeMs;
-    this.tombstones = fields.tombstones;
+    this.deletionMarkers = fields.deletionMarkers;
     this.retiredStores = fields.retiredStores;
     this.nextGroupId = fields.nextGroupId;
     this.nextReplicaId = fields.nextReplicaId;
@@ -111,7 +111,7 @@ export class MetadataState implements MetadataImage {
       brokerConfigs: new Map(),
       featureLevel: INITIAL_FEATURE_LEVEL,
       clusterTimeMs: undefined,
-      tombstones: PersistentMap.empty(),
+      deletionMarkers: PersistentMap.empty(),
       retiredStores: new Set(),
       nextGroupId: FIRST_GROUP_ID,
       nextReplicaId: FIRST_REPLICA_ID,

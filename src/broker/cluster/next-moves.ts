@@ -175,11 +175,11 @@ class Planner {
       givers.sort((some, other) => held(other) - held(some) || some - other);
       const found = givers.some((from) => {
         const candidates = resting.filter(([, each]) => !moved.has(each) && this.#canReplace(each, from, to));
-        const shallLead = (this.#load.leaders.get(to) ?? 0) < (this.#load.leaders.get(from) ?? 0);
+        const shouldLead = (this.#load.leaders.get(to) ?? 0) < (this.#load.leaders.get(from) ?? 0);
         const chosen = least(candidates, ([topic, { partition, replicas }]) => {
           const ofTopic = this.#loadOf(topic).replicas;
           const isLed = replicas[0]!.brokerId === from;
-          return [(ofTopic.get(to) ?? 0) - (ofTopic.get(from) ?? 0), isLed === shallLead ? 0 : 1, partition];
+          return [(ofTopic.get(to) ?? 0) - (ofTopic.get(from) ?? 0), isLed === shouldLead ? 0 : 1, partition];
         });
         if (chosen === undefined) return false;
         const [topic, partition] = chosen;

@@ -12,7 +12,7 @@ import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId } from '
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { FirstElections } from './first-elections.ts';
-import type { PartitionPlacement, ReplicaPlacement, Tombstone, TopicImage } from './metadata-image.ts';
+import type { DeletionMarker, PartitionPlacement, ReplicaPlacement, TopicImage } from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
 import { originOf } from './origin-of.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
@@ -73,9 +73,9 @@ export class PartitionRegistry {
       this.#reconcileTopic(name, previous.topics.get(name), image.topics.get(name));
     }
     if (previous.brokerConfigs !== image.brokerConfigs) this.#configureAll(image);
-    for (const id of image.tombstones.changedSince(previous.tombstones)) {
-      const tombstone = image.tombstones.get(id);
-      if (tombstone !== undefined) this.#bury(tombstone);
+    for (const id of image.deletionMarkers.changedSince(previous.deletionMarkers)) {
+      const marker = image.deletionMarkers.get(id);
+      if (marker !== undefined) this.#bury(marker);
     }
   }
 
@@ -176,10 +176,10 @@ export class PartitionRegistry {
     }
   }
 
-  #bury(tombstone: Tombstone): void {
+  #bury(marker: DeletionMarker): void {
     const { brokerId, storeId, raft, onRemoved, fail } = this.#options;
-    const { groupId, replicaId } = tombstone;
-    if (tombstone.brokerId !== brokerId || tombstone.storeId !== storeId || this.#removing.has(replicaId)) return;
+    const { groupId, replicaId } = marker;
+    if (marker.brokerId !== brokerId || marker.storeId !== storeId || this.#removing.has(replicaId)) return;
     if (raft.get(groupId)?.replicaId !== replicaId) {
       // Never created here, or deleted before a crash: the image will not place this id again.
       onRemoved([replicaId]);

@@ -8,7 +8,7 @@ import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { whatElects } from './what-elects.ts';
+import { electionAdvice } from './election-advice.ts';
 
 const INTERVAL_MS = 1_000;
 /** An election takes much less. */
@@ -43,12 +43,12 @@ export class QuorumWatch {
     this.task = new BackgroundTask({
       timers: options.timers,
       intervalMs: INTERVAL_MS,
-      run: () => Promise.resolve(this.#look()),
+      run: () => Promise.resolve(this.#poll()),
       fail: (error) => options.fail(error),
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const { raft, partitions, lostGroups, clock, log } = this.#options;
     const held = [...partitions()];
     const leaderless = held.filter(({ groupId }) => raft.leaderOf(groupId) === undefined);
@@ -79,6 +79,6 @@ export class QuorumWatch {
 
   #whatElects({ membership }: RaftGroup): string {
     const { brokerId, raft } = this.#options;
-    return whatElects(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker));
+    return electionAdvice(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker));
   }
 }

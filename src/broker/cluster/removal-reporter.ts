@@ -43,7 +43,7 @@ export class RemovalReporter {
       const replicaIds: ReplicaId[] = [];
       for (const id of this.#removed) {
         // A removal always follows its marker, so a missing marker was already cleared.
-        if (!stateMachine.image.tombstones.has(id)) this.#removed.delete(id);
+        if (!stateMachine.image.deletionMarkers.has(id)) this.#removed.delete(id);
         else if (replicaIds.length < REPLICAS_PER_CHANGE_MAX) replicaIds.push(id);
       }
       if (replicaIds.length === 0) return;

@@ -2,7 +2,7 @@
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { brokerId, groupId, replicaId } from '../../std/brands.ts';
-import type { ReplicaPlacement, Tombstone } from './metadata-image.ts';
+import type { DeletionMarker, ReplicaPlacement } from './metadata-image.ts';
 
 export function writeReplica(writer: ByteWriter, replica: ReplicaPlacement): void {
   writer.int64(replica.replicaId);
@@ -18,11 +18,11 @@ export function readReplica(reader: ByteReader): ReplicaPlacement {
   };
 }
 
-export function writeTombstone(writer: ByteWriter, tombstone: Tombstone): void {
-  writeReplica(writer, tombstone);
-  writer.int64(tombstone.groupId);
+export function writeDeletionMarker(writer: ByteWriter, marker: DeletionMarker): void {
+  writeReplica(writer, marker);
+  writer.int64(marker.groupId);
 }
 
-export function readTombstone(reader: ByteReader): Tombstone {
+export function readDeletionMarker(reader: ByteReader): DeletionMarker {
   return { ...readReplica(reader), groupId: groupId(reader.int64()) };
 }

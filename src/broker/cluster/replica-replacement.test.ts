@@ -17,7 +17,7 @@ it.each([
   const replacement = new ReplicaReplacement({
     brokerId: 4,
     raft: { leaderOf: () => ({ ready: true, inSync }) },
-    stateMachine: { image: { tombstones: new Map(), topics: new Map([['orders', { partitions: [placement] }]]) } },
+    stateMachine: { image: { deletionMarkers: new Map(), topics: new Map([['orders', { partitions: [placement] }]]) } },
     changes: { execute: async () => ({ kind: 'done', result: { errorCode: 0 } }) },
     timers: time,
     log: SILENT_LOG,

@@ -99,9 +99,9 @@ export class ReplicaReplacement {
 
   async #buryStrays(damaged: readonly DamagedReplica[]): Promise<void> {
     const { brokerId, storeId, stateMachine, changes, log } = this.#options;
-    const { tombstones } = stateMachine.image;
+    const { deletionMarkers } = stateMachine.image;
     const strays = damaged
-      .filter(({ groupId, replicaId }) => groupId !== METADATA_GROUP_ID && !tombstones.has(replicaId))
+      .filter(({ groupId, replicaId }) => groupId !== METADATA_GROUP_ID && !deletionMarkers.has(replicaId))
       .filter(({ groupId, replicaId }) => placementOf(stateMachine, groupId, replicaId) === undefined);
     if (strays.length === 0) return;
     for (const { groupId, replicaId } of strays) {

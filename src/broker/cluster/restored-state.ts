@@ -1,9 +1,9 @@
 /** Merges a backup's metadata into the cluster that it is restored to. */
 import { assert } from '../../std/assert.ts';
 import { groupId as toGroupId } from '../../std/brands.ts';
+import { deletionMarkersOf, withDeletionMarkers } from './changes/deletion-markers.ts';
 import { type NewPlacements, newPlacements } from './changes/new-placements.ts';
 import type { PartitionBrokers } from './changes/partition-brokers.ts';
-import { tombstonesOf, withTombstones } from './changes/tombstones.ts';
 import { sortedConfigs } from './config-entries.ts';
 import type { TopicImage } from './metadata-image.ts';
 import type { MetadataState, StateFields } from './metadata-state.ts';
@@ -43,11 +43,11 @@ const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Rest
   brokerConfigs: ({ own, captured }) => withOwnConfigs(captured, own),
   featureLevel: ({ own }) => own.featureLevel,
   clusterTimeMs: ({ own }) => own.clusterTimeMs,
-  tombstones: ({ own, replaced }) =>
-    withTombstones(
+  deletionMarkers: ({ own, replaced }) =>
+    withDeletionMarkers(
       own,
       replaced.flatMap(({ partitions }) =>
-        partitions.flatMap((each) => tombstonesOf(own, each, [...each.replicas, ...each.removing])),
+        partitions.flatMap((each) => deletionMarkersOf(own, each, [...each.replicas, ...each.removing])),
       ),
     ),
   retiredStores: ({ own }) => own.retiredStores,

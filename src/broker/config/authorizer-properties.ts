@@ -70,7 +70,7 @@ export function createAuthorizer(config: ParsedConfig<typeof AUTHORIZER_PROPERTI
     acls,
     superUsers: config['super.users'],
     superUserListeners: listeners.size === 0 ? undefined : listeners,
-    allowsUnnamed: config['allow.everyone.if.no.acl.found'],
+    allowsIfNoAcl: config['allow.everyone.if.no.acl.found'],
   });
 }
 

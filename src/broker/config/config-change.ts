@@ -4,7 +4,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import { closestName } from './closest-name.ts';
 import { CONFIG_TYPE, type ConfigDefinition } from './config-definition.ts';
-import { OWN_CONFIGS } from './own-configs.ts';
+import { PER_BROKER_CONFIGS } from './per-broker-configs.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from './topic-config.ts';
 
@@ -36,18 +36,18 @@ export function changeBrokerConfigs(
 }
 
 /** Applies operations to one broker's configs. Deleting any unset name succeeds, as tools clean up blindly. */
-export function changeOwnConfigs(
+export function changePerBrokerConfigs(
   current: ReadonlyMap<string, string>,
   operations: readonly ConfigOperation[],
 ): ConfigChangeOutcome {
   const effective = operations.filter(({ name, operation }) => operation !== 'delete' || current.has(name));
-  const stranger = effective.find(({ name }) => !Object.hasOwn(OWN_CONFIGS, name));
+  const stranger = effective.find(({ name }) => !Object.hasOwn(PER_BROKER_CONFIGS, name));
   if (stranger === undefined) {
-    return change(current, effective, (name) => OWN_CONFIGS[name as keyof typeof OWN_CONFIGS]);
+    return change(current, effective, (name) => PER_BROKER_CONFIGS[name as keyof typeof PER_BROKER_CONFIGS]);
   }
   return refused(
     ErrorCode.INVALID_REQUEST,
-    `Config ${stranger.name} cannot be set for a single broker at run time; only ${Object.keys(OWN_CONFIGS).join(' and ')} can. Use the properties file, or set it for all brokers (empty resource name)`,
+    `Config ${stranger.name} cannot be set for a single broker at run time; only ${Object.keys(PER_BROKER_CONFIGS).join(' and ')} can. Use the properties file, or set it for all brokers (empty resource name)`,
   );
 }
 

@@ -49,7 +49,7 @@ export class PrincipalMapping {
 }
 
 function toRule(pattern: string, replacement: string, letters: string | undefined): Rule {
-  refuseWhatJavaReadsOtherwise(pattern);
+  rejectJavaOnlySyntax(pattern);
   let whole: RegExp;
   try {
     whole = new RegExp(`^(?:${pattern})$`);
@@ -78,7 +78,7 @@ function expand(replacement: string, groups: readonly (string | undefined)[]): s
 }
 
 /** Failing at startup is safer than mapping a subject to a different user than Kafka would. */
-function refuseWhatJavaReadsOtherwise(pattern: string): void {
+function rejectJavaOnlySyntax(pattern: string): void {
   const [, letter] = /\\([^\W\ddDwWsSbBtnrfxu_])/.exec(pattern.replaceAll('\\\\', '')) ?? [];
   const [, group] = /(\(\?(?![:=!]|<[=!a-zA-Z]).?)/.exec(pattern) ?? [];
   const [, possessive] = /((?:[*+?]|\})\+)/.exec(pattern.replace(/\\./g, '')) ?? [];

@@ -12,7 +12,7 @@ export function remoteStorageFlaw(settings: Settings, before: Settings | undefin
 }
 
 /** Whether brokers eventually delete their local copies of uploaded records. */
-export function leavesDisks({ remoteStorage }: Pick<Settings, 'remoteStorage'>): boolean {
+export function deletesLocalCopies({ remoteStorage }: Pick<Settings, 'remoteStorage'>): boolean {
   const { isEnabled, isCopyDisabled, localRetentionMs, localRetentionBytes } = remoteStorage;
   return isEnabled && !isCopyDisabled && (localRetentionMs >= 0 || localRetentionBytes >= 0);
 }

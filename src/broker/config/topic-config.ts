@@ -7,7 +7,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './config-definition.ts';
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
-import { throttledReplicas } from './own-configs.ts';
+import { throttledReplicas } from './per-broker-configs.ts';
 import { CLEANUP_POLICY, COMPRESSION_TYPE, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 

@@ -6,9 +6,9 @@ import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { capital } from '../../std/capital.ts';
 import { counted } from '../../std/counted.ts';
+import { absentVoters, electionAdvice } from '../cluster/election-advice.ts';
 import { isLostForGood } from '../cluster/is-lost-for-good.ts';
 import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
-import { absentVoters, whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { aboutPartitions } from './named.ts';
@@ -233,7 +233,7 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
 
 function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolean): Advice {
   const absent = absentVoters(membership, isThere);
-  const first = capital(whatElects(membership, isThere));
+  const first = capital(electionAdvice(membership, isThere));
   if (absent.length === 0) return advise(`${first}. If no leader is elected, replicas are corrupt`, 'flotilla recover');
   const whose = absent.length === 1 ? 'its' : 'their';
   return advise(`${first}. If ${whose} data is lost for good`, `flotilla recover --lost ${absent.join(',')}`);

@@ -51,12 +51,12 @@ export class ForwardedFetch {
     const { rights } = context;
     for (let isOver = false; !isOver && !context.isClosed; ) {
       const wasComplete = await this.#askLeaders();
-      isOver = wasComplete || this.#leftMs <= 0 || this.#items.some(isNews);
+      isOver = wasComplete || this.#leftMs <= 0 || this.#items.some(hasRecordsOrError);
       if (!isOver) await sleep(this.#parts.timers, RETRY_MS);
     }
     this.#parts.responseMemory.release(this.#heldBytes);
     if (context.isClosed) return undefined;
-    if (context.rights !== rights) this.#takeBackForbidden();
+    if (context.rights !== rights) this.#dropUnauthorized();
     const answered = this.#items.filter(({ answer }) => answer !== undefined);
     return { errorCode: ErrorCode.NONE, sessionId: 0, responses: byTopic(answered, ({ answer }) => answer!) };
   }
@@ -155,7 +155,7 @@ export class ForwardedFetch {
   }
 
   /** ACLs changed while the request waited. */
-  #takeBackForbidden(): void {
+  #dropUnauthorized(): void {
     for (const item of this.#items) {
       if (item.answer?.errorCode !== ErrorCode.NONE || this.#context.isAllowed(TOPIC.read, item.topic)) continue;
       const { errorCode } = TOPIC.read;
@@ -164,7 +164,7 @@ export class ForwardedFetch {
   }
 }
 
-function isNews({ answer }: Item): boolean {
+function hasRecordsOrError({ answer }: Item): boolean {
   return answer !== undefined && (answer.errorCode !== ErrorCode.NONE || bytesOf(answer) > 0);
 }
 

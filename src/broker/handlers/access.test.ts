@@ -113,7 +113,7 @@ describe('a client without permissions', () => {
         acls: () => served.broker.security.acls,
         superUsers: new Set(),
         superUserListeners: undefined,
-        allowsUnnamed: false,
+        allowsIfNoAcl: false,
       });
     }
     full.broker.addTopic('t', [1, 1], { 'retention.ms': '7' });

@@ -14,7 +14,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import {
   type ConfigOperation,
   changeBrokerConfigs,
-  changeOwnConfigs,
+  changePerBrokerConfigs,
   changeTopicConfigs,
 } from '../config/config-change.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
@@ -154,7 +154,7 @@ function refusalOf(cluster: Cluster, { resourceType, resourceName, operations }:
       );
     known.push(operation);
   }
-  const ofBroker = resourceName === '' ? changeBrokerConfigs : changeOwnConfigs;
+  const ofBroker = resourceName === '' ? changeBrokerConfigs : changePerBrokerConfigs;
   const change = resourceType === CONFIG_RESOURCE.topic ? changeTopicConfigs : ofBroker;
   const outcome = change(currentConfigs(cluster, resourceType, resourceName), known);
   return outcome.kind === 'refused' ? refused(outcome.errorCode, outcome.message) : undefined;

@@ -12,7 +12,7 @@ import type { HandlerServices } from './handler-services.ts';
 export class ColdReads {
   /** By target position. Undefined: still pending, or deferred to the next request. */
   readonly #results = new Map<number, ReadResult | undefined>();
-  #oneCame: () => void = () => undefined;
+  #onResult: () => void = () => undefined;
   #failure: unknown;
   readonly #hasOthers: boolean;
 
@@ -36,11 +36,11 @@ export class ColdReads {
         // The bucket is unavailable.
         if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) return;
         this.#results.set(position, result);
-        this.#oneCame();
+        this.#onResult();
       },
       (error: unknown) => {
         this.#failure = error;
-        this.#oneCame();
+        this.#onResult();
       },
     );
   }
@@ -64,7 +64,7 @@ export class ColdReads {
       const unsubscribe = context.onClosed(finish);
       // Deferred, to collect results that arrive together. Not a function literal: V8 allocates one that is assigned to
       // a property in the old generation, where it would keep every response alive until a full collection.
-      this.#oneCame = timers.soon.bind(timers, finish);
+      this.#onResult = timers.soon.bind(timers, finish);
     });
   }
 }
@@ -78,7 +78,7 @@ export function readCold(targets: readonly FetchTarget[], rotation: number, byte
     const position = (step + rotation) % targets.length;
     const target = targets[position]!;
     const { log, fetchOffset, isolation } = target;
-    if (log === undefined || mustBeTold(target) || !log.prepareRead(fetchOffset)) continue;
+    if (log === undefined || needsImmediateResponse(target) || !log.prepareRead(fetchOffset)) continue;
     if (bytesLeft <= 0) {
       cold.leave(position);
       continue;
@@ -93,12 +93,12 @@ export function readCold(targets: readonly FetchTarget[], rotation: number, byte
 /** Whether the target has local records or an error to return. */
 function hasOther(target: FetchTarget): boolean {
   const { log, fetchOffset, isolation } = target;
-  if (mustBeTold(target)) return true;
+  if (needsImmediateResponse(target)) return true;
   return fetchOffset >= log!.localStartOffset && log!.bytesAvailable(fetchOffset, 1, isolation) > 0;
 }
 
 /** Whether the target has an error or divergence that must be reported without delay. */
-function mustBeTold(target: FetchTarget): boolean {
+function needsImmediateResponse(target: FetchTarget): boolean {
   const { log, errorCode, fetchOffset } = target;
   if (log === undefined || errorCode !== ErrorCode.NONE || !log.isReady) return true;
   return fetchOffset < log.logStartOffset || fetchOffset > log.highWatermark || divergenceOf(target) !== undefined;

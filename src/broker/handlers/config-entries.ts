@@ -5,7 +5,7 @@ import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-pro
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
 import { whyNoEffect } from '../config/config-effects.ts';
-import { OWN_CONFIGS } from '../config/own-configs.ts';
+import { PER_BROKER_CONFIGS } from '../config/per-broker-configs.ts';
 import { defaultReplicationFactor, isReplicationFactor } from '../config/replication-factor.ts';
 import {
   CONFIG_SOURCE,
@@ -63,7 +63,7 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
         { readOnly: true, ownSource: CONFIG_SOURCE.dynamicBroker },
       ),
     );
-  const own = Object.entries(OWN_CONFIGS).map(([name, definition]) => {
+  const own = Object.entries(PER_BROKER_CONFIGS).map(([name, definition]) => {
     const value = cluster.image.brokerConfigs.get(`${cluster.brokerId}`)?.get(name);
     const candidates = value === undefined ? [] : [{ name, value, source: CONFIG_SOURCE.dynamicBroker }];
     return toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });

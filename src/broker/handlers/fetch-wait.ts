@@ -25,7 +25,7 @@ export class FetchWait {
     this.#timers = services.timers;
     this.#mayWait = maxWaitMs > 0 && targets.length > 0;
     this.#bytes = new Array<number>(targets.length).fill(0);
-    for (let position = 0; position < targets.length; position++) this.#look(position);
+    for (let position = 0; position < targets.length; position++) this.#recount(position);
   }
 
   /** Bytes readable now, capped per partition. */
@@ -47,7 +47,7 @@ export class FetchWait {
         resolve();
       };
       const changed = (position: number): void => {
-        this.#look(position);
+        this.#recount(position);
         if (this.isOver) finish();
       };
       for (let position = 0; position < this.#targets.length; position++) {
@@ -68,7 +68,7 @@ export class FetchWait {
   }
 
   /** Recomputes one target's contribution. */
-  #look(position: number): void {
+  #recount(position: number): void {
     const target = this.#targets[position]!;
     const { log, errorCode, fetchOffset, maxBytes, isolation } = target;
     if (log === undefined || errorCode !== ErrorCode.NONE) {

@@ -376,7 +376,7 @@ describe('A client whose permission is revoked', () => {
       acls: () => acls,
       superUsers: new Set(),
       superUserListeners: undefined,
-      allowsUnnamed: false,
+      allowsIfNoAcl: false,
     });
     const { state } = start([{ partition: 0 }, { partition: 1 }]);
     await broker.time.runFor(100);

@@ -73,7 +73,7 @@ async function fetch(
   try {
     const answers = await readTargets(services, targets, cold, { rotation, bytesMax });
     // ACLs changed while it waited.
-    if (context.rights !== rights) takeBackForbidden(context, targets, answers);
+    if (context.rights !== rights) dropUnauthorized(context, targets, answers);
     const response = toResponse(services, request, context, targets, answers);
     services.records.fetchDurationMs.observe(services.clock.monotonicMs() - sinceMs);
     return response;
@@ -144,7 +144,7 @@ async function readTargets(
   return answers;
 }
 
-function takeBackForbidden(
+function dropUnauthorized(
   context: RequestContext,
   targets: readonly FetchTarget[],
   answers: PartitionResponse[],

@@ -6,9 +6,9 @@ import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { HttpReply } from '../../std/http.ts';
 import { VERSION } from '../../std/version.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { electionAdvice } from '../cluster/election-advice.ts';
 import { lostGroups } from '../cluster/is-lost-for-good.ts';
 import type { MetadataImage } from '../cluster/metadata-image.ts';
-import { whatElects } from '../cluster/what-elects.ts';
 
 export interface Scrubs {
   readonly report: object;
@@ -112,7 +112,7 @@ export class AdminHttp {
   #whatElects({ membership }: RaftGroup): string {
     const { cluster } = this.#options;
     const live = new Set([cluster.brokerId, ...cluster.liveBrokers()]);
-    return whatElects(membership, (broker) => live.has(broker));
+    return electionAdvice(membership, (broker) => live.has(broker));
   }
 
   status(): HttpStatus {

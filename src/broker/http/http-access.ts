@@ -18,7 +18,7 @@ export function httpAddress(config: BrokerConfig): ListenerAddress {
 }
 
 /** Returns undefined if the request is allowed. */
-export function refuseStranger(
+export function rejectUnauthenticated(
   { path, authorization, hasCertificate }: HttpRequest,
   config: BrokerConfig,
 ): HttpReply | undefined {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { HttpRequest } from '../../std/http.ts';
 import { parseBrokerConfig } from '../config/parse-broker-config.ts';
-import { refuseStranger } from './http-access.ts';
+import { rejectUnauthenticated } from './http-access.ts';
 import { ownNamesOf, refuseHttpRequest } from './refuse-http-request.ts';
 
 const { config } = parseBrokerConfig(`
@@ -78,7 +78,7 @@ describe('refuseStranger()', () => {
   const tls =
     'http.security.protocol=SSL\nssl.keystore.location=/k\nssl.truststore.location=/t\nssl.client.auth=required\n';
   const status = (properties: string, request: Partial<HttpRequest>) =>
-    refuseStranger({ ...SCRIPT, ...request }, parseBrokerConfig(base + properties).config)?.status ?? 200;
+    rejectUnauthenticated({ ...SCRIPT, ...request }, parseBrokerConfig(base + properties).config)?.status ?? 200;
 
   test('serves only health checks without the configured token or certificate', () => {
     const token = 'http.token=0123456789abcdef\n';

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { SILENT_LOG } from '../../std/log.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
-import { type ArrivalLimits, Arrivals, Door, type DoorOptions } from './arrivals.ts';
+import { type AdmissionOptions, type ArrivalLimits, Arrivals, ListenerAdmission } from './arrivals.ts';
 import { RateLimitedLog } from './rate-limited-log.ts';
 
 const LIMITS: ArrivalLimits = {
@@ -49,7 +49,7 @@ class FakeSocket implements Socket {
 
 let time: SimulatedTime;
 let arrivals: Arrivals;
-let door: Door;
+let door: ListenerAdmission;
 /** The logged reasons. */
 let reasons: object[];
 /** Connections that are served but not yet authenticated. */
@@ -63,7 +63,7 @@ beforeEach(() => {
 
 function open(
   limits: Partial<ArrivalLimits> = {},
-  options: Partial<DoorOptions> & { quotaWaitMs?: (host: string) => number } = {},
+  options: Partial<AdmissionOptions> & { quotaWaitMs?: (host: string) => number } = {},
 ): void {
   arrivals = new Arrivals({
     limits: { ...LIMITS, ...limits },
@@ -73,7 +73,7 @@ function open(
     quotaWaitMs: options.quotaWaitMs ?? (() => 0),
     observer: { answered() {}, sent() {}, connectionOpened() {}, connectionClosed() {}, connectionRefused() {} },
   });
-  door = new Door({ ...DOOR, ...options }, (visitor) => {
+  door = new ListenerAdmission({ ...DOOR, ...options }, (visitor) => {
     const connection = {
       isAuthenticated: false,
       received: 0,

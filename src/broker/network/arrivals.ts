@@ -32,7 +32,7 @@ export interface ArrivalLimits {
   readonly authenticationMs: number;
 }
 
-export interface DoorOptions {
+export interface AdmissionOptions {
   readonly isTls: boolean;
   readonly connectionsMax: number;
   readonly connectionsPerSecond: number;
@@ -54,16 +54,16 @@ export interface ArrivalOptions {
 }
 
 /** The admission state of one listener. */
-export class Door {
+export class ListenerAdmission {
   readonly isTls: boolean;
   readonly connectionsMax: number;
   readonly rate: RateLimit;
-  readonly line = new WaitingLine<Visitor>();
+  readonly line = new WaitingLine<IncomingConnection>();
   /** Returns undefined if the client was rejected and its socket closed. */
-  readonly serve: (visitor: Visitor) => Served | undefined;
+  readonly serve: (visitor: IncomingConnection) => Served | undefined;
   count = 0;
 
-  constructor({ isTls, connectionsMax, connectionsPerSecond }: DoorOptions, serve: Door['serve']) {
+  constructor({ isTls, connectionsMax, connectionsPerSecond }: AdmissionOptions, serve: ListenerAdmission['serve']) {
     this.isTls = isTls;
     this.connectionsMax = connectionsMax;
     this.rate = new RateLimit(connectionsPerSecond, connectionsPerSecond);
@@ -72,12 +72,12 @@ export class Door {
 }
 
 /** A connection being admitted. Once it is served, this only holds its slot in the connection counts. */
-export class Visitor implements Waiting, SocketHandlers {
+export class IncomingConnection implements Waiting, SocketHandlers {
   readonly socket: Socket;
-  readonly door: Door;
+  readonly door: ListenerAdmission;
   readonly group: string;
   readonly arrivedMs: number;
-  readonly #leave: (visitor: Visitor) => void;
+  readonly #leave: (visitor: IncomingConnection) => void;
   /** Bytes that arrived although the socket was paused. */
   readonly pieces: Uint8Array[] = [];
   /** When its handshake or authentication began. */
@@ -87,7 +87,11 @@ export class Visitor implements Waiting, SocketHandlers {
   /** Closed by the broker, so a handshake failure need not be logged. */
   isDropped = false;
 
-  constructor(socket: Socket, door: Door, { nowMs, leave }: { nowMs: number; leave: (visitor: Visitor) => void }) {
+  constructor(
+    socket: Socket,
+    door: ListenerAdmission,
+    { nowMs, leave }: { nowMs: number; leave: (visitor: IncomingConnection) => void },
+  ) {
     this.socket = socket;
     this.door = door;
     this.group = addressGroup(socket.remoteAddress.replace(/:\d+$/, ''));
@@ -109,12 +113,12 @@ export class Arrivals {
   readonly #addressLimits: ReadonlyMap<string, number>;
   readonly #creations: RateLimit;
   readonly #handshakes: RateLimit;
-  readonly #doors = new Set<Door>();
+  readonly #doors = new Set<ListenerAdmission>();
   readonly #counts = new Map<string, number>();
   /** The oldest first. */
-  readonly #waiting = new Set<Visitor>();
+  readonly #waiting = new Set<IncomingConnection>();
   /** In handshake or authentication, oldest first. May include some that have just finished. */
-  readonly #unproven = new Set<Visitor>();
+  readonly #unauthenticated = new Set<IncomingConnection>();
   handshakesDone = 0;
   handshakesFailed = 0;
   #count = 0;
@@ -132,9 +136,9 @@ export class Arrivals {
     return this.#waiting.size;
   }
 
-  arrive(socket: Socket, door: Door): void {
+  arrive(socket: Socket, door: ListenerAdmission): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const visitor = new Visitor(socket, door, { nowMs, leave: (gone) => this.leave(gone) });
+    const visitor = new IncomingConnection(socket, door, { nowMs, leave: (gone) => this.leave(gone) });
     const refusal = this.#refuse(visitor);
     if (refusal !== undefined) {
       const { observer, log } = this.#options;
@@ -153,7 +157,7 @@ export class Arrivals {
       this.#hold(visitor, heldMs);
       return;
     }
-    if (door.line.isEmpty && this.#waitMs(door, nowMs) === 0 && this.#whoMayBegin()(visitor.group)) {
+    if (door.line.isEmpty && this.#waitMs(door, nowMs) === 0 && this.#admissionFilter()(visitor.group)) {
       this.#begin(visitor, nowMs);
       return;
     }
@@ -164,7 +168,7 @@ export class Arrivals {
   }
 
   /** Closes the connection only after a delay, because a rejected client reconnects immediately. */
-  #hold(visitor: Visitor, heldMs: number): void {
+  #hold(visitor: IncomingConnection, heldMs: number): void {
     if (!visitor.door.isTls) visitor.socket.pause();
     this.#waiting.add(visitor);
     this.#options.timers.after(Math.min(heldMs, WAIT_MS_MAX), () => {
@@ -173,11 +177,11 @@ export class Arrivals {
   }
 
   /** Call when any connection closes, served or not. */
-  leave(visitor: Visitor): void {
+  leave(visitor: IncomingConnection): void {
     if (visitor.isGone) return;
     visitor.isGone = true;
     if (this.#waiting.delete(visitor)) visitor.door.line.remove(visitor);
-    this.#unproven.delete(visitor);
+    this.#unauthenticated.delete(visitor);
     this.#count--;
     visitor.door.count--;
     const rest = this.#counts.get(visitor.group)! - 1;
@@ -191,8 +195,8 @@ export class Arrivals {
       if (nowMs - visitor.arrivedMs <= WAIT_MS_MAX) break;
       this.#drop(visitor, 'Timed out in the admission queue');
     }
-    this.#forgetProven();
-    for (const visitor of this.#unproven) {
+    this.#forgetAuthenticated();
+    for (const visitor of this.#unauthenticated) {
       if (nowMs - visitor.beganMs <= this.#options.limits.authenticationMs) break;
       this.#drop(visitor, 'Authentication timed out (connection.authentication.timeout.ms)');
     }
@@ -201,7 +205,7 @@ export class Arrivals {
   /** Closes all connections that are not served yet. */
   close(): void {
     this.#nextTurn?.cancel();
-    for (const visitor of [...this.#waiting, ...this.#unproven]) {
+    for (const visitor of [...this.#waiting, ...this.#unauthenticated]) {
       if (visitor.served !== undefined) continue;
       visitor.isDropped = true;
       visitor.socket.destroy();
@@ -209,7 +213,7 @@ export class Arrivals {
     }
   }
 
-  #refuse({ door, group }: Visitor): object | undefined {
+  #refuse({ door, group }: IncomingConnection): object | undefined {
     const { connectionsMax, connectionsPerAddressMax } = this.#options.limits;
     const perAddressMax = this.#addressLimits.get(group) ?? connectionsPerAddressMax;
     if ((this.#counts.get(group) ?? 0) >= perAddressMax) return { 'max.connections.per.ip': perAddressMax };
@@ -223,12 +227,12 @@ export class Arrivals {
   }
 
   /** Time until the rate limits admit the listener's next client. */
-  #waitMs(door: Door, nowMs: number): number {
+  #waitMs(door: ListenerAdmission, nowMs: number): number {
     const handshakeMs = door.isTls ? this.#handshakes.waitMs(nowMs) : 0;
     return Math.max(this.#creations.waitMs(nowMs), door.rate.waitMs(nowMs), handshakeMs);
   }
 
-  #begin(visitor: Visitor, nowMs: number): void {
+  #begin(visitor: IncomingConnection, nowMs: number): void {
     const { socket, door } = visitor;
     this.#creations.take(nowMs);
     door.rate.take(nowMs);
@@ -256,44 +260,44 @@ export class Arrivals {
     });
   }
 
-  #serve(visitor: Visitor): void {
+  #serve(visitor: IncomingConnection): void {
     const served = visitor.door.serve(visitor);
     if (served === undefined) {
       this.leave(visitor);
       return;
     }
     visitor.served = served;
-    if (served.isAuthenticated) this.#unproven.delete(visitor);
-    else if (!this.#unproven.has(visitor)) this.#watch(visitor);
+    if (served.isAuthenticated) this.#unauthenticated.delete(visitor);
+    else if (!this.#unauthenticated.has(visitor)) this.#watch(visitor);
     for (const piece of visitor.pieces.splice(0)) served.data(piece);
   }
 
   /** Which addresses may start another unauthenticated connection, if need be by eviction ({@link #watch}). */
-  #whoMayBegin(): (group: string) => boolean {
+  #admissionFilter(): (group: string) => boolean {
     const { unauthenticatedMax } = this.#options.limits;
-    if (this.#unproven.size >= unauthenticatedMax) this.#forgetProven();
-    if (this.#unproven.size < unauthenticatedMax) return () => true;
-    const groups = this.#unprovenByGroup();
+    if (this.#unauthenticated.size >= unauthenticatedMax) this.#forgetAuthenticated();
+    if (this.#unauthenticated.size < unauthenticatedMax) return () => true;
+    const groups = this.#unauthenticatedByGroup();
     const most = Math.max(...Array.from(groups.values(), ({ length }) => length));
     // Without the + 1, two addresses whose counts differ by one would keep evicting each other.
     return (group) => !groups.has(group) || groups.get(group)!.length + 1 < most;
   }
 
   /** Tracks an unauthenticated connection. At the limit, evicts the oldest from the address with the most. */
-  #watch(visitor: Visitor): void {
-    if (this.#unproven.size >= this.#options.limits.unauthenticatedMax) {
-      const [oldest] = [...this.#unprovenByGroup().values()].reduce((most, group) =>
+  #watch(visitor: IncomingConnection): void {
+    if (this.#unauthenticated.size >= this.#options.limits.unauthenticatedMax) {
+      const [oldest] = [...this.#unauthenticatedByGroup().values()].reduce((most, group) =>
         group.length > most.length ? group : most,
       );
       this.#drop(oldest!, 'Too many unauthenticated connections (connections.unauthenticated.max)');
     }
-    this.#unproven.add(visitor);
+    this.#unauthenticated.add(visitor);
   }
 
   /** Oldest first within each group. */
-  #unprovenByGroup(): ReadonlyMap<string, readonly Visitor[]> {
-    const groups = new Map<string, Visitor[]>();
-    for (const visitor of this.#unproven) {
+  #unauthenticatedByGroup(): ReadonlyMap<string, readonly IncomingConnection[]> {
+    const groups = new Map<string, IncomingConnection[]>();
+    for (const visitor of this.#unauthenticated) {
       const group = groups.get(visitor.group);
       if (group === undefined) groups.set(visitor.group, [visitor]);
       else group.push(visitor);
@@ -301,11 +305,12 @@ export class Arrivals {
     return groups;
   }
 
-  #forgetProven(): void {
-    for (const visitor of this.#unproven) if (visitor.served?.isAuthenticated === true) this.#unproven.delete(visitor);
+  #forgetAuthenticated(): void {
+    for (const visitor of this.#unauthenticated)
+      if (visitor.served?.isAuthenticated === true) this.#unauthenticated.delete(visitor);
   }
 
-  #drop(visitor: Visitor, reason: string): void {
+  #drop(visitor: IncomingConnection, reason: string): void {
     visitor.isDropped = true;
     if (visitor.served !== undefined) visitor.served.close(reason);
     else {
@@ -336,7 +341,7 @@ export class Arrivals {
     let hasRoom = true;
     for (const door of this.#doors) {
       while (!door.line.isEmpty && this.#waitMs(door, nowMs) === 0) {
-        const visitor = door.line.next(this.#whoMayBegin());
+        const visitor = door.line.next(this.#admissionFilter());
         if (visitor === undefined) {
           hasRoom = door.line.isEmpty;
           break;

@@ -7,14 +7,22 @@ import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } 
 import type { Client } from '../security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
-import { type ArrivalLimits, Arrivals, Door, type DoorOptions, type Visitor } from './arrivals.ts';
+import {
+  type AdmissionOptions,
+  type ArrivalLimits,
+  Arrivals,
+  type IncomingConnection,
+  ListenerAdmission,
+} from './arrivals.ts';
 import { ClientConnection, type ConnectionEnvironment } from './connection.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
 /** After this many consecutive sweeps without request memory, the largest incomplete request is dropped. */
 const SWEEPS_WITHOUT_MEMORY_MAX = 10;
 
-export interface ClientAddress extends ListenerAddress, Pick<DoorOptions, 'connectionsMax' | 'connectionsPerSecond'> {
+export interface ClientAddress
+  extends ListenerAddress,
+    Pick<AdmissionOptions, 'connectionsMax' | 'connectionsPerSecond'> {
   readonly name: string;
   /** Maps a certificate subject to a user; undefined rejects it. Absent if certificates do not identify users. */
   readonly userOf?: ((subject: string) => string | undefined) | undefined;
@@ -78,7 +86,7 @@ export class ClientListener {
     this.#listeners = await Promise.all(
       addresses.map((address) => {
         const named = { ...environment, listener: address.name, sasl: address.sasl };
-        const door = new Door({ ...address, isTls: address.tls !== undefined }, (visitor) =>
+        const door = new ListenerAdmission({ ...address, isTls: address.tls !== undefined }, (visitor) =>
           this.#serve(visitor, address, named),
         );
         return network.listen(address, (socket) => this.arrivals.arrive(socket, door));
@@ -118,7 +126,7 @@ export class ClientListener {
   }
 
   /** Runs every second, and immediately when a user is deleted. */
-  closeWhoMayNotStay(): void {
+  closeExpiredConnections(): void {
     const { clock } = this.#options.environment;
     const nowMs = clock.monotonicMs();
     const wallMs = clock.wallMs();
@@ -130,7 +138,11 @@ export class ClientListener {
     }
   }
 
-  #serve(visitor: Visitor, address: ClientAddress, environment: ConnectionEnvironment): ClientConnection | undefined {
+  #serve(
+    visitor: IncomingConnection,
+    address: ClientAddress,
+    environment: ConnectionEnvironment,
+  ): ClientConnection | undefined {
     const { socket } = visitor;
     if (this.#isSuspended) {
       socket.destroy();
@@ -169,7 +181,7 @@ export class ClientListener {
 
   #sweep(): void {
     const { clock, requestMemory } = this.#options.environment;
-    this.closeWhoMayNotStay();
+    this.closeExpiredConnections();
     this.arrivals.sweep(clock.monotonicMs());
     this.#sweepsWithoutMemory = requestMemory.isExhausted ? this.#sweepsWithoutMemory + 1 : 0;
     if (this.#sweepsWithoutMemory >= SWEEPS_WITHOUT_MEMORY_MAX) this.#closeLargestUnfinished();

@@ -173,7 +173,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
       this.#parser.push(chunk, (frame) => this.#backlog.push(frame));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.close(first ? (greetingOf(chunk) ?? error.message) : error.message);
+      this.close(first ? (wrongProtocolReason(chunk) ?? error.message) : error.message);
       return;
     }
     this.#advance();
@@ -248,7 +248,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
       const mayTake = !this.#isStopping || this.#isClosed;
       while (mayTake && this.#backlogHead < this.#backlog.length && this.#hasRoom()) {
         const frame = this.#backlog[this.#backlogHead]!;
-        if (!this.#handOver(frame)) break;
+        if (!this.#dispatch(frame)) break;
       }
     } catch (error) {
       if (error instanceof ProtocolError) this.close(error.message);
@@ -273,7 +273,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   }
 
   /** Returns false if the request must wait for earlier ones. Throws {@link ProtocolError} if it is malformed. */
-  #handOver(frame: Uint8Array): boolean {
+  #dispatch(frame: Uint8Array): boolean {
     const isBareToken = this.session?.takesBareToken === true;
     const { apiKey, apiVersion, correlationId } = isBareToken ? BARE_TOKEN : decodeRequestPrefix(frame);
     const handler = this.#environment.handlers.find(apiKey, apiVersion);
@@ -461,7 +461,7 @@ function encodeAnswer({ handler, apiVersion, correlationId, isBareToken }: InFli
 }
 
 /** Recognizes other protocols sent to this port by mistake. */
-function greetingOf(chunk: Uint8Array): string | undefined {
+function wrongProtocolReason(chunk: Uint8Array): string | undefined {
   if (chunk[0] === 0x16 && chunk[1] === 0x03) return 'The client is using TLS, but this listener is not';
   const start = Buffer.from(chunk.buffer, chunk.byteOffset, Math.min(8, chunk.length)).toString('latin1');
   return /^(GET|POST|HEAD|PUT) \//.test(start)

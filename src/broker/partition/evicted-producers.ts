@@ -34,14 +34,14 @@ export class EvictedProducers {
   }
 
   /** The last-seen time to record for a producer that writes this batch at `timeMs`. */
-  heardMs({ timestampMs = -1, content }: StampedBatch, timeMs: number): number {
+  lastSeenMs({ timestampMs = -1, content }: StampedBatch, timeMs: number): number {
     const earliestMs = content === undefined ? timeMs : timeMs + RESTAMPING_MS;
     return Math.max(earliestMs, Math.min(timestampMs, timeMs + AHEAD_MS_MAX));
   }
 
-  add(producerId: number, heardMs: number): void {
+  add(producerId: number, lastSeenMs: number): void {
     this.highestId = Math.max(this.highestId, producerId);
-    this.beforeMs = Math.max(this.beforeMs, heardMs + 1);
+    this.beforeMs = Math.max(this.beforeMs, lastSeenMs + 1);
   }
 
   /** Whether an unknown producer's batch may be a retry from an evicted one. */

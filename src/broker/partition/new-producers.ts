@@ -21,9 +21,9 @@ import { isSequenceBefore, type ProducerStates, type SequencedBatch } from './pr
 /** How long after the first election pipelined requests from before it may still arrive. */
 const SETTLING_MS = 500;
 /** The longest default request timeout among clients. */
-const ANSWER_MS_MAX = 60_000;
+const REQUEST_TIMEOUT_MS_MAX = 60_000;
 /** By default, clients refresh their metadata every five minutes. */
-const KNOWN_EVERYWHERE_MS = 300_000 + ANSWER_MS_MAX;
+const KNOWN_EVERYWHERE_MS = 300_000 + REQUEST_TIMEOUT_MS_MAX;
 /** Beyond this many, the oldest newcomer is forgotten and its wait restarts. */
 const NEWCOMERS_MAX = 1_000;
 
@@ -72,7 +72,7 @@ export class NewProducers {
         known.seenMs = nowMs;
         return;
       }
-      const isGivenUp = nowMs - known.seenMs > ANSWER_MS_MAX;
+      const isGivenUp = nowMs - known.seenMs > REQUEST_TIMEOUT_MS_MAX;
       if (!isGivenUp && !isSequenceBefore(baseSequence, known.sequence)) return;
     }
     const sinceMs = known?.epoch === producerEpoch ? known.sinceMs : nowMs;
@@ -123,7 +123,9 @@ export class NewProducers {
     const nowMs = this.#clock.monotonicMs();
     const mayBeForgotten = producerId <= Math.max(highestExpiredId, highestEvictedId);
     if (mayBeForgotten && nowMs >= this.#ledSinceMs + KNOWN_EVERYWHERE_MS) return true;
-    return nowMs >= (this.#firstLedMs === undefined ? sinceMs + ANSWER_MS_MAX : this.#firstLedMs + SETTLING_MS);
+    return (
+      nowMs >= (this.#firstLedMs === undefined ? sinceMs + REQUEST_TIMEOUT_MS_MAX : this.#firstLedMs + SETTLING_MS)
+    );
   }
 
   #makeRoom(): void {

@@ -219,7 +219,7 @@ export class ProduceQueue {
       if (!this.#hasRoom(taken)) break;
       const timeMs = this.#nextTimeMs();
       if (timeMs === undefined) {
-        this.#goOn((callback) => this.#timers.after(TIME_RETRY_MS, callback));
+        this.#resume((callback) => this.#timers.after(TIME_RETRY_MS, callback));
         break;
       }
       taken += this.#proposeOne(taken, timeMs, admission.kind === 'resuming');
@@ -236,12 +236,12 @@ export class ProduceQueue {
   #hasRoom(from: number): boolean {
     const isTailFull = this.#tail.isOverfull;
     if (!isTailFull && this.#group.hasRoomFor(entryBytesAtMost(this.#waiting[from]!.batch))) return true;
-    this.#goOn((callback) => (isTailFull ? this.#tail.whenRoom(callback) : this.#group.whenRoom(callback)));
+    this.#resume((callback) => (isTailFull ? this.#tail.whenRoom(callback) : this.#group.whenRoom(callback)));
     return false;
   }
 
   /** Pauses the queue until `whenPossible` calls back. */
-  #goOn(whenPossible: (callback: () => void) => void): void {
+  #resume(whenPossible: (callback: () => void) => void): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
     whenPossible(() => {

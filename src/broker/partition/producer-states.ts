@@ -51,7 +51,7 @@ interface ProducerState {
   epoch: number;
   /** The epoch started at sequence 0 here, or must, so every sequence below the last one was appended. */
   isFromStart: boolean;
-  /** The command time of the last write, or -1 if unknown. {@link EvictedProducers.heardMs} may raise it. */
+  /** The command time of the last write, or -1 if unknown. {@link EvictedProducers.lastSeenMs} may raise it. */
   lastTimeMs: number;
   /** The offset of the last write or transaction end. */
   lastOffset: number;
@@ -268,7 +268,7 @@ export class ProducerStates {
     }
     if (state.batches.length === WINDOW_BATCHES) state.batches.shift();
     const evicted = timeMs < 0 || number > 0 ? undefined : this.#evicted;
-    state.lastTimeMs = evicted ? Math.max(state.lastTimeMs, evicted.heardMs(batch, timeMs)) : timeMs;
+    state.lastTimeMs = evicted ? Math.max(state.lastTimeMs, evicted.lastSeenMs(batch, timeMs)) : timeMs;
     state.lastOffset = baseOffset;
     const remembered = {
       firstSequence: batch.baseSequence,

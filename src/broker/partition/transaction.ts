@@ -16,7 +16,7 @@ export interface TransactionIdentity {
 }
 
 /** Sent by a partition leader before it accepts a transaction's first batch. */
-export interface TransactionQuestion {
+export interface TransactionLookup {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -29,14 +29,14 @@ export interface TransactionQuestion {
   readonly isConfirmed: boolean;
 }
 
-export type TransactionAnswer =
+export type TransactionLookupResult =
   | { readonly kind: 'open'; readonly number: number }
   /** The previous transaction is still ending, or there is no coordinator. Retry. */
   | { readonly kind: 'busy' }
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode };
 
 /** Never throws, and always calls back within its own timeout. */
-export type AskTransaction = (question: TransactionQuestion, done: (answer: TransactionAnswer) => void) => void;
+export type AskTransaction = (question: TransactionLookup, done: (answer: TransactionLookupResult) => void) => void;
 
 /** A decided transaction, for one partition. */
 export interface TransactionEnd extends TransactionIdentity {

@@ -14,8 +14,8 @@ import { originOf } from '../cluster/origin-of.ts';
 import { decodeReplicaDescriptor } from '../cluster/replica-descriptor.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { cleanerRate } from '../config/cleaner-properties.ts';
-import { throttledRate } from '../config/own-configs.ts';
-import { leavesDisks } from '../config/remote-storage-rules.ts';
+import { throttledRate } from '../config/per-broker-configs.ts';
+import { deletesLocalCopies } from '../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../config/topic-config.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
@@ -96,7 +96,7 @@ export class Partitions {
       onDamage: (error, directory) => {
         const target = [...this.#targets.values()].find(({ log }) => log.directory === directory);
         if (target === undefined) return;
-        if (error.path.startsWith(`${directory}/`)) this.#scrubber?.damageMet(target, error);
+        if (error.path.startsWith(`${directory}/`)) this.#scrubber?.repairNow(target, error);
         else this.#hooks.onRemoteDamage?.(target.name, error);
       },
     });
@@ -232,7 +232,7 @@ export class Partitions {
 
   /** Whether the topic's restored records go to tiered storage instead of to disk. */
   staysInBucket({ configs }: TopicImage): boolean {
-    return this.#hooks.cold !== undefined && leavesDisks(this.#resolve(configs));
+    return this.#hooks.cold !== undefined && deletesLocalCopies(this.#resolve(configs));
   }
 
   readSeed(group: RaftGroup): AsyncIterable<Uint8Array> {

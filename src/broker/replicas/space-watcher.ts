@@ -58,8 +58,8 @@ export class SpaceWatcher {
     const { freeBytes, totalBytes } = await disk.space();
     this.freeBytes = freeBytes;
     this.totalBytes = totalBytes;
-    const goesOnAtBytes = freeMinBytes + Math.floor(freeMinBytes / 8);
-    const refuses = freeBytes < (this.refusesProduce ? goesOnAtBytes : freeMinBytes) || isWriteWaiting();
+    const resumeAtBytes = freeMinBytes + Math.floor(freeMinBytes / 8);
+    const refuses = freeBytes < (this.refusesProduce ? resumeAtBytes : freeMinBytes) || isWriteWaiting();
     if (refuses !== this.refusesProduce) {
       this.refusesProduce = refuses;
       log.warn(
@@ -71,7 +71,7 @@ export class SpaceWatcher {
       onChange(refuses);
     }
     if (this.#hasReserve && freeBytes < reserveBytes) await this.#giveUpReserve();
-    else if (makesReserve && !this.#hasReserve && reserveBytes > 0 && freeBytes > goesOnAtBytes + 2 * reserveBytes) {
+    else if (makesReserve && !this.#hasReserve && reserveBytes > 0 && freeBytes > resumeAtBytes + 2 * reserveBytes) {
       // Other writes may take the space first. The reserve is optional.
       if (!(await ifThereIsSpace(() => this.#makeReserve())) && this.#hasReserve) await this.#giveUpReserve();
     }

@@ -8,7 +8,7 @@ import type { Principal } from './principal.ts';
 import { CLUSTER, type Right, TOPIC } from './rights.ts';
 
 const CLIENT: Client = { principal: 'User:alice', clientHost: '10.0.0.1', listener: 'SASL_SSL' };
-const OPTIONS = { superUsers: new Set<string>(), superUserListeners: undefined, allowsUnnamed: false };
+const OPTIONS = { superUsers: new Set<string>(), superUserListeners: undefined, allowsIfNoAcl: false };
 
 const acl = fc.record({
   resourceType: fc.constantFrom(RESOURCE_TYPE.topic, RESOURCE_TYPE.group),
@@ -36,7 +36,7 @@ function isAllowed(authorizer: AclAuthorizer, asked: Request): boolean {
 }
 
 /** A naive reference implementation of the documented rules. */
-function decide(acls: readonly Acl[], asked: Request, allowsUnnamed: boolean): boolean {
+function decide(acls: readonly Acl[], asked: Request, allowsIfNoAcl: boolean): boolean {
   const hosts: Record<string, readonly string[]> = {
     '10.0.0.1': ['*', '10.0.0.1', '::ffff:10.0.0.1', '10.0.0.0/8'],
     '::ffff:10.0.0.1': ['*', '10.0.0.1', '::ffff:10.0.0.1', '10.0.0.0/8'],
@@ -52,7 +52,7 @@ function decide(acls: readonly Acl[], asked: Request, allowsUnnamed: boolean): b
     if (resourceType !== asked.resourceType) return false;
     return patternType === PATTERN_TYPE.prefixed ? asked.name.startsWith(name) : name === '*' || name === asked.name;
   });
-  if (named.length === 0) return allowsUnnamed;
+  if (named.length === 0) return allowsIfNoAcl;
   const fitting = named.filter(({ principal, host, operation, permission }) => {
     const operations = [asked.operation, OPERATION.all, ...(permission === 3 ? (implied[asked.operation] ?? []) : [])];
     const isHim = principal === asked.principal || principal === 'User:*';
@@ -68,14 +68,14 @@ describe('AclAuthorizer', () => {
         fc.array(fc.array(acl, { maxLength: 12 }), { minLength: 1, maxLength: 3 }),
         fc.array(request, { minLength: 1, maxLength: 10 }),
         fc.boolean(),
-        (versions, requests, allowsUnnamed) => {
+        (versions, requests, allowsIfNoAcl) => {
           let acls = mapOf([]);
-          const authorizer = new AclAuthorizer({ ...OPTIONS, allowsUnnamed, acls: () => acls });
+          const authorizer = new AclAuthorizer({ ...OPTIONS, allowsIfNoAcl, acls: () => acls });
           for (const version of versions) {
             acls = acls.withChanges(mapOf(version), [...acls.keys()].slice(0, 5));
             const now = [...acls.values()];
             for (const asked of [...requests, ...requests]) {
-              expect(isAllowed(authorizer, asked)).toBe(decide(now, asked, allowsUnnamed));
+              expect(isAllowed(authorizer, asked)).toBe(decide(now, asked, allowsIfNoAcl));
             }
           }
         },
@@ -123,7 +123,7 @@ describe('AclAuthorizer', () => {
       acls: () => mapOf([]),
       superUsers: new Set(['User:alice']),
       superUserListeners: new Set(['INTERNAL']),
-      allowsUnnamed: false,
+      allowsIfNoAcl: false,
     });
     const isSuper = (listener: string) => authorizer.rightsOf({ ...CLIENT, listener }).has(CLUSTER.alter);
     expect([isSuper('CLIENT'), isSuper('INTERNAL'), isSuper('CLIENT')]).toEqual([false, true, false]);

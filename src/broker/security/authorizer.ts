@@ -71,7 +71,7 @@ export interface AclAuthorizerOptions {
   /** The listeners on which `superUsers` applies; undefined: all. */
   readonly superUserListeners: ReadonlySet<string> | undefined;
   /** allow.everyone.if.no.acl.found */
-  readonly allowsUnnamed: boolean;
+  readonly allowsIfNoAcl: boolean;
 }
 
 export class AclAuthorizer implements Authorizer {
@@ -80,7 +80,7 @@ export class AclAuthorizer implements Authorizer {
   #acls: AclMap | undefined;
   readonly #byPrincipal = new Map<string, Map<string, Acl>>();
   /** The ACLs of all principals, built lazily. */
-  #everybodys: AclRules | undefined;
+  #allRules: AclRules | undefined;
   /** Principal → address → permissions. */
   #clients = new Map<string, Map<string, AclRights>>();
   #clientCount = 0;
@@ -125,7 +125,7 @@ export class AclAuthorizer implements Authorizer {
       else own.set(key, acl);
     }
     this.#acls = acls;
-    this.#everybodys = undefined;
+    this.#allRules = undefined;
     this.#forgetClients();
   }
 
@@ -158,9 +158,9 @@ export class AclAuthorizer implements Authorizer {
 
   /** Whether allow.everyone.if.no.acl.found applies: it is on, and no principal's ACL matches the name. */
   #isUnnamed(resourceType: number, name: string): boolean {
-    if (!this.#options.allowsUnnamed) return false;
-    this.#everybodys ??= new AclRules(this.#acls!.values());
-    return this.#everybodys.effectOn(resourceType, name) === 0;
+    if (!this.#options.allowsIfNoAcl) return false;
+    this.#allRules ??= new AclRules(this.#acls!.values());
+    return this.#allRules.effectOn(resourceType, name) === 0;
   }
 }
 

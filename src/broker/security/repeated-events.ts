@@ -7,8 +7,8 @@ const LINES_MAX = 100;
 const TOO_MANY = { tooManyToName: true };
 
 interface Known {
-  readonly toldMs: number;
-  untold: number;
+  readonly reportedMs: number;
+  unreported: number;
   /** Writes the line. */
   readonly tell: (repetitions: number) => void;
 }
@@ -34,8 +34,8 @@ export class RepeatedEvents {
     this.#timer?.cancel();
     this.#timer = undefined;
     for (const known of this.#known.values()) {
-      if (known.untold > 0) known.tell(known.untold);
-      known.untold = 0;
+      if (known.unreported > 0) known.tell(known.unreported);
+      known.unreported = 0;
     }
   }
 
@@ -53,20 +53,20 @@ export class RepeatedEvents {
     const told = lines < LINES_MAX ? event : TOO_MANY;
     const key = `${source} ${Object.values(told).join(' ')}`;
     const known = this.#known.get(key);
-    if (known !== undefined && nowMs - known.toldMs < INTERVAL_MS) {
-      known.untold++;
-      this.#timer ??= this.#timers.after(known.toldMs + INTERVAL_MS - nowMs, () => this.flush());
+    if (known !== undefined && nowMs - known.reportedMs < INTERVAL_MS) {
+      known.unreported++;
+      this.#timer ??= this.#timers.after(known.reportedMs + INTERVAL_MS - nowMs, () => this.flush());
       return;
     }
     this.#known.delete(key);
-    this.#known.set(key, { toldMs: nowMs, untold: 0, tell: (repetitions) => tell({ ...told, repetitions }) });
-    for (const [oldest, { toldMs, untold, tell: tellOldest }] of this.#known) {
+    this.#known.set(key, { reportedMs: nowMs, unreported: 0, tell: (repetitions) => tell({ ...told, repetitions }) });
+    for (const [oldest, { reportedMs: toldMs, unreported: untold, tell: tellOldest }] of this.#known) {
       const isOver = nowMs - toldMs >= INTERVAL_MS && untold === 0;
       if (!isOver && this.#known.size <= KNOWN_MAX) break;
       if (untold > 0) tellOldest(untold);
       this.#known.delete(oldest);
     }
     this.#lines.set(source, lines + 1);
-    tell({ ...told, repetitions: known?.untold ?? 0 });
+    tell({ ...told, repetitions: known?.unreported ?? 0 });
   }
 }

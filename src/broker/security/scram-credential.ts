@@ -18,16 +18,16 @@ export interface ScramCredential {
 const ITERATIONS = { min: 4_096, max: 16_384 };
 const NAME_LENGTH_MAX = 1_024;
 /** Reserved names, which have a special meaning in ACLs. */
-const NOBODY: readonly string[] = ['', '*', 'ANONYMOUS'];
+const RESERVED_NAMES: readonly string[] = ['', '*', 'ANONYMOUS'];
 
-export function isNobody(user: string): boolean {
-  return NOBODY.includes(user);
+export function isReservedName(user: string): boolean {
+  return RESERVED_NAMES.includes(user);
 }
 
 /** Why the user is invalid; undefined if it is valid. */
 export function userFlaw({ user, iterations }: Pick<ScramCredential, 'user' | 'iterations'>): string | undefined {
   if (user === '') return 'A user needs a name';
-  if (isNobody(user)) return `The user name ${user} is reserved for ACLs`;
+  if (isReservedName(user)) return `The user name ${user} is reserved for ACLs`;
   if (user.length > NAME_LENGTH_MAX) return `The user name is longer than ${NAME_LENGTH_MAX} characters`;
   if (iterations >= ITERATIONS.min && iterations <= ITERATIONS.max) return undefined;
   return `User ${user} has ${iterations} iterations, but must have ${ITERATIONS.min} to ${ITERATIONS.max}`;

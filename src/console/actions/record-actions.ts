@@ -7,7 +7,7 @@ import type { Context } from '../context.ts';
 import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
 import { countByTime } from '../records/count-by-time.ts';
 import { excerptOf, type RecordRow } from '../records/record-row.ts';
-import { LOOK_MS } from '../watch/look.ts';
+import { POLL_MS } from '../watch/poll.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 import { STREAMS } from './streams.ts';
 
@@ -62,7 +62,7 @@ export const RECORD_ACTIONS = {
     const [today, yesterday] = [await until(nowMs), await until(nowMs - DAY_MS + 15 * MINUTE_MS)];
     if (today === null) return { today, yesterday };
     // Extrapolate the last step, which is incomplete.
-    const last = (today.values.at(-1)! * today.stepMs) / Math.max(LOOK_MS, nowMs % today.stepMs);
+    const last = (today.values.at(-1)! * today.stepMs) / Math.max(POLL_MS, nowMs % today.stepMs);
     return { today: { ...today, values: today.values.with(-1, last) }, yesterday };
   }),
 

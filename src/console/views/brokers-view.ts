@@ -2,8 +2,8 @@ import { PLACEMENT } from '../../admin-api/placement.ts';
 import { runCommand } from '../../client/run-command.ts';
 import { DISK_WARNING_MS } from '../watch/broker-problems.ts';
 import type { BrokerTrack } from '../watch/broker-track.ts';
-import type { Picture } from '../watch/cluster-watch.ts';
-import type { Partition } from '../watch/look.ts';
+import type { ClusterSnapshot } from '../watch/cluster-watch.ts';
+import type { Partition } from '../watch/poll.ts';
 import type { ViewContext } from './view.ts';
 
 export type BrokerRow = ReturnType<typeof brokerRows>[number];
@@ -36,7 +36,7 @@ export async function brokersView(context: ViewContext) {
   };
 }
 
-export function brokerRows({ look, history, storage }: Picture) {
+export function brokerRows({ look, history, storage }: ClusterSnapshot) {
   const quorumOf = (count: number): number => (look.isFlotilla ? Math.floor(count / 2) + 1 : 1);
   const needed = ({ topic, replicas }: Partition): number =>
     Math.max(quorumOf(replicas.length), storage.inSyncMin.get(topic) ?? 1);

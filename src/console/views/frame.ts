@@ -3,7 +3,7 @@ import type { Context, Settings } from '../context.ts';
 import { parseLink } from '../links.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import { Wakeup } from '../wakeup.ts';
-import { LOOK_MS } from '../watch/look.ts';
+import { POLL_MS } from '../watch/poll.ts';
 import { viewOf } from './views.ts';
 
 export interface Shell extends Settings {
@@ -33,7 +33,7 @@ export async function* frames(href: string, context: Context): AsyncGenerator<Fr
       // Report the outage first, because a view that queries brokers itself is slow to fail.
       if (context.watch.outage !== undefined) yield { href, shell: shellOf(context) };
       yield await frameOf(href, context);
-      await wakeup.wait(viewOf(parseLink(href).page)?.everyMs ?? 2 * LOOK_MS, context);
+      await wakeup.wait(viewOf(parseLink(href).page)?.everyMs ?? 2 * POLL_MS, context);
     }
   } finally {
     leave();
@@ -78,7 +78,7 @@ function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell
     },
     outage: outage && {
       sinceMs: outage.sinceMs,
-      retryMs: LOOK_MS,
+      retryMs: POLL_MS,
       reason: `${sentenceOf(outage.error)}. Check that the brokers are up, --bootstrap-server, and --command-config for TLS or SASL.`,
     },
     gaps: silent.map(({ id }) => `Broker ${id} did not respond: data on its partitions and groups is stale or missing`),

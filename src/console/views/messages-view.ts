@@ -1,5 +1,5 @@
 import { sum } from '../sum.ts';
-import type { Topic } from '../watch/look.ts';
+import type { Topic } from '../watch/poll.ts';
 import { requireTopic } from './topics-view.ts';
 import type { ViewContext } from './view.ts';
 

@@ -1,9 +1,9 @@
 import { nameOf } from '../../client/topic-partition.ts';
 import { sum } from '../sum.ts';
-import type { Picture } from '../watch/cluster-watch.ts';
+import type { ClusterSnapshot } from '../watch/cluster-watch.ts';
 import { KEEPS_UP_MS } from '../watch/group-track.ts';
 import type { History } from '../watch/history.ts';
-import type { Topic } from '../watch/look.ts';
+import type { Topic } from '../watch/poll.ts';
 import type { ViewContext } from './view.ts';
 
 export interface SlowestReader {
@@ -24,13 +24,13 @@ export function topicsView(context: ViewContext) {
   return { topics, rate: history.rateOf(history.written) };
 }
 
-export function requireTopic({ look }: Pick<Picture, 'look'>, name = ''): Topic {
+export function requireTopic({ look }: Pick<ClusterSnapshot, 'look'>, name = ''): Topic {
   const topic = look.topics.get(name);
   if (topic === undefined) throw new Error(`There is no topic “${name}”, or you lack permission`);
   return topic;
 }
 
-export function topicFacts({ name, partitions }: Topic, { history, storage }: Picture) {
+export function topicFacts({ name, partitions }: Topic, { history, storage }: ClusterSnapshot) {
   return {
     name,
     partitionCount: partitions.length,

@@ -1,8 +1,8 @@
 import type { Context } from '../context.ts';
 import type { Query } from '../links.ts';
-import type { Picture } from '../watch/cluster-watch.ts';
+import type { ClusterSnapshot } from '../watch/cluster-watch.ts';
 
-export interface ViewContext extends Context, Picture {
+export interface ViewContext extends Context, ClusterSnapshot {
   readonly query: Query;
 }
 

@@ -1,10 +1,10 @@
 import { sum } from '../sum.ts';
-import type { Picture } from '../watch/cluster-watch.ts';
+import type { ClusterSnapshot } from '../watch/cluster-watch.ts';
 
 export type Writing = ReturnType<typeof writing>;
 
 /** The write rate of one topic or of all. Bytes are estimated from the mean size of stored records. */
-export function writing({ look, history, storage }: Picture, topic?: string) {
+export function writing({ look, history, storage }: ClusterSnapshot, topic?: string) {
   const series = history.topics.get(topic ?? '') ?? history.written;
   const topics = topic === undefined ? history.topics.keys() : [topic];
   return {

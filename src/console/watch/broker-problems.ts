@@ -8,13 +8,13 @@ import { counted, DAY_MS, duration, listed } from '../format.ts';
 import { link, topicLink } from '../links.ts';
 import type { BrokerTrack } from './broker-track.ts';
 import type { History } from './history.ts';
-import type { Look, Partition } from './look.ts';
+import type { Partition, Poll } from './poll.ts';
 import type { Problem } from './problem.ts';
 
 export const DISK_WARNING_MS = DAY_MS;
 const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
 
-export function brokerProblems(look: Look, history: History): Problem[] {
+export function brokerProblems(look: Poll, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
   const distinct = new Map(asOne(findings).map((each) => [each.problem, problemOf(each)]));
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
@@ -48,7 +48,7 @@ function problemOf(finding: Finding): Problem {
   };
 }
 
-function silentBrokers({ brokers }: Look): Finding[] {
+function silentBrokers({ brokers }: Poll): Finding[] {
   return brokers
     .filter(({ state }) => state === 'silent')
     .map(({ id, address }) => ({
@@ -62,7 +62,7 @@ function silentBrokers({ brokers }: Look): Finding[] {
     }));
 }
 
-function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> {
+function* findingsInMetadata({ brokers, partitions }: Poll): Generator<Finding> {
   const names = (some: readonly Partition[]): string => listed(some.map((each) => `\`${nameOf(each)}\``));
   for (const { id } of brokers.filter(({ state }) => state === 'away')) {
     yield {

@@ -1,7 +1,7 @@
 import type { BrokerLoad } from '../../admin-api/doctor.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
 import { sum } from '../sum.ts';
-import { UNWATCHED_MS } from './look.ts';
+import { UNWATCHED_MS } from './poll.ts';
 import { Series } from './series.ts';
 import { type Disk, STORAGE_MS } from './storage.ts';
 

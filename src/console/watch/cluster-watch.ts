@@ -5,23 +5,23 @@ import { brokerProblems } from './broker-problems.ts';
 import { groupProblems } from './group-problems.ts';
 import { History } from './history.ts';
 import { Journal } from './journal.ts';
-import { LOOK_MS, type Look, lookAt } from './look.ts';
+import { POLL_MS, type Poll, pollCluster } from './poll.ts';
 import { byUrgency, type Problem } from './problem.ts';
 import { readHeads } from './read-heads.ts';
-import { lookAtStorage, STORAGE_MS, type Storage } from './storage.ts';
+import { pollStorage, STORAGE_MS, type Storage } from './storage.ts';
 
 /** The cluster state from which pages are built. */
-export interface Picture {
-  readonly look: Look;
+export interface ClusterSnapshot {
+  readonly look: Poll;
   readonly storage: Storage;
   readonly history: History;
   readonly journal: Journal;
   readonly problems: readonly Problem[];
 }
 
-const OUTDATED_MS = 6 * LOOK_MS;
-const SECOND_LOOK_MS = 1000;
-const STILL_LOOK_MS = 4 * LOOK_MS;
+const OUTDATED_MS = 6 * POLL_MS;
+const SECOND_POLL_MS = 1000;
+const IDLE_POLL_MS = 4 * POLL_MS;
 const MANY_PARTITIONS = 200;
 const HEAD_READS_MAX = 16;
 const HEAD_READS_MS = 1000;
@@ -29,7 +29,7 @@ const HEAD_READS_MS = 1000;
 /** Polls the cluster for all pages of one user, and only while one of them is open. */
 export class ClusterWatch {
   /** The latest state, which is kept during an outage. */
-  picture: Picture | undefined;
+  picture: ClusterSnapshot | undefined;
   outage: { readonly sinceMs: number; readonly error: Error } | undefined;
   readonly journal = new Journal();
   readonly #history = new History();
@@ -53,9 +53,9 @@ export class ClusterWatch {
   follow(looked: () => void): () => void {
     this.#listeners.add(looked);
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
-    if (this.#looking === undefined && (this.#timer === undefined || ageMs > LOOK_MS || this.outage !== undefined)) {
+    if (this.#looking === undefined && (this.#timer === undefined || ageMs > POLL_MS || this.outage !== undefined)) {
       if (ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
-      void this.#look();
+      void this.#poll();
     }
     return () => this.#listeners.delete(looked);
   }
@@ -64,7 +64,7 @@ export class ClusterWatch {
   async refresh(): Promise<void> {
     await this.#looking;
     this.#isStorageDue = true;
-    await this.#look();
+    await this.#poll();
   }
 
   close(): void {
@@ -73,7 +73,7 @@ export class ClusterWatch {
     this.#client.close();
   }
 
-  #look(): Promise<void> {
+  #poll(): Promise<void> {
     this.#looking ??= this.#lookOnce();
     return this.#looking;
   }
@@ -88,16 +88,16 @@ export class ClusterWatch {
       this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
     }
     [this.#looking, this.#lookedAtMs] = [undefined, clock.monotonicMs()];
-    this.#timer = this.#timers.after(this.outage ? LOOK_MS : pauseMs(this.picture!, before), () => {
+    this.#timer = this.#timers.after(this.outage ? POLL_MS : pauseMs(this.picture!, before), () => {
       this.#timer = undefined;
-      if (this.#listeners.size > 0) void this.#look();
+      if (this.#listeners.size > 0) void this.#poll();
     });
     for (const listener of this.#listeners) listener();
   }
 
-  async #takePicture(): Promise<Picture> {
+  async #takePicture(): Promise<ClusterSnapshot> {
     const history = this.#history;
-    const look = await lookAt(this.#client);
+    const look = await pollCluster(this.#client);
     const storage = await this.#storageFor(look);
     history.see(look);
     if (storage !== this.picture?.storage)
@@ -111,15 +111,15 @@ export class ClusterWatch {
     return { look, storage, history, journal: this.journal, problems };
   }
 
-  async #storageFor(look: Look): Promise<Storage> {
+  async #storageFor(look: Poll): Promise<Storage> {
     const last = this.picture;
-    const shape = ({ partitions, brokers }: Look): string =>
+    const shape = ({ partitions, brokers }: Poll): string =>
       `${partitions.length} ${partitions.filter(({ end }) => end).length} ${brokers.map(({ state }) => state)}`;
     const isValid =
       last !== undefined && Math.abs(look.atMs - last.storage.atMs) < STORAGE_MS && shape(last.look) === shape(look);
     if (isValid && !this.#isStorageDue) return last.storage;
     this.#isStorageDue = false;
-    return lookAtStorage(this.#client, look);
+    return pollStorage(this.#client, look);
   }
 
   /** Reads the next unconsumed records of a few groups per poll, in rotation. */
@@ -146,10 +146,10 @@ export class ClusterWatch {
 }
 
 /** Rates need two polls, so the second comes early. A large idle cluster is polled less often. */
-function pauseMs({ look, problems }: Picture, before: Picture | undefined): number {
-  if (before === undefined) return SECOND_LOOK_MS;
-  const progress = ({ partitions, groups }: Look): number =>
+function pauseMs({ look, problems }: ClusterSnapshot, before: ClusterSnapshot | undefined): number {
+  if (before === undefined) return SECOND_POLL_MS;
+  const progress = ({ partitions, groups }: Poll): number =>
     sum(partitions, ({ end = 0 }) => end + 1) + sum(groups, ({ offsets }) => sum(offsets, ({ offset }) => offset + 1));
   const isStill = progress(look) === progress(before.look) && problems.every(({ level }) => level === 'fine');
-  return isStill && look.partitions.length > MANY_PARTITIONS ? STILL_LOOK_MS : LOOK_MS;
+  return isStill && look.partitions.length > MANY_PARTITIONS ? IDLE_POLL_MS : POLL_MS;
 }

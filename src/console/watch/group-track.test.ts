@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
 import { groupProblems } from './group-problems.ts';
 import { GroupTrack } from './group-track.ts';
-import type { Look } from './look.ts';
+import type { Poll } from './poll.ts';
 import type { Head } from './position-track.ts';
 
 const START_MS = 1000 * DAY_MS;
@@ -20,7 +20,7 @@ function watch(
   for (let second = 0; second <= seconds; second += 5) {
     const { committed, end, isRunning = true } = at(second);
     const partitions = [{ topic: 't', partition: 0, leader: 1, epoch: 0, replicas: [1], inSync: [1], end }];
-    const topics: Look['topics'] = new Map([['t', { name: 't', isInternal: false, partitions }]]);
+    const topics: Poll['topics'] = new Map([['t', { name: 't', isInternal: false, partitions }]]);
     track.see(
       { ...group, isRunning, offsets: [{ topic: 't', partition: 0, offset: committed }] },
       { atMs: START_MS + 1000 * second, topics },

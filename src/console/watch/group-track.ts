@@ -1,7 +1,7 @@
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
 import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
-import { type Group, givesRate, LOOK_MS, type Look } from './look.ts';
+import { type Group, givesRate, POLL_MS, type Poll } from './poll.ts';
 import { PositionTrack } from './position-track.ts';
 import { Series } from './series.ts';
 import type { Storage } from './storage.ts';
@@ -35,9 +35,9 @@ const RESTART_MS = 5 * 60_000;
 
 /** One group over time. */
 export class GroupTrack {
-  readonly behind = new Series(LOOK_MS, HOUR_MS);
-  readonly written = new Series(LOOK_MS, HOUR_MS);
-  readonly read = new Series(LOOK_MS, HOUR_MS);
+  readonly behind = new Series(POLL_MS, HOUR_MS);
+  readonly written = new Series(POLL_MS, HOUR_MS);
+  readonly read = new Series(POLL_MS, HOUR_MS);
   group: Group;
   positions: readonly Position[] = [];
   #partitions = new Map<string, TrackedPartition>();
@@ -49,7 +49,7 @@ export class GroupTrack {
     this.group = group;
   }
 
-  see(group: Group, { atMs, topics }: Pick<Look, 'atMs' | 'topics'>): void {
+  see(group: Group, { atMs, topics }: Pick<Poll, 'atMs' | 'topics'>): void {
     const before = this.#partitions;
     this.#partitions = new Map();
     let [written, read] = [0, 0];

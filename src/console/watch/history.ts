@@ -2,21 +2,21 @@ import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import { BrokerTrack } from './broker-track.ts';
 import { GroupTrack } from './group-track.ts';
-import { givesRate, LOOK_MS, type Look } from './look.ts';
+import { givesRate, POLL_MS, type Poll } from './poll.ts';
 import { Series } from './series.ts';
 
-const RATE_MS = 3 * LOOK_MS;
+const RATE_MS = 3 * POLL_MS;
 
 /** In-memory trends across polls. Deleted topics, groups and brokers are dropped. */
 export class History {
   /** Records per second. */
-  readonly written = new Series(LOOK_MS, HOUR_MS);
+  readonly written = new Series(POLL_MS, HOUR_MS);
   topics: ReadonlyMap<string, Series> = new Map();
   groups: ReadonlyMap<string, GroupTrack> = new Map();
   brokers: ReadonlyMap<number, BrokerTrack> = new Map();
-  #last: Look | undefined;
+  #last: Poll | undefined;
 
-  see(look: Look): void {
+  see(look: Poll): void {
     this.#seeTopics(look);
     this.#seeGroups(look);
     this.brokers = new Map(look.brokers.map(({ id }) => [id, this.brokers.get(id) ?? new BrokerTrack()]));
@@ -29,9 +29,9 @@ export class History {
     return this.#last && series?.mean(this.#last.atMs - RATE_MS, this.#last.atMs);
   }
 
-  #seeTopics({ atMs, topics }: Look): void {
+  #seeTopics({ atMs, topics }: Poll): void {
     this.topics = new Map(
-      [...topics.keys()].map((name) => [name, this.topics.get(name) ?? new Series(LOOK_MS, HOUR_MS)]),
+      [...topics.keys()].map((name) => [name, this.topics.get(name) ?? new Series(POLL_MS, HOUR_MS)]),
     );
     const elapsedMs = atMs - (this.#last?.atMs ?? atMs);
     if (!givesRate(elapsedMs)) return;
@@ -45,7 +45,7 @@ export class History {
     this.written.add(atMs, (1000 * total) / elapsedMs);
   }
 
-  #seeGroups(look: Look): void {
+  #seeGroups(look: Poll): void {
     // Keep groups whose coordinator did not respond.
     const unheard = new Set(look.brokers.filter(({ state }) => state !== 'up').map(({ id }) => id));
     const groups = new Map([...this.groups].filter(([, { group }]) => unheard.has(group.coordinator)));

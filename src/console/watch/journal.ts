@@ -1,5 +1,5 @@
 import { counted, listed } from '../format.ts';
-import { LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import { POLL_MS, type Poll, UNWATCHED_MS } from './poll.ts';
 import { byUrgency, type Problem } from './problem.ts';
 
 const KEPT = 50;
@@ -9,15 +9,15 @@ export class Journal {
   events: readonly { readonly atMs: number; readonly text: string }[] = [];
   solved: readonly { readonly atMs: number; readonly title: string; readonly seenMs: number }[] = [];
   #open = new Map<string, { readonly problem: Problem; readonly sinceMs: number }>();
-  #last: Look | undefined;
+  #last: Poll | undefined;
 
   note(atMs: number, text: string): void {
     // A change made through the console is noted at once, and the next poll would duplicate it.
-    if (this.events[0]?.text === text && atMs - this.events[0].atMs < LOOK_MS) return;
+    if (this.events[0]?.text === text && atMs - this.events[0].atMs < POLL_MS) return;
     this.events = [{ atMs, text }, ...this.events].slice(0, KEPT);
   }
 
-  see(look: Look, problems: readonly Problem[]): void {
+  see(look: Poll, problems: readonly Problem[]): void {
     const { atMs } = look;
     const [last, before] = [this.#last, this.#open];
     this.#last = look;
@@ -38,7 +38,7 @@ export class Journal {
   }
 }
 
-function* changes(before: Look, now: Look): Generator<string> {
+function* changes(before: Poll, now: Poll): Generator<string> {
   for (const { id, state, status } of now.brokers) {
     const was = before.brokers.find((broker) => broker.id === id);
     const [started, startedBefore] = [status?.load?.startedAtMs, was?.status?.load?.startedAtMs];
@@ -53,7 +53,7 @@ function* changes(before: Look, now: Look): Generator<string> {
   });
   if (elected.length > 0) yield counted(elected.length, 'partition has a new leader', 'partitions have new leaders');
 
-  const running = ({ groups }: Look, isRunning: boolean) =>
+  const running = ({ groups }: Poll, isRunning: boolean) =>
     groups.filter((group) => group.isRunning === isRunning).map(({ name }) => name);
   yield* added('Topic', now.topics.keys(), before.topics.keys(), 'created');
   yield* added('Topic', before.topics.keys(), now.topics.keys(), 'deleted');

@@ -12,7 +12,7 @@ import { HOUR_MS, MINUTE_MS } from '../format.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
 import { LatestAnswer } from './latest-answer.ts';
-import { LOOK_MS, type Look } from './look.ts';
+import { POLL_MS, type Poll } from './poll.ts';
 import { Series } from './series.ts';
 
 interface BrokerLake extends BrokerExports {
@@ -30,7 +30,7 @@ interface Track {
 /** Counting reads files from the object store, so it is rare unless there are new dead-letter records. */
 const RECOUNT_MS = 10 * MINUTE_MS;
 const RECOUNT_CHANGED_MS = 20_000;
-const COUNTS_A_LOOK = 20;
+const COUNTS_PER_POLL = 20;
 
 const watches = new WeakMap<ClusterWatch, LakeWatch>();
 
@@ -43,7 +43,7 @@ export class LakeWatch {
     return entryOf(watches, watch, () => new LakeWatch());
   }
 
-  async look(context: Context & { readonly look: Look }) {
+  async look(context: Context & { readonly look: Poll }) {
     const { look } = context;
     const brokers = await Promise.all(
       look.brokers.filter(({ state }) => state !== 'away').map(({ id }) => this.#ask(id, context)),
@@ -55,7 +55,7 @@ export class LakeWatch {
     for (const topic of this.#tracks.keys())
       if (!byTopic.has(topic) && !look.topics.has(topic)) this.#tracks.delete(topic);
     const exports = [...byTopic.values()].map((each) => {
-      const track = entryOf(this.#tracks, each.topic, () => ({ lag: new Series(LOOK_MS, HOUR_MS) }));
+      const track = entryOf(this.#tracks, each.topic, () => ({ lag: new Series(POLL_MS, HOUR_MS) }));
       track.lag.add(look.atMs, each.lagMs);
       return { ...each, track };
     });
@@ -93,7 +93,7 @@ async function countRejects({ client }: Context, exports: readonly (Export & { t
       return ageOf(track) >= (isSettled ? RECOUNT_MS : RECOUNT_CHANGED_MS);
     })
     .sort((a, b) => ageOf(b.track) - ageOf(a.track))
-    .slice(0, COUNTS_A_LOOK);
+    .slice(0, COUNTS_PER_POLL);
   const patient = client.fork();
   for (const { topic, rejects, track } of due) {
     track.counted = { atMs, rejects };

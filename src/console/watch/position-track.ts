@@ -1,4 +1,4 @@
-import { LOOK_MS, UNWATCHED_MS } from './look.ts';
+import { POLL_MS, UNWATCHED_MS } from './poll.ts';
 
 /** A sample of the partition's end offset. */
 interface Mark {
@@ -14,7 +14,7 @@ export type Head =
 
 const MARKS_MAX = 64;
 /** Longer than the clients' auto-commit interval. */
-const FIRST_SIGHT_MS = 1.5 * LOOK_MS;
+const FIRST_SIGHT_MS = 1.5 * POLL_MS;
 
 /**
  * Tracks one group's committed offset in one partition. Time lag is measured from when the end offset was seen to pass

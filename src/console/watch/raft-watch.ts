@@ -10,7 +10,7 @@ import { runCommand } from '../../client/run-command.ts';
 import type { Context } from '../context.ts';
 import { entryOf } from '../entry-of.ts';
 import { LatestAnswer } from './latest-answer.ts';
-import { LOOK_MS, type Look } from './look.ts';
+import { POLL_MS, type Poll } from './poll.ts';
 
 /** The broker whose events are shown. One is enough, because every broker sees the whole cluster. */
 export interface Witness {
@@ -36,7 +36,7 @@ export class RaftWatch {
   #metadataAsOf: ClusterEvent | undefined;
   #worst = new Map<string, { readonly entriesBehind: number; readonly atMs: number }>();
 
-  async look(context: Context & { readonly look: Look }) {
+  async look(context: Context & { readonly look: Poll }) {
     const { client, look } = context;
     // A broker without a status is not Flotilla, or would deny this user.
     const asked = look.brokers.filter(({ status }) => status !== undefined);
@@ -47,7 +47,7 @@ export class RaftWatch {
     if (chosen !== undefined) await this.#witness.renew(context, 0, () => this.#hear(client, chosen));
     const witness = this.#witness.answer;
     const newest = witness?.events.at(-1);
-    await this.#metadata.renew(context, newest === this.#metadataAsOf ? LOOK_MS : 0, () => {
+    await this.#metadata.renew(context, newest === this.#metadataAsOf ? POLL_MS : 0, () => {
       this.#metadataAsOf = newest;
       return client.metadata(null);
     });

@@ -5,7 +5,7 @@ import { nameOf } from '../../client/topic-partition.ts';
 import { describeConfigsApi } from '../../kafka-protocol/messages/describe-configs.ts';
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { sum } from '../sum.ts';
-import type { Look } from './look.ts';
+import type { Poll } from './poll.ts';
 
 export const STORAGE_MS = 60_000;
 const TOPIC_RESOURCE = 2;
@@ -30,7 +30,7 @@ export interface Storage {
   readonly inSyncMin: ReadonlyMap<string, number>;
 }
 
-export async function lookAtStorage(client: KafkaClient, look: Look): Promise<Storage> {
+export async function pollStorage(client: KafkaClient, look: Poll): Promise<Storage> {
   const disks = new Map<number, Disk>();
   const sizes = new Map<string, number>();
   async function measure(id: number): Promise<void> {

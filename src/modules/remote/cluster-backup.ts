@@ -15,10 +15,10 @@ import type { Pace } from '../../std/pace.ts';
 import { withoutCommits } from '../transactions/without-commits.ts';
 import { Backup } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
+import type { BackupRequestKind, BackupRequests } from './backup/backup-requests.ts';
 import type { ClusterSource, MetadataCapture, TakenOverFolder } from './backup/cluster-source.ts';
 import { EXTENT_RULES, type ExtentRules } from './backup/extent-rules.ts';
 import type { OwnerWatch } from './backup/owner-watch.ts';
-import type { QuestionKind, Questions } from './backup/questions.ts';
 import { POINTS_KEPT, type RetentionRules } from './backup/retained-points.ts';
 import { BackupReplica } from './backup-replica.ts';
 
@@ -43,7 +43,7 @@ export interface BackupPlace {
 const REFRESH_TIMEOUT_MS = 5_000;
 const CHANGE_TIMEOUT_MS = 5_000;
 const SWEEP_MS = 3_600_000;
-const QUESTIONS: readonly QuestionKind[] = ['capture', 'upload', 'settle', 'cover'];
+const REQUEST_KINDS: readonly BackupRequestKind[] = ['capture', 'upload', 'settle', 'cover'];
 
 export function createClusterBackup(options: ClusterBackupOptions, place: BackupPlace): Backup {
   const { cluster, raft, config, environment, log, pace, ownership } = options;
@@ -65,9 +65,9 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
       return replica?.topicId === topicId ? new BackupReplica(replica) : undefined;
     },
   });
-  for (const kind of QUESTIONS) {
+  for (const kind of REQUEST_KINDS) {
     raft.serve(serviceOf(kind), async (_, payload) => {
-      return encodeMessage(await backup.answer(kind, decodeMessage<Questions[typeof kind]['question']>(payload)));
+      return encodeMessage(await backup.answer(kind, decodeMessage<BackupRequests[typeof kind]['question']>(payload)));
     });
   }
   return backup;
@@ -75,16 +75,16 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
 
 function clusterSource(options: ClusterBackupOptions): ClusterSource {
   const { cluster, raft, time } = options;
-  const isKeeper = (): boolean => isController(raft);
+  const isBackupLeader = (): boolean => isController(raft);
   return {
     clusterId: cluster.image.clusterId,
     brokerId: cluster.brokerId,
-    isKeeper,
+    isBackupLeader,
     async metadata() {
-      const isCurrent = isKeeper() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isKeeper();
+      const isCurrent = isBackupLeader() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isBackupLeader();
       return isCurrent ? capture(cluster.image) : undefined;
     },
-    keeper: () => (isKeeper() ? cluster.brokerId : raft.leaderOf(METADATA_GROUP_ID)?.leader),
+    backupLeader: () => (isBackupLeader() ? cluster.brokerId : raft.leaderOf(METADATA_GROUP_ID)?.leader),
     leaderOf({ topicId, partition }) {
       const placement = cluster.image.topicById(topicId)?.partitions[partition];
       return placement && raft.leaderOf(placement.groupId)?.leader;
@@ -92,14 +92,14 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
     topicOf: (topicId) => cluster.image.topicById(topicId)?.name ?? topicId,
     isNameTaken: (name) => cluster.image.topics.has(name),
     topicNamesIn: (metadata) => new Map(decodeMetadataState(metadata).topicNames),
-    async ask<Kind extends QuestionKind>(
+    async ask<Kind extends BackupRequestKind>(
       broker: number,
       kind: Kind,
-      question: Questions[Kind]['question'],
+      question: BackupRequests[Kind]['question'],
       timeoutMs: number,
     ) {
       const answer = await raft.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
-      return decodeMessage<Questions[Kind]['answer']>(answer);
+      return decodeMessage<BackupRequests[Kind]['answer']>(answer);
     },
     withoutCommits(hold, work) {
       const brokers = cluster.image.topics.has(TRANSACTION_STATE_TOPIC) ? cluster.liveBrokers() : [];
@@ -169,6 +169,6 @@ function capture(state: MetadataState): MetadataCapture {
   };
 }
 
-function serviceOf(kind: QuestionKind): string {
+function serviceOf(kind: BackupRequestKind): string {
   return `backup.${kind}`;
 }

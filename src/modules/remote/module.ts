@@ -41,7 +41,7 @@ export function remoteModule(
         // A cluster that was taken over must learn of it before it accepts a record.
         async beforeServing() {
           ownership.know(cluster.image.ownership.owner);
-          await ownership.lookFirst();
+          await ownership.checkBeforeServing();
         },
         stop() {
           tier.stop();

@@ -15,10 +15,10 @@ import { ownUsers } from '../../broker/cluster/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
+import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
-import { describeHoles, lookAtPoint } from './look-at-point.ts';
 import { findLostSources } from './lost-sources.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
@@ -35,17 +35,17 @@ export class ClusterRestore {
   }
 
   /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
-  async restore(wish: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
+  async restore(request: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
     const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
     const { restored, clusterId } = controller.image;
-    const address = trimmedAddress(wish.from);
+    const address = trimmedAddress(request.from);
     if (restored?.address === address) {
-      if (wish.point !== undefined && wish.point !== restored.point) {
+      if (request.point !== undefined && request.point !== restored.point) {
         throw new Error(
-          `This cluster was restored from recovery point ${restored.point}. Restoring point ${wish.point} needs a new, empty cluster`,
+          `This cluster was restored from recovery point ${restored.point}. Restoring point ${request.point} needs a new, empty cluster`,
         );
       }
-      if (wish.takesOver === true && !isCheck) await this.#takeOver.run();
+      if (request.takesOver === true && !isCheck) await this.#takeOver.run();
       return {
         isDone: true,
         isRepeat: true,
@@ -55,18 +55,21 @@ export class ClusterRestore {
       };
     }
     const { store, prefix } = await openStore(address);
-    const { passedOver, ...found } = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId }, (metadata) =>
-      decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
+    const { passedOver, ...found } = await findPoint(
+      store,
+      prefix,
+      { ...request, ownClusterId: clusterId },
+      (metadata) => decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
     );
     refuseNewerPoint(found.point, controller.image);
-    if (wish.takesOver === true) await this.#checkOwner(found, address, isCheck);
+    if (request.takesOver === true) await this.#checkOwner(found, address, isCheck);
     const { captured, holes: sourceless } = await findLostSources(
       openStore,
       found.point,
       decodeMetadataState(found.point.metadata),
     );
     const [lost] = sourceless;
-    if (lost !== undefined && wish.skipDamaged !== true) {
+    if (lost !== undefined && request.skipDamaged !== true) {
       throw new Error(
         `Recovery point ${found.point.number} lacks topic ${captured.topicById(lost.topicId)!.name}. ${lost.problem}. Choose a later point with --point, or restore the rest with --skip-damaged`,
       );
@@ -75,16 +78,16 @@ export class ClusterRestore {
       kind: 'restoreCluster',
       origin: originAt(this.#parts, address, found.point),
       metadata: Buffer.from(encodeMetadataState(captured)).toString('base64'),
-      replicationFactor: wish.replicationFactor,
+      replicationFactor: request.replicationFactor,
       validateOnly: true,
     };
     await executeRestore(controller.changes, change);
-    const { point, holes } = await lookAtPoint(found, {
+    const { point, holes } = await checkOrRepairPoint(found, {
       environment,
-      skipsDamaged: wish.skipDamaged === true,
+      skipsDamaged: request.skipDamaged === true,
       isCheck,
     });
-    const needs = { replicationFactor: wish.replicationFactor, staysInBucket };
+    const needs = { replicationFactor: request.replicationFactor, staysInBucket };
     await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
     const { rows } = point;
     const description: FoundCluster = {
@@ -111,7 +114,7 @@ export class ClusterRestore {
       throw error;
     }
     log.info({ address, ...description }, 'Restoring the cluster from a backup: brokers are copying the records');
-    if (wish.takesOver === true) await this.#takeOver.run();
+    if (request.takesOver === true) await this.#takeOver.run();
     return description;
   }
 

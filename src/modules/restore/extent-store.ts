@@ -2,11 +2,11 @@
 
 import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
-import type { Place } from '../remote/backup/point.ts';
+import type { ObjectRange } from '../remote/backup/point.ts';
 
 interface ExtentPlace {
   readonly folder: BackupFolder;
-  readonly place: Place;
+  readonly place: ObjectRange;
 }
 
 export class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
@@ -14,7 +14,7 @@ export class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
   readonly #places = new Map<string, ExtentPlace>();
 
   /** Returns the key for {@link read}. */
-  add(folder: BackupFolder, place: Place): string {
+  add(folder: BackupFolder, place: ObjectRange): string {
     const key = `${folder.addressOf(place.key)} from ${place.position}`;
     this.#places.set(key, { folder, place });
     return key;

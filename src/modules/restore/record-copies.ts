@@ -27,7 +27,7 @@ export interface RecordCopiesOptions {
   fail(error: unknown): void;
 }
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const COPIES_MAX = 2;
 /** Extents are copied in runs of this size, so that small extents do not become small segment files. */
 const RUN_BYTES = 64 * 2 ** 20;
@@ -49,8 +49,8 @@ export class RecordCopies {
     this.#options = options;
     this.#looking = new BackgroundTask({
       timers: options.environment.timers,
-      intervalMs: LOOK_MS,
-      run: async () => this.#look(),
+      intervalMs: POLL_MS,
+      run: async () => this.#poll(),
       fail: (error) => options.fail(error),
     });
   }
@@ -67,7 +67,7 @@ export class RecordCopies {
     return this.#problems.get(groupId);
   }
 
-  #look(): void {
+  #poll(): void {
     const nowMs = this.#options.environment.clock.monotonicMs();
     for (const replica of this.#options.replicas()) {
       const { groupId, machine, isLeftInBucket } = replica;

@@ -20,7 +20,7 @@ import type { Environment } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import { packKey } from '../remote/backup/backup-keys.ts';
-import { type Extent, type Place, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
+import { type Extent, type ObjectRange, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 
@@ -67,7 +67,7 @@ export async function repairPoint(
   let position = 0;
   const rows = examined.map(({ row, state }): PointRow => {
     if (state === undefined) return row;
-    const place: Place = { key, position, sizeBytes: state.length, checksum: crc32c(state) };
+    const place: ObjectRange = { key, position, sizeBytes: state.length, checksum: crc32c(state) };
     position += state.length;
     return { ...row, state: place };
   });
@@ -102,7 +102,7 @@ async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRul
   return { row: whole, state: stateProblem === undefined ? undefined : await stateFrom(folder, whole, rules), hole };
 }
 
-async function flawOf(folder: BackupFolder, place: Place): Promise<string | undefined> {
+async function flawOf(folder: BackupFolder, place: ObjectRange): Promise<string | undefined> {
   try {
     for await (const _ of readInPieces(folder, place));
     return undefined;

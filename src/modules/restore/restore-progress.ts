@@ -12,7 +12,7 @@ import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { RecordCopies } from './record-copies.ts';
 
-interface LeftQuestion {
+interface RemainingRequest {
   readonly index: number;
   /** Undefined for a cluster restore. */
   readonly topicId?: string | undefined;
@@ -38,7 +38,7 @@ export class RestoreProgress {
   /** Queries all brokers. `topicId` is given for a topic restore. */
   async ask(topicId?: string): Promise<ReadonlyMap<BrokerId, Left>> {
     const { image } = this.#controller;
-    const question = encodeMessage({ index: image.appliedIndex, topicId } satisfies LeftQuestion);
+    const question = encodeMessage({ index: image.appliedIndex, topicId } satisfies RemainingRequest);
     const ask = async (broker: BrokerId): Promise<[BrokerId, Left]> => {
       const answer = await this.#driver.request(broker, LEFT_SERVICE, question, ANSWER_MS).catch(() => undefined);
       return [broker, answer === undefined ? { problem: 'It is not responding' } : decodeMessage<Left>(answer)];
@@ -60,7 +60,7 @@ export class RestoreProgress {
   }
 
   /** Reports nothing until the local metadata is at least as new as the requester's. */
-  #left({ index, topicId }: LeftQuestion): Left {
+  #left({ index, topicId }: RemainingRequest): Left {
     const { image, brokerId } = this.#controller;
     if (image.appliedIndex < index) return {};
     const waiting = new Map(this.#driver.unseededReplicas().map(({ groupId, problem }) => [groupId, problem]));

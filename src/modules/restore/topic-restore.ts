@@ -23,11 +23,11 @@ import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
+import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { inheritedConfigs } from './inherited-configs.ts';
-import { describeHoles, lookAtPoint } from './look-at-point.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
@@ -56,31 +56,31 @@ export class TopicRestore {
   }
 
   /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
-  async restore(wish: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
+  async restore(request: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
     if (image.featureLevel < LEVEL.topicRestore) {
       throw new Error(needsLevel('Restoring a topic', LEVEL.topicRestore, image.featureLevel));
     }
-    if (isInternalTopic(wish.topic)) {
+    if (isInternalTopic(request.topic)) {
       throw new Error(
-        `Topic ${wish.topic} is internal: restore the whole cluster, or use --groups to restore a topic's committed offsets`,
+        `Topic ${request.topic} is internal: restore the whole cluster, or use --groups to restore a topic's committed offsets`,
       );
     }
-    const name = wish.as ?? wish.topic;
-    const begun = this.#begunBefore(wish, name);
+    const name = request.as ?? request.topic;
+    const begun = this.#begunBefore(request, name);
     if (begun !== undefined) return begun;
-    const { address, found, offsets, decisions, topic } = await this.#find(wish);
+    const { address, found, offsets, decisions, topic } = await this.#find(request);
     refuseNewerPoint(found.point, image);
-    const replicationFactor = wish.replicationFactor ?? topic.partitions[0]!.replicas.length;
+    const replicationFactor = request.replicationFactor ?? topic.partitions[0]!.replicas.length;
     const captured = decodeMetadataState(found.point.metadata);
     const configsAdded = inheritedConfigs(topic, { captured, own: image }, this.#options.config);
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
     const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
     await executeRestore(controller.changes, change);
-    const { point: needed, holes } = await lookAtPoint(
+    const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
-      { environment, skipsDamaged: wish.skipDamaged === true, isCheck },
+      { environment, skipsDamaged: request.skipDamaged === true, isCheck },
     );
     const point = partOfPoint(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
@@ -217,13 +217,13 @@ export class TopicRestore {
       throw new Error('This cluster has no backup (remote.storage.url): give the address of one with --from');
     }
     const { store, prefix } = await openStore(trimmedAddress(address));
-    const wish = {
+    const request = {
       topic: name,
       asOfMs,
       point: number,
       clusterId: clusterId ?? (from ? undefined : controller.image.clusterId),
     };
-    const { folder, point } = await findPointOfTopic(store, prefix, wish, (metadata) =>
+    const { folder, point } = await findPointOfTopic(store, prefix, request, (metadata) =>
       decodeMetadataState(metadata).topics.has(name),
     );
     const { topics } = decodeMetadataState(point.metadata);

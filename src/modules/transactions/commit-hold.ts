@@ -20,9 +20,9 @@ export class CommitHold {
 
   /** Calls `began` once the commits in flight have completed. */
   begin(name: string, limitMs: number, began: () => void): void {
-    this.#letGo();
+    this.#release();
     this.#name = name;
-    this.#timer = this.#timers.after(limitMs, () => this.#letGo());
+    this.#timer = this.#timers.after(limitMs, () => this.#release());
     if (this.#undecided === 0) began();
     else this.#whenDecided.push(began);
   }
@@ -37,7 +37,7 @@ export class CommitHold {
   /** Releases waiting commits and invalidates the hold. */
   drop(): void {
     this.#name = undefined;
-    this.#letGo();
+    this.#release();
   }
 
   /** Runs `propose` now or after the hold. It must call `decided` when its commit completes. */
@@ -53,9 +53,9 @@ export class CommitHold {
     });
   }
 
-  #letGo(): void {
+  #release(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const goOn of this.#waiting.splice(0)) goOn();
+    for (const resume of this.#waiting.splice(0)) resume();
   }
 }

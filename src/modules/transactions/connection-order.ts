@@ -55,7 +55,7 @@ export class ConnectionOrder {
    * Whether a new producer on an older connection must retry once. Its request may be a stale one, which would fence
    * the client's own retry, or come from a successor that connected early. Only a real successor retries.
    */
-  doubtNewcomer(transactionalId: string, { connectionId }: OrderedConnection): boolean {
+  mustRetryInit(transactionalId: string, { connectionId }: OrderedConnection): boolean {
     const accepted = this.#accepted.get(transactionalId);
     if (accepted === undefined || connectionId >= accepted.connectionId) return false;
     if (accepted.doubted.includes(connectionId)) return false;

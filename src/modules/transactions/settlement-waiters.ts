@@ -4,7 +4,7 @@ import type { Timers } from '../../std/environment.ts';
 interface Waiter {
   /** If undefined, it waits only for a leadership change. */
   readonly number: number | undefined;
-  readonly goOn: () => void;
+  readonly resume: () => void;
 }
 
 export class SettlementWaiters {
@@ -18,21 +18,21 @@ export class SettlementWaiters {
   wait(number: number | undefined, delayMaxMs: number, next: () => void): void {
     const waiter: Waiter = {
       number,
-      goOn: () => {
+      resume: () => {
         if (!this.#waiters.delete(waiter)) return;
         timer.cancel();
         next();
       },
     };
     this.#waiters.add(waiter);
-    const timer = this.#timers.after(Math.max(0, delayMaxMs), waiter.goOn);
+    const timer = this.#timers.after(Math.max(0, delayMaxMs), waiter.resume);
   }
 
   release(number: number): void {
-    for (const waiter of [...this.#waiters]) if (waiter.number === number) waiter.goOn();
+    for (const waiter of [...this.#waiters]) if (waiter.number === number) waiter.resume();
   }
 
   releaseAll(): void {
-    for (const waiter of [...this.#waiters]) waiter.goOn();
+    for (const waiter of [...this.#waiters]) waiter.resume();
   }
 }

@@ -9,21 +9,21 @@ import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
 import { Partition } from '../../broker/partition/partition.ts';
-import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
+import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { TRANSACTIONS_NEED_LEVEL } from '../../broker/partition/transaction.ts';
 import { TRANSACTIONAL_ID } from '../../broker/security/rights.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { ConnectionOrder } from './connection-order.ts';
-import { CoordinatorQuestions } from './coordinator-questions.ts';
+import { CoordinatorClient } from './coordinator-client.ts';
 import { receiveMarkers } from './marker-receiver.ts';
 import { MarkerSender } from './marker-sender.ts';
 import type { TransactionPartition } from './transaction-command.ts';
 import { encodeTransactionCommand } from './transaction-command.ts';
 import type { TransactionOutcomes } from './transaction-endings.ts';
 import { TransactionExtension } from './transaction-extension.ts';
-import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
+import { decodeLookups, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
 import { type TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
 import { serveCommitHolds } from './without-commits.ts';
@@ -69,9 +69,9 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     this.connections = new ConnectionOrder(config['transaction.connection.order.enable']);
     this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
     this.markers = new MarkerSender({ cluster, raft, timers, log });
-    this.ask = new CoordinatorQuestions({ raft, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
+    this.ask = new CoordinatorClient({ raft, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
     serveCommitHolds(raft, this.shardsByPartition());
-    raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
+    raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeLookups(payload))));
     receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
   }
 
@@ -120,8 +120,8 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     return all.map((each) => ({ ...each, ageMs: nowMs - each.startedMs, unchangedMs: nowMs - each.touchedMs }));
   }
 
-  #answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer[]> {
-    const answers = new Map<TransactionQuestion, Promise<TransactionAnswer>>();
+  #answer(questions: readonly TransactionLookup[]): Promise<TransactionLookupResult[]> {
+    const answers = new Map<TransactionLookup, Promise<TransactionLookupResult>>();
     const byProducer = groupBy(questions, (each) => `${each.producerId} ${each.producerEpoch} ${each.transactionalId}`);
     for (const own of byProducer.values()) {
       const shard = this.shardOf(own[0]!.transactionalId);

@@ -5,7 +5,7 @@
  *     transactions.end   coordinator → partition leader: markers; returns NONE for each that is applied
  */
 
-import type { TransactionAnswer, TransactionEnd, TransactionQuestion } from '../../broker/partition/transaction.ts';
+import type { TransactionEnd, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { array, bool, int8, int16, int32, int64, string } from '../../kafka-protocol/schema.ts';
@@ -21,7 +21,7 @@ export interface Marker extends TransactionPartition {
 
 const VERSION = 0;
 const VERSIONS = { min: 0, max: 0 };
-const ANSWERS: readonly TransactionAnswer['kind'][] = ['open', 'busy', 'refused'];
+const ANSWERS: readonly TransactionLookupResult['kind'][] = ['open', 'busy', 'refused'];
 
 const questions = new Message('TransactionQuestions', VERSIONS, VERSIONS, {
   questions: array('0+', {
@@ -46,15 +46,15 @@ const markers = new Message('TransactionMarkers', VERSIONS, VERSIONS, {
 });
 const outcomes = new Message('TransactionMarkerOutcomes', VERSIONS, VERSIONS, { errorCodes: array('0+', 'int16') });
 
-export function encodeQuestions(asked: readonly TransactionQuestion[]): Uint8Array {
+export function encodeLookups(asked: readonly TransactionLookup[]): Uint8Array {
   return Buffer.concat(questions.encode({ questions: asked }, VERSION));
 }
 
-export function decodeQuestions(bytes: Uint8Array): readonly TransactionQuestion[] {
+export function decodeLookups(bytes: Uint8Array): readonly TransactionLookup[] {
   return questions.decodeOwn(bytes, VERSION).questions;
 }
 
-export function encodeAnswers(given: readonly TransactionAnswer[]): Uint8Array {
+export function encodeAnswers(given: readonly TransactionLookupResult[]): Uint8Array {
   const flat = given.map((answer) => ({
     kind: ANSWERS.indexOf(answer.kind),
     number: answer.kind === 'open' ? answer.number : 0,
@@ -63,8 +63,8 @@ export function encodeAnswers(given: readonly TransactionAnswer[]): Uint8Array {
   return Buffer.concat(answers.encode({ answers: flat }, VERSION));
 }
 
-export function decodeAnswers(bytes: Uint8Array): readonly TransactionAnswer[] {
-  return answers.decodeOwn(bytes, VERSION).answers.map(({ kind, number, errorCode }): TransactionAnswer => {
+export function decodeAnswers(bytes: Uint8Array): readonly TransactionLookupResult[] {
+  return answers.decodeOwn(bytes, VERSION).answers.map(({ kind, number, errorCode }): TransactionLookupResult => {
     if (ANSWERS[kind] === 'open') return { kind: 'open', number };
     return ANSWERS[kind] === 'refused' ? { kind: 'refused', errorCode: errorCode as ErrorCode } : { kind: 'busy' };
   });

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
-import type { TransactionAnswer } from '../../broker/partition/transaction.ts';
+import type { TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome } from '../../raft/raft-group.ts';
 import { logIndex, term } from '../../std/brands.ts';
@@ -93,9 +93,13 @@ class Harness {
     return this.#asked<TransactionResult>((done) => this.shard.end(request, done));
   }
 
-  async ask(identity: ProducerIdentity, partition: number, isJoining = false): Promise<TransactionAnswer | undefined> {
+  async ask(
+    identity: ProducerIdentity,
+    partition: number,
+    isJoining = false,
+  ): Promise<TransactionLookupResult | undefined> {
     const question = { transactionalId: 't', ...identity, topicId: TOPIC_ID, partition, isJoining, isConfirmed: false };
-    const asked = this.#asked<TransactionAnswer>(
+    const asked = this.#asked<TransactionLookupResult>(
       (done) => void this.shard.partitionAnswers.answer([question])[0]!.then(done),
     );
     await this.time.runFor(0);

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { CommitHold } from './commit-hold.ts';
 import type { MarkerSender } from './marker-sender.ts';
-import { PartitionAnswers } from './partition-answers.ts';
+import { PartitionVerifier } from './partition-verifier.ts';
 import { SettlementWaiters } from './settlement-waiters.ts';
 import type { ProducerIdentity, TransactionPartition } from './transaction-command.ts';
 import { TransactionEndings, type TransactionOutcomes } from './transaction-endings.ts';
@@ -82,7 +82,7 @@ export interface TransactionResult {
 const NO_IDENTITY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 
 export class TransactionShard {
-  readonly partitionAnswers: PartitionAnswers;
+  readonly partitionAnswers: PartitionVerifier;
   readonly #options: TransactionShardOptions;
   readonly #log: TransactionLog;
   readonly #state: TransactionState;
@@ -100,7 +100,7 @@ export class TransactionShard {
     this.#state = options.state;
     this.#waiters = new SettlementWaiters(timers);
     this.#hold = new CommitHold(timers);
-    this.partitionAnswers = new PartitionAnswers(this.#log, options.state, options.stampMs);
+    this.partitionAnswers = new PartitionVerifier(this.#log, options.state, options.stampMs);
     this.#endings = new TransactionEndings({ ...options, timers, log: this.#log, waiters: this.#waiters });
   }
 

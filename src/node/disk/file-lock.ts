@@ -20,7 +20,7 @@ export type FileLockOutcome =
 /** Creates the file if needed, and locks it until the descriptor is closed. */
 export function tryLockFile(path: string, spawn = spawnSync): FileLockOutcome {
   const outcome = process.platform === 'linux' ? lockOpened(path, spawn) : openLocked(path);
-  if (outcome.kind === 'locked') leaveName(outcome.fd);
+  if (outcome.kind === 'locked') recordHolder(outcome.fd);
   return outcome;
 }
 
@@ -65,7 +65,7 @@ function openLocked(path: string): FileLockOutcome {
 }
 
 /** Records the holder for error messages. Best effort, since the disk may be full. */
-function leaveName(fd: number): void {
+function recordHolder(fd: number): void {
   try {
     ftruncateSync(fd);
     writeSync(fd, `process ${process.pid} on ${hostname()}`, 0);

@@ -85,12 +85,12 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
         // After an early rejection, the rest of the body need not be sent.
         .finally(() => outgoing.writableFinished || outgoing.destroy());
     });
-    if (asks) sendWhenAsked(outgoing, body);
+    if (asks) sendAfterContinue(outgoing, body);
     else send(outgoing, body);
   }).finally(() => deadline.signal.removeEventListener('abort', giveUp));
 }
 
-function sendWhenAsked(outgoing: ClientRequest, body: readonly Uint8Array[]): void {
+function sendAfterContinue(outgoing: ClientRequest, body: readonly Uint8Array[]): void {
   const timer = nodeTimers.after(ASK_MS, () => go());
   const go = (): void => {
     timer.cancel();

@@ -13,20 +13,20 @@ const BER_SEQUENCE = 0x30;
 /** Throws {@link KeyStoreError}. */
 export function readKeyStore(bytes: Buffer, passwords: Passwords): KeyStore {
   const magic = bytes.length < 4 ? 0 : bytes.readUInt32BE();
-  if (magic === JKS) return withoutSurprise(() => readJks(bytes, passwords));
+  if (magic === JKS) return wrapParseErrors(() => readJks(bytes, passwords));
   if (magic === JCEKS) {
     throw new KeyStoreError(
       'JCEKS is not supported. Convert it: keytool -importkeystore -srckeystore OLD -srcstoretype JCEKS -destkeystore NEW.p12 -deststoretype PKCS12',
     );
   }
-  if (bytes[0] === BER_SEQUENCE) return withoutSurprise(() => readPkcs12(bytes, passwords));
+  if (bytes[0] === BER_SEQUENCE) return wrapParseErrors(() => readPkcs12(bytes, passwords));
   const text = bytes.toString();
   if (text.includes('-----BEGIN ')) return readPem(text, passwords);
   throw new KeyStoreError('it is neither PEM nor PKCS12 nor JKS');
 }
 
 /** A malformed file can make the parsers fail anywhere, so every error becomes a {@link KeyStoreError}. */
-function withoutSurprise(read: () => KeyStore): KeyStore {
+function wrapParseErrors(read: () => KeyStore): KeyStore {
   try {
     return read();
   } catch (error) {

@@ -38,7 +38,7 @@ export class TlsFiles implements ListenerCertificate {
   static async open(settings: TlsSettings, log: Log): Promise<TlsFiles> {
     const state = await stateOf(settings);
     const files = new TlsFiles(settings, log, { material: await readTlsMaterial(settings), state });
-    files.#warnOfEnd();
+    files.#warnOfExpiry();
     return files;
   }
 
@@ -70,7 +70,7 @@ export class TlsFiles implements ListenerCertificate {
 
   /** Reads the files again if they changed. Never rejects. */
   async check(): Promise<void> {
-    this.#warnOfEnd();
+    this.#warnOfExpiry();
     const state = await stateOf(this.settings);
     const isNew = state !== this.#state;
     // Rejected files can become valid or readable without changing.
@@ -96,7 +96,7 @@ export class TlsFiles implements ListenerCertificate {
   }
 
   /** Once a day. */
-  #warnOfEnd(): void {
+  #warnOfExpiry(): void {
     const nowMs = Date.now();
     if (nowMs - this.#warnedMs < DAY_MS) return;
     this.#warnedMs = nowMs;

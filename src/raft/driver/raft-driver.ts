@@ -371,12 +371,12 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       this.#tellLeadership();
       this.#leading.flush();
       this.#liveness.write();
-      this.#letGo();
+      this.#release();
       this.#table.flush();
       this.forwarding.flush();
       if (this.#applyLoop.hasWork) {
         this.#applyLoop.runFollowers(this.clock.monotonicMs() - startMs);
-        this.#letGo();
+        this.#release();
       }
     } catch (error) {
       this.fail(error);
@@ -391,7 +391,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }
 
   /** Flushes and sends this pass's output. */
-  #letGo(): void {
+  #release(): void {
     if (this.storage.appendedLsn > this.storage.flushedLsn) this.storage.flush();
     for (const peer of this.peers.values()) {
       this.#appendSender.flush(peer);

@@ -47,7 +47,7 @@ export class Withholding {
     const canSpareThem = hasQuorumWithSpace(this.#context, replica);
     for (const [broker, follower] of members) {
       if (canSpareThem && peers.get(broker)?.diskFull === true) this.#withhold(broker, follower);
-      else if (this.#followers.delete(broker)) this.#goOn(follower);
+      else if (this.#followers.delete(broker)) this.#resume(follower);
     }
     for (const broker of this.#followers.keys()) if (!members.has(broker)) this.#followers.delete(broker);
   }
@@ -67,7 +67,7 @@ export class Withholding {
       if (matchIndex >= withheld.untilIndex) this.#followers.set(broker, this.#fromNow());
     } else if (this.#storedBytes < withheld.storedBytes) {
       this.#followers.set(broker, { ...withheld, untilIndex: this.#replica.lastIndex });
-      this.#goOn(follower);
+      this.#resume(follower);
     }
   }
 
@@ -79,7 +79,7 @@ export class Withholding {
     return this.#replica.stateMachine.storedBytes?.() ?? 0;
   }
 
-  #goOn(follower: ReplicaId): void {
+  #resume(follower: ReplicaId): void {
     this.#replica.step({ kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
   }
 }

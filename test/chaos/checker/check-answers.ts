@@ -2,7 +2,7 @@
 import { type HistoryEvent, isClientEvent, Mark } from '../history/history.ts';
 import { type Operation, placed, polled } from '../history/operation.ts';
 import { KnownMaximum } from './check-order.ts';
-import type { Observations, TopicLives } from './observations.ts';
+import type { Observations, TopicIncarnations } from './observations.ts';
 import type { Findings } from './violation.ts';
 
 /** Clients must record these errors under these names. */
@@ -20,7 +20,7 @@ export function checkAnswers(
   operations: readonly Operation[],
   observations: Observations,
   findings: Findings,
-  { deletedAt }: TopicLives,
+  { deletedAt }: TopicIncarnations,
 ): void {
   // A paused broker may process an old CreateTopics late, so the response may be from a recreated topic.
   const mayBeGone = (key: string | number | undefined, at: HistoryEvent): boolean =>

@@ -4,7 +4,7 @@
 import type { ClientEvent } from '../history/history.ts';
 import { type Operation, polled } from '../history/operation.ts';
 import { KnownMaximum } from './check-order.ts';
-import type { Observations, TopicLives } from './observations.ts';
+import type { Observations, TopicIncarnations } from './observations.ts';
 import type { Findings } from './violation.ts';
 
 const NONE = -1;
@@ -13,7 +13,7 @@ export function checkGroups(
   operations: readonly Operation[],
   observations: Observations,
   findings: Findings,
-  lives: TopicLives,
+  lives: TopicIncarnations,
 ): void {
   const registers = readRegisters(operations);
   checkRegisters(operations, registers, findings, lives);
@@ -57,7 +57,7 @@ function checkRegisters(
   operations: readonly Operation[],
   registers: Map<string, Register>,
   findings: Findings,
-  { before: predecessor, deletedAt }: TopicLives,
+  { before: predecessor, deletedAt }: TopicIncarnations,
 ): void {
   /** Commits identify topics by name, so one with an unknown outcome may apply to the recreated topic. */
   const isLeftOver = (group: string, key: number, offset: number): boolean => {

@@ -36,14 +36,14 @@ export interface KeyObservations {
 export type Observations = ReadonlyMap<number, KeyObservations>;
 
 /** Topic deletions and recreations. */
-export interface TopicLives {
+export interface TopicIncarnations {
   /** key → the key of the deleted partition of the same name that it replaced. */
   readonly before: ReadonlyMap<number, number>;
   /** key → index of the event after which its topic may be deleted. */
   readonly deletedAt: ReadonlyMap<number, number>;
 }
 
-export function topicLives(events: readonly HistoryEvent[]): TopicLives {
+export function topicLives(events: readonly HistoryEvent[]): TopicIncarnations {
   const deletedAt = new Map<number, number>();
   for (const event of events) {
     if (isClientEvent(event) || event.f !== Mark.topicDeleted) continue;

@@ -250,7 +250,7 @@ export class ChaosCluster {
   }
 
   /** Brokers that exited unexpectedly. */
-  get diedUnasked(): number[] {
+  get exitedUnexpectedly(): number[] {
     return this.ids.filter(
       (id) =>
         this.pid(id) === undefined &&

@@ -35,7 +35,7 @@ export interface LakePlace {
 
 export const EXPORTED = { 'iceberg.enable': 'true', 'iceberg.commit.interval.ms': '1000' } as const;
 const WATERMARK = { prefix: WATERMARK_PREFIX, tag: 'flotilla' };
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Credentials come only from the properties. */
 const SURROUNDINGS = { environment: {} };
 
@@ -72,7 +72,7 @@ export class ChaosLake {
         // Files may be merged while they are read.
         if (isLate) throw error;
       }
-      await pause(LOOK_MS);
+      await pause(POLL_MS);
     }
   }
 

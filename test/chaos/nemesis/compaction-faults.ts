@@ -16,7 +16,7 @@ export async function stayAwayAndLead(context: NemesisContext): Promise<void> {
         await cluster.restart(broker);
         return `broker ${broker} was gone for ${awayMs} ms`;
       });
-      await context.awaitWhole(READY_TIMEOUT_MS);
+      await context.awaitFullyReplicated(READY_TIMEOUT_MS);
     }
   }
 }

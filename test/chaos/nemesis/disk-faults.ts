@@ -165,7 +165,7 @@ export async function flipBits(context: NemesisContext): Promise<void> {
       );
       return;
     }
-    await searchForDamage(context);
+    await scrubTwice(context);
     await context.sleepBetween(500, 2_000);
   }
 }
@@ -186,7 +186,7 @@ async function restartDamaged(context: NemesisContext, broker: number, flipped: 
 }
 
 /** Scrubs twice. The first scrub repairs, and the second must find nothing. */
-async function searchForDamage({ cluster, notes, failures }: NemesisContext): Promise<void> {
+async function scrubTwice({ cluster, notes, failures }: NemesisContext): Promise<void> {
   const first = await cluster.scrub();
   const bad = first.filter(({ found, mismatches }) => found + mismatches > 0);
   if (bad.length === 0) return;
@@ -247,7 +247,7 @@ export async function loseDirectory(context: NemesisContext): Promise<void> {
       await cluster.restart(broker).catch((error: Error) => {
         context.notes.push(`Broker ${broker} did not come back with an empty directory: ${error.message}`);
       });
-      healed = await context.awaitWhole(READY_TIMEOUT_MS);
+      healed = await context.awaitFullyReplicated(READY_TIMEOUT_MS);
       return 'its directory was gone';
     });
     if (!healed) {

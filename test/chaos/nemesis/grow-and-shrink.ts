@@ -14,7 +14,7 @@ export async function growAndShrink(context: NemesisContext): Promise<void> {
       const output = await operate(context, ['rebalance']);
       if (/holds 0 replicas$/m.test(output)) context.failures.push(`A new broker got no replicas: ${output}`);
     });
-    if (!(await context.awaitWhole(WHOLE_TIMEOUT_MS))) throw new Error(await context.reasonsNotReady());
+    if (!(await context.awaitFullyReplicated(WHOLE_TIMEOUT_MS))) throw new Error(await context.reasonsNotReady());
     absent = await shrink(context);
   } while (context.hasTime);
 }

@@ -140,7 +140,7 @@ export async function dieInCatchUp(context: NemesisContext): Promise<void> {
         if (cluster.pid(broker) !== undefined) break;
       }
       if (cluster.pid(broker) === undefined) await cluster.restart(broker);
-      isWhole = await context.awaitWhole(READY_TIMEOUT_MS);
+      isWhole = await context.awaitFullyReplicated(READY_TIMEOUT_MS);
       return evidence.length > 0 ? `broker ${broker} killed itself ${evidence.join(', then ')}` : undefined;
     });
     if (!isWhole) {

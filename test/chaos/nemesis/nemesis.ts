@@ -211,7 +211,7 @@ export class NemesisContext {
   }
 
   /** Waits until no partition is under-replicated. Returns false on timeout. */
-  async awaitWhole(timeoutMs: number): Promise<boolean> {
+  async awaitFullyReplicated(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
     for (let times = 0; times < WHOLE_LOOKS; ) {
       if (performance.now() > deadlineMs) return false;

@@ -70,7 +70,7 @@ export async function changeMembership(context: NemesisContext): Promise<void> {
       const until = performance.now() + random.between(3_000, 9_000);
       while (performance.now() < until) await random.pick(nemeses)(context.within(until - performance.now()));
       await returned;
-      isWhole = await context.awaitWhole(READY_TIMEOUT_MS);
+      isWhole = await context.awaitFullyReplicated(READY_TIMEOUT_MS);
       const isReplaced = readFileSync(cluster.logFile(broker), 'utf8').includes('"kind":"replaced"');
       const after = await context.metric(broker, 'raft_groups');
       return isReplaced && isWhole

@@ -47,7 +47,7 @@ export class BackedUpCluster {
   >();
   featureLevel = 6;
   /** The backup leader, and a deposed one that has not noticed yet. */
-  keepers: readonly (number | undefined)[] = [1, undefined];
+  backupLeaders: readonly (number | undefined)[] = [1, undefined];
   metadataIndex = 0;
   /** Pending requests by target broker. They fail when the link drops. */
   readonly #asked = new Map<number, Set<(error: Error) => void>>();
@@ -99,7 +99,7 @@ export class BackedUpCluster {
       topicIds: async () => {
         const topicIds = new Set([...this.partitions.values()].map(({ topicId }) => topicId));
         await this.#pass(machine);
-        return this.keepers[0] === broker ? topicIds : undefined;
+        return this.backupLeaders[0] === broker ? topicIds : undefined;
       },
     });
     this.backups.set(broker, { backup, tier, machine });
@@ -154,13 +154,13 @@ export class BackedUpCluster {
   }
 
   #view(broker: number, machine: SimulatedMachineTime): ClusterSource {
-    const isKeeper = (): boolean => this.keepers.includes(broker);
+    const isBackupLeader = (): boolean => this.backupLeaders.includes(broker);
     return {
       clusterId: this.clusterId,
       brokerId: broker,
-      isKeeper,
+      isBackupLeader,
       metadata: async () => {
-        const isCurrent = this.keepers[0] === broker;
+        const isCurrent = this.backupLeaders[0] === broker;
         const partitions = [...this.partitions.values()]
           .filter(({ isExcluded }) => !isExcluded)
           .map(({ topicId, partition, isCoordinator }) => ({
@@ -182,7 +182,7 @@ export class BackedUpCluster {
           fingerprint: () => index,
         };
       },
-      keeper: () => this.keepers[0],
+      backupLeader: () => this.backupLeaders[0],
       leaderOf: (id) => this.partitions.get(nameOf(id))?.leader,
       topicOf: (topicId) => topicId,
       isNameTaken: () => false,

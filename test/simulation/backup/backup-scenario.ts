@@ -62,7 +62,7 @@ export class Scenario {
     this.bucket.onCall = (operation, key) => {
       const { faults } = this.bucket;
       if (faults.lateWrites > 0) faults.lateWrites = key.includes('/points/') ? Number.MIN_VALUE : 0.3;
-      if (operation === this.#freezesAt) this.#freezeKeeper();
+      if (operation === this.#freezesAt) this.#freezeBackupLeader();
     };
     this.folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
     // At this level recovery points reference no tiered objects, because older brokers would delete them.
@@ -100,8 +100,8 @@ export class Scenario {
     } else if (lot < 0.8 && log.now.end > log.now.start) {
       log.moveStart(random.between(log.now.start + 1, log.now.end), nowMs);
     } else if (lot < 0.86) this.#moveLeader(random.pick([...cluster.partitions.values()]));
-    else if (lot < 0.88) cluster.keepers = [random.pick(cluster.running), cluster.keepers[0]];
-    else if (lot < 0.89) cluster.keepers = [cluster.keepers[0], undefined];
+    else if (lot < 0.88) cluster.backupLeaders = [random.pick(cluster.running), cluster.backupLeaders[0]];
+    else if (lot < 0.89) cluster.backupLeaders = [cluster.backupLeaders[0], undefined];
     else if (lot < 0.9) this.#crash(random.pick([1, 2, 3]));
     else if (lot < 0.91) this.#deleteTopic(log.topicId);
     else if (lot < 0.93) {
@@ -178,14 +178,15 @@ export class Scenario {
   }
 
   /** Other brokers take over its leaderships. */
-  #freezeKeeper(): void {
+  #freezeBackupLeader(): void {
     this.#freezesAt = undefined;
     const { cluster, random } = this;
-    const keeper = cluster.keepers[0]!;
+    const backupLeader = cluster.backupLeaders[0]!;
     if (cluster.running.length === 1) return;
-    cluster.freeze(keeper, random.next() * FROZEN_MS);
-    cluster.keepers = [random.pick(cluster.running), keeper];
-    for (const partition of cluster.partitions.values()) if (partition.leader === keeper) this.#moveLeader(partition);
+    cluster.freeze(backupLeader, random.next() * FROZEN_MS);
+    cluster.backupLeaders = [random.pick(cluster.running), backupLeader];
+    for (const partition of cluster.partitions.values())
+      if (partition.leader === backupLeader) this.#moveLeader(partition);
   }
 
   #moveLeader(partition: ModelPartition): void {
@@ -201,7 +202,7 @@ export class Scenario {
   heal(): void {
     this.#freezesAt = undefined;
     Object.assign(this.bucket.faults, HEALTHY_BUCKET);
-    this.cluster.keepers = [this.cluster.keepers[0], undefined];
+    this.cluster.backupLeaders = [this.cluster.backupLeaders[0], undefined];
     for (const partition of this.cluster.partitions.values()) {
       if (partition.leader === undefined) partition.lead(1, this.time.wallMs());
       partition.deposed = undefined;
@@ -294,8 +295,8 @@ export class Scenario {
 
   /** The reported age of the backup must cover every record that a restore would lose. */
   async checkAge(): Promise<void> {
-    const keeper = this.cluster.keepers[0]!;
-    const age = this.cluster.backups.get(keeper)?.backup.recoveryPointAgeMs();
+    const backupLeader = this.cluster.backupLeaders[0]!;
+    const age = this.cluster.backups.get(backupLeader)?.backup.recoveryPointAgeMs();
     const newest = (await this.points()).at(-1);
     if (age === undefined || newest === undefined) return;
     const rows = new Map(newest.rows.map((row) => [`${row.topicId}-${row.partition}`, row]));

@@ -70,10 +70,10 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   const stands = random.chance(0.7);
   bucket.onCall = (operation, key) => {
     if (!stands || operation !== 'remove' || !key.startsWith(`prod/${CLUSTER_ID}/`) || !random.chance(0.5)) return;
-    const keeper = heir.keepers[0]!;
-    if (isDue || !heir.running.includes(keeper)) return;
+    const backupLeader = heir.backupLeaders[0]!;
+    if (isDue || !heir.running.includes(backupLeader)) return;
     isDue = true;
-    heir.freeze(keeper, random.next() * FROZEN_MS_MAX);
+    heir.freeze(backupLeader, random.next() * FROZEN_MS_MAX);
   };
   await write(heir, scenario, (stands ? 2 : random.next() * 1.5) * REMOVED_MS, () => isDue);
   const left = [...snapshot(scenario).keys()].filter((key) => !key.includes('/owners/'));
@@ -100,7 +100,7 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   await time.runFor(10_000);
   await scenario.checkPoints();
   await scenario.checkNewest();
-  ok(!cluster.backups.get(cluster.keepers[0]!)!.backup.isTakenOver, 'The old cluster did not resume');
+  ok(!cluster.backups.get(cluster.backupLeaders[0]!)!.backup.isTakenOver, 'The old cluster did not resume');
   return { isReopenedEarly: left.length > 0 };
 }
 
@@ -142,7 +142,7 @@ async function takeOver({ time, random, bucket }: Scenario, clusterId: string): 
 
 async function reopen({ cluster, time }: Scenario): Promise<void> {
   for (;;) {
-    const answer = await callCommand(cluster.backups.get(cluster.keepers[0]!)?.backup, 'reopen', '{}');
+    const answer = await callCommand(cluster.backups.get(cluster.backupLeaders[0]!)?.backup, 'reopen', '{}');
     if (answer?.kind === 'done') return;
     await new Promise<void>((resolve) => void time.after(100, resolve));
   }

@@ -22,7 +22,7 @@ import {
 import {
   decodePoint,
   firstOffset,
-  type Place,
+  type ObjectRange,
   type Point,
   type PointRow,
   restoredExtents,
@@ -227,7 +227,7 @@ export class BackupOracle {
     return this.#backup.bucket.contentOf(this.#prefix + key);
   }
 
-  #contentAt({ key, position, sizeBytes, checksum }: Place): Uint8Array {
+  #contentAt({ key, position, sizeBytes, checksum }: ObjectRange): Uint8Array {
     const bytes = this.#contentOf(key)?.subarray(position, position + sizeBytes);
     if (bytes === undefined || crc32c(bytes) !== checksum) throw new Violation(`${key} is missing or damaged`);
     return bytes;

@@ -103,7 +103,7 @@ export class ClusterFaults {
   }
 
   /** The broker's disk was corrupted or has failed. */
-  hasLied(brokerId: number): boolean {
+  hadDiskFault(brokerId: number): boolean {
     return this.isDamaged(this.#options.nodes[brokerId - 1]!) || this.#haveFailed.has(brokerId);
   }
 

@@ -201,7 +201,7 @@ export class ClusterSimulation {
           backup: this.#backup?.backup,
           log: (brokerId, level, message, fields) => {
             noteLine(this.#coverage, fields);
-            if (isDamageLine(fields) && !this.#faults.hasLied(brokerId)) {
+            if (isDamageLine(fields) && !this.#faults.hadDiskFault(brokerId)) {
               fail(
                 new Violation(`Broker ${brokerId} reports unexpected corruption: ${message} ${JSON.stringify(fields)}`),
               );
@@ -658,7 +658,8 @@ export class ClusterSimulation {
       const store = nodes[at]!.driver?.storeId;
       if (other.brokers.get(nodes[at]!.driver!.brokerId)?.storeId !== store)
         return `broker ${nodes[at]!.brokerId} is not registered with its store`;
-      if (isWhole && other.tombstones.size > 0) return `${other.tombstones.size} removed replicas still exist`;
+      if (isWhole && other.deletionMarkers.size > 0)
+        return `${other.deletionMarkers.size} removed replicas still exist`;
     }
     const metadata = nodes
       .map(({ driver }) => driver?.get(METADATA_GROUP_ID))

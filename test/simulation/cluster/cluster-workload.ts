@@ -17,7 +17,7 @@ import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
 import type { ClusterTruth } from './cluster-truth.ts';
 import { ConfigSwitch, type TopicConfig } from './config-switch.ts';
 import { GroupAssignments, GroupMember, OffsetRegister } from './group-clients.ts';
-import { EndAsker, Follower, NO_TOPIC_ID, Poller } from './partition-reader.ts';
+import { EndOffsetReader, Follower, NO_TOPIC_ID, Poller } from './partition-reader.ts';
 import { PlainSender } from './plain-sender.ts';
 import { RevocationWatch } from './revocations.ts';
 import { RogueSender } from './rogue-sender.ts';
@@ -236,7 +236,7 @@ export class ClusterWorkload {
     for (const topic of this.#topics) {
       for (const key of topic.keys) {
         const context = this.#context(10);
-        const ends = new EndAsker(context, [key]);
+        const ends = new EndOffsetReader(context, [key]);
         let end: number | undefined;
         while (end === undefined) {
           end = await ends.endOf(key);
@@ -510,7 +510,7 @@ export class ClusterWorkload {
     if (random.chance(0.3))
       actors.push(new SequencedSender(this.#context(plan.senderPaceMs), this.#senderOptions(key)));
     if (random.chance(0.3)) actors.push(new RogueSender(this.#context(100), this.#senderOptions(key)));
-    if (random.chance(0.7)) actors.push(new EndAsker(this.#context(50, PATIENCE), [key]));
+    if (random.chance(0.7)) actors.push(new EndOffsetReader(this.#context(50, PATIENCE), [key]));
     for (const actor of actors) actor.start(this.#options.fail);
     topic.actors.push(...actors);
   }

@@ -9,7 +9,7 @@ import { syncGroupApi } from '../../../src/kafka-protocol/messages/sync-group.ts
 import { nameOfCode, outcomeOfCode } from '../../chaos/clients/outcome.ts';
 import { Violation } from '../raft-oracle.ts';
 import { Actor, type ActorContext } from './actor.ts';
-import { Poller, QUESTIONS_MAX } from './partition-reader.ts';
+import { Poller, REQUESTS_IN_FLIGHT_MAX } from './partition-reader.ts';
 import { type Key, ProcessPool } from './simulated-history.ts';
 import { expectSurvivedCode } from './survived-codes.ts';
 import { RoutedConnection } from './virtual-client.ts';
@@ -168,7 +168,7 @@ export class OffsetRegister extends Actor {
         await this.#offsets.commit(this.#key, next++);
         // Pause, so that the next commit does not mask the loss of this one.
         if (client.options.random.chance(0.05)) await client.sleep(client.options.random.next() * REST_MS);
-      } else if (asking.size < QUESTIONS_MAX) {
+      } else if (asking.size < REQUESTS_IN_FLIGHT_MAX) {
         const asked: Promise<unknown> = this.#offsets.read(this.#key).then(() => asking.delete(asked));
         asking.add(asked);
       }

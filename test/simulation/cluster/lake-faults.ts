@@ -32,7 +32,7 @@ const AWAY_MS = 800;
 /** The share of writes that a fault affects. */
 const SHARES = [0.2, 0.7];
 /** The share of replays before which the column is fixed. */
-const MENDS = 0.3;
+const COLUMN_FIX_SHARE = 0.3;
 
 type Harm = Partial<BucketFaults & CatalogFaults>;
 
@@ -162,7 +162,7 @@ export class LakeFaults {
   /** Returns whether there were dead letters to replay. */
   async #replay(topic: string): Promise<boolean> {
     const { operator, lake } = this.#options;
-    if (lake.random.chance(MENDS)) await operator.mend(topic);
+    if (lake.random.chance(COLUMN_FIX_SHARE)) await operator.fixColumn(topic);
     const result = await operator.replay(topic);
     return result !== undefined && result.replayed + result.rejects > 0;
   }

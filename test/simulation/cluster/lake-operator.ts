@@ -38,7 +38,7 @@ export class LakeOperator {
   /** Retries until every record that fits is in the table. */
   async replayAll(topic: string): Promise<void> {
     await this.#insist(async () => {
-      await this.mend(topic);
+      await this.fixColumn(topic);
       return this.replay(topic);
     });
   }
@@ -51,7 +51,7 @@ export class LakeOperator {
   }
 
   /** Renames the numeric column and adds a string column, so that every value of the mixed field fits. */
-  async mend(topic: string): Promise<void> {
+  async fixColumn(topic: string): Promise<void> {
     const table = await this.#catalog.load(identifierOf(topic), 'refs');
     if (table === undefined) return;
     const { metadata } = table;

@@ -17,7 +17,7 @@ const LIST_OFFSETS_VERSION = 5;
 const EPOCHS_VERSION = 9;
 const END = -1;
 /** The maximum number of requests in flight. */
-export const QUESTIONS_MAX = 10;
+export const REQUESTS_IN_FLIGHT_MAX = 10;
 const BY_TOPIC_ID_VERSION = 13;
 export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
@@ -179,7 +179,7 @@ export class Follower extends Actor {
  * Tests that ListOffsets is linearizable. Requests are pipelined, so that a paused broker finds some in its socket when
  * it resumes, and must not answer them from stale state.
  */
-export class EndAsker extends Actor {
+export class EndOffsetReader extends Actor {
   readonly #keys: readonly Key[];
   readonly #leaders = new Map<number, RoutedConnection>();
   readonly #processes = new ProcessPool(this.context.history);
@@ -193,7 +193,7 @@ export class EndAsker extends Actor {
     const asking = new Set<Promise<unknown>>();
     while (this.isRunning) {
       await this.pace();
-      if (asking.size >= QUESTIONS_MAX) continue;
+      if (asking.size >= REQUESTS_IN_FLIGHT_MAX) continue;
       const asked: Promise<unknown> = this.endOf(this.context.client.options.random.pick(this.#keys)).then(() =>
         asking.delete(asked),
       );

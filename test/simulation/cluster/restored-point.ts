@@ -10,7 +10,7 @@ import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/b
 import {
   decodePoint,
   firstOffset,
-  type Place,
+  type ObjectRange,
   type Point,
   type PointRow,
   restoredExtents,
@@ -139,7 +139,7 @@ function rowOfSource(
 
 /** Undefined: it is missing or damaged. */
 function intactContent(
-  { position, sizeBytes, checksum }: Place,
+  { position, sizeBytes, checksum }: ObjectRange,
   object: Uint8Array | undefined,
 ): Uint8Array | undefined {
   const content = object?.subarray(position, position + sizeBytes);

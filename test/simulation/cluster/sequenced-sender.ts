@@ -116,9 +116,9 @@ export class SequencedSender extends Actor {
 
   async #prepare(): Promise<boolean> {
     const { plan, client } = this.context;
-    const beginsAnew =
+    const startsOver =
       plan.newProducers > 0 && this.#open.length === 0 && client.options.random.chance(plan.newProducers);
-    if (this.#identity !== undefined && !beginsAnew) return true;
+    if (this.#identity !== undefined && !startsOver) return true;
     const answer = await client.ask(initProducerIdApi, 1, {
       transactionalId: null,
       transactionTimeoutMs: 60_000,

@@ -38,9 +38,9 @@ export async function formBackedUpCluster(
 }
 
 /** Resolves when the restore has begun. */
-export async function restoreTopic(cluster: StoryCluster, wish: TopicRestoreRequest): Promise<void> {
+export async function restoreTopic(cluster: StoryCluster, request: TopicRestoreRequest): Promise<void> {
   const { client } = cluster;
-  const options = Buffer.from(JSON.stringify(wish));
+  const options = Buffer.from(JSON.stringify(request));
   const start = async (): Promise<true | string | undefined> => {
     const answer = await client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
     client.switchBroker();

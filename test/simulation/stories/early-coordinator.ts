@@ -44,7 +44,7 @@ export async function earlyCoordinator(seed: number): Promise<void> {
   await cluster.until(() => others.some(isLed), STEP_MS, 'Nobody takes over from a coordinator that died');
   const next = others.find(isLed)!;
   for (const node of others) node.stalledUntilMs = time.now + STALL_MS;
-  await goOn(cluster, next, told);
+  await resume(cluster, next, told);
   const { generationId } = await join(cluster, next);
   if (generationId <= told.generationId) {
     throw new Violation(
@@ -57,7 +57,11 @@ export async function earlyCoordinator(seed: number): Promise<void> {
 }
 
 /** Sends a Heartbeat, and repeats SyncGroup as a client does after a lost response. */
-async function goOn(cluster: StoryCluster, { port }: SimulatedNode, { memberId, generationId }: Joined): Promise<void> {
+async function resume(
+  cluster: StoryCluster,
+  { port }: SimulatedNode,
+  { memberId, generationId }: Joined,
+): Promise<void> {
   const { client } = cluster;
   const member = { groupId: GROUP, memberId, generationId };
   const ask = async (): Promise<void> => {

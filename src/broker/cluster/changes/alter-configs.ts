@@ -4,7 +4,7 @@ import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
-import { changeBrokerConfigs, changeOwnConfigs, changeTopicConfigs } from '../../config/config-change.ts';
+import { changeBrokerConfigs, changePerBrokerConfigs, changeTopicConfigs } from '../../config/config-change.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
 import { EXEMPT_CLIENT_IDS } from '../../config/gateway-properties.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
@@ -20,7 +20,7 @@ import type { MetadataState } from '../metadata-state.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';
-import { unservedConfig } from './unserved-config.ts';
+import { unsupportedConfig } from './unsupported-config.ts';
 
 interface ResourceConfigs {
   readonly resource: 'topic' | 'broker';
@@ -121,7 +121,7 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
     if (topic === undefined) return refuse(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The topic does not exist.');
     const next = changeTopicConfigs(topic.configs, change.operations);
     if (next.kind === 'refused') return refuse(next.errorCode, next.message);
-    const unserved = unservedConfig(context, topic, next.configs);
+    const unserved = unsupportedConfig(context, topic, next.configs);
     if (unserved !== undefined) return unserved;
     return { resource: 'topic', name: topic.topicId, configs: [...next.configs] };
   }
@@ -146,7 +146,7 @@ function nextOwnConfigs(state: MetadataState, { resourceName, operations }: Conf
     return refuse(ErrorCode.INVALID_REQUEST, `Broker ${resourceName} is not registered`);
   }
   const current = state.brokerConfigs.get(resourceName) ?? new Map<string, string>();
-  const next = changeOwnConfigs(current, operations);
+  const next = changePerBrokerConfigs(current, operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
   if (current.size === 0 && next.configs.size === 0) return OK;
   return movesLevelRefusal(state) ?? { resource: 'broker', name: resourceName, configs: [...next.configs] };

@@ -1,27 +1,27 @@
 import { METADATA_GROUP_ID, type ReplicaId } from '../../../std/brands.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
-import type { Tombstone } from '../metadata-image.ts';
-import { readTombstone, writeTombstone } from '../replica-codec.ts';
+import type { DeletionMarker } from '../metadata-image.ts';
+import { readDeletionMarker, writeDeletionMarker } from '../replica-codec.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
-import { planAsAsked } from './plan-as-asked.ts';
-import { withTombstones } from './tombstones.ts';
+import { withDeletionMarkers } from './deletion-markers.ts';
+import { planUnchanged } from './plan-unchanged.ts';
 
 /** Adds deletion markers for unassigned replicas whose corrupt WAL may have lost the record of their removal. */
 export interface BuryReplicas {
   readonly kind: 'buryReplicas';
-  readonly replicas: readonly Tombstone[];
+  readonly replicas: readonly DeletionMarker[];
 }
 
 export const buryReplicas: CommandDefinition<BuryReplicas> & ChangeDefinition<BuryReplicas, readonly Outcome[]> = {
   kind: 'buryReplicas',
   code: 13,
   write(writer, { replicas }) {
-    writeList(writer, replicas, (replica) => writeTombstone(writer, replica));
+    writeList(writer, replicas, (replica) => writeDeletionMarker(writer, replica));
   },
-  read: (reader) => ({ replicas: readList(reader, () => readTombstone(reader)) }),
-  plan: planAsAsked,
+  read: (reader) => ({ replicas: readList(reader, () => readDeletionMarker(reader)) }),
+  plan: planUnchanged,
   /** Replica ids are never reused, so an allocated id that is assigned nowhere belongs to a removed replica. */
   apply(state, { replicas }) {
     const placed = new Set<ReplicaId>();
@@ -31,7 +31,7 @@ export const buryReplicas: CommandDefinition<BuryReplicas> & ChangeDefinition<Bu
         for (const replica of [...placement.replicas, ...placement.removing]) placed.add(replica.replicaId);
       }
     }
-    const buried: Tombstone[] = [];
+    const buried: DeletionMarker[] = [];
     const outcomes = replicas.map((replica): ItemOutcome => {
       if (state.registrations.get(replica.brokerId)?.storeId !== replica.storeId) return 'unknownBroker';
       if (replica.groupId === METADATA_GROUP_ID || replica.replicaId >= state.nextReplicaId) return 'conflict';
@@ -39,6 +39,9 @@ export const buryReplicas: CommandDefinition<BuryReplicas> & ChangeDefinition<Bu
       buried.push(replica);
       return 'done';
     });
-    return { state: state.with({ tombstones: withTombstones(state, buried) }), result: { kind: 'items', outcomes } };
+    return {
+      state: state.with({ deletionMarkers: withDeletionMarkers(state, buried) }),
+      result: { kind: 'items', outcomes },
+    };
   },
 };

@@ -3,11 +3,11 @@ import { CLUSTER, TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
-import type { Tombstone } from '../metadata-image.ts';
+import type { DeletionMarker } from '../metadata-image.ts';
 import { DELETED_TOPICS_MAX, type MetadataState } from '../metadata-state.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
-import { tombstonesOf, withTombstones } from './tombstones.ts';
+import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';
 
 export interface DeleteTopics {
   readonly kind: 'deleteTopics';
@@ -53,13 +53,13 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
   },
   apply(state, { topicIds }) {
     const names = new Map<string, string>();
-    const buried: Tombstone[] = [];
+    const buried: DeletionMarker[] = [];
     const outcomes = topicIds.map((topicId): ItemOutcome => {
       const topic = state.topicById(topicId);
       if (topic === undefined || names.has(topicId)) return 'unknownTopic';
       names.set(topicId, topic.name);
       for (const partition of topic.partitions) {
-        buried.push(...tombstonesOf(state, partition, [...partition.replicas, ...partition.removing]));
+        buried.push(...deletionMarkersOf(state, partition, [...partition.replicas, ...partition.removing]));
       }
       return 'done';
     });
@@ -68,7 +68,7 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
         topics: state.topics.withChanges([], names.values()),
         topicNames: state.topicNames.withChanges([], names.keys()),
         deletedTopicIds: [...state.deletedTopicIds, ...names.keys()].slice(-DELETED_TOPICS_MAX),
-        tombstones: withTombstones(state, buried),
+        deletionMarkers: withDeletionMarkers(state, buried),
         restoredTopics: state.restoredTopics.withChanges([], [...names.keys()].filter(isForgotten(state))),
       }),
       result: { kind: 'items', outcomes },

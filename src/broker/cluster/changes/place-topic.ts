@@ -12,7 +12,7 @@ import { brokersForNew } from './brokers-for-new.ts';
 import type { PartitionBrokers } from './partition-brokers.ts';
 import { brokersRefusal, tooManyPartitions } from './placement-refusals.ts';
 import type { PlanContext } from './plan.ts';
-import { unservedConfig } from './unserved-config.ts';
+import { unsupportedConfig } from './unsupported-config.ts';
 
 export type NamedTopic = NewTopic & { readonly topicId: string };
 
@@ -46,7 +46,7 @@ export function placeTopic(
     topic.configs.map(({ name, value }) => ({ name, operation: 'set' as const, value })),
   );
   if (configs.kind === 'refused') return refuse(configs.errorCode, configs.message);
-  const unserved = unservedConfig(context, { name: topic.name }, configs.configs);
+  const unserved = unsupportedConfig(context, { name: topic.name }, configs.configs);
   if (unserved !== undefined) return unserved;
 
   let partitions: readonly (readonly BrokerId[])[];

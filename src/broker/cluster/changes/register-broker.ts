@@ -94,14 +94,14 @@ function replaceStore(state: MetadataState, broker: BrokerId, oldStoreId: string
     if (isChanged) changed.push([name, { ...topic, partitions }]);
   }
   // The old directory can never confirm these deletions.
-  const orphaned = [...state.tombstones.values()].filter((tombstone) => tombstone.storeId === oldStoreId);
+  const orphaned = [...state.deletionMarkers.values()].filter((marker) => marker.storeId === oldStoreId);
   return state.with({
     nextReplicaId,
     topics: state.topics.withChanges(changed),
     retiredStores: new Set(state.retiredStores).add(oldStoreId),
-    tombstones: state.tombstones.withChanges(
+    deletionMarkers: state.deletionMarkers.withChanges(
       [],
-      orphaned.map((tombstone) => tombstone.replicaId),
+      orphaned.map((marker) => marker.replicaId),
     ),
   });
 }

@@ -4,8 +4,8 @@ import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
 import type { ReplicaPlacement } from '../metadata-image.ts';
 import { type Applied, DONE, type ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';
 import { type PartitionVersion, readPartitionVersion, writePartitionVersion } from './partition-version.ts';
-import { tombstonesOf, withTombstones } from './tombstones.ts';
 
 /** Replaces a replica that may have forgotten a vote with a new one in the same data directory. */
 export interface ReplaceReplica extends PartitionVersion {
@@ -39,7 +39,7 @@ export const replaceReplica: CommandDefinition<ReplaceReplica> & ChangeDefinitio
     return {
       state: next.with({
         nextReplicaId: state.nextReplicaId + 1,
-        tombstones: withTombstones(next, tombstonesOf(next, placement, [lost])),
+        deletionMarkers: withDeletionMarkers(next, deletionMarkersOf(next, placement, [lost])),
       }),
       result: DONE,
     };

@@ -2,9 +2,9 @@ import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';
 import { type PartitionVersion, readPartitionVersion, writePartitionVersion } from './partition-version.ts';
-import { planAsAsked } from './plan-as-asked.ts';
-import { tombstonesOf, withTombstones } from './tombstones.ts';
+import { planUnchanged } from './plan-unchanged.ts';
 
 /** Reports that these partitions' Raft configurations have reached their targets. */
 export interface ReplicasFinal {
@@ -19,7 +19,7 @@ export const replicasFinal: CommandDefinition<ReplicasFinal> & ChangeDefinition<
     writeList(writer, partitions, (partition) => writePartitionVersion(writer, partition));
   },
   read: (reader) => ({ partitions: readList(reader, () => readPartitionVersion(reader)) }),
-  plan: planAsAsked,
+  plan: planUnchanged,
   apply(state, { partitions }) {
     let next = state;
     const outcomes = partitions.map(({ topicId, partition, version }): ItemOutcome => {
@@ -28,9 +28,11 @@ export const replicasFinal: CommandDefinition<ReplicasFinal> & ChangeDefinition<
       if (topic === undefined || placement === undefined) return 'unknownTopic';
       // A newer target may have taken a removed replica back.
       if (placement.version !== version) return 'conflict';
-      const tombstones = withTombstones(next, tombstonesOf(next, placement, placement.removing));
+      const deletionMarkers = withDeletionMarkers(next, deletionMarkersOf(next, placement, placement.removing));
       const changed = { ...placement, removing: [], movedFrom: undefined };
-      next = next.withTopic({ ...topic, partitions: topic.partitions.with(partition, changed) }).with({ tombstones });
+      next = next
+        .withTopic({ ...topic, partitions: topic.partitions.with(partition, changed) })
+        .with({ deletionMarkers });
       return 'done';
     });
     return { state: next, result: { kind: 'items', outcomes } };

@@ -2,7 +2,7 @@ import { type ReplicaId, replicaId } from '../../../std/brands.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
-import { planAsAsked } from './plan-as-asked.ts';
+import { planUnchanged } from './plan-unchanged.ts';
 
 /** Confirms that these replicas were deleted from disk. */
 export interface ReplicasRemoved {
@@ -16,9 +16,9 @@ export const replicasRemoved: CommandDefinition<ReplicasRemoved> &
   code: 7,
   write: (writer, { replicaIds }) => writeList(writer, replicaIds, (id) => writer.int64(id)),
   read: (reader) => ({ replicaIds: readList(reader, () => replicaId(reader.int64())) }),
-  plan: planAsAsked,
+  plan: planUnchanged,
   apply: (state, { replicaIds }) => ({
-    state: state.with({ tombstones: state.tombstones.withChanges([], replicaIds) }),
+    state: state.with({ deletionMarkers: state.deletionMarkers.withChanges([], replicaIds) }),
     result: { kind: 'items', outcomes: replicaIds.map(() => 'done') },
   }),
 };

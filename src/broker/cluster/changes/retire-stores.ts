@@ -31,13 +31,13 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
   read: (reader) => ({ storeIds: readList(reader, () => reader.compactString()), skipsIds: reader.bool() }),
   plan: (_, change) => ({ command: change, finish: () => OK }),
   apply(state, { storeIds, skipsIds }) {
-    const unanswerable = [...state.tombstones.values()].filter(({ storeId }) => storeIds.includes(storeId));
+    const unanswerable = [...state.deletionMarkers.values()].filter(({ storeId }) => storeIds.includes(storeId));
     const skip = Number(skipsIds);
     return {
       state: state.with({
         featureLevel: Math.max(state.featureLevel, LEVEL.recovery),
         retiredStores: new Set([...state.retiredStores, ...storeIds]),
-        tombstones: state.tombstones.withChanges(
+        deletionMarkers: state.deletionMarkers.withChanges(
           [],
           unanswerable.map(({ replicaId }) => replicaId),
         ),

@@ -7,7 +7,7 @@ import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { readBrokerIds, writeBrokerIds } from './partition-brokers.ts';
 import { type PartitionVersion, readPartitionVersion, writePartitionVersion } from './partition-version.ts';
-import { planAsAsked } from './plan-as-asked.ts';
+import { planUnchanged } from './plan-unchanged.ts';
 
 interface PartitionTarget extends PartitionVersion {
   /** Preferred leader first. */
@@ -32,7 +32,7 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
   read: (reader) => ({
     partitions: readList(reader, () => ({ ...readPartitionVersion(reader), brokerIds: readBrokerIds(reader) })),
   }),
-  plan: planAsAsked,
+  plan: planUnchanged,
   apply(state, { partitions }) {
     let next = state;
     const outcomes = partitions.map(({ topicId, partition, version, brokerIds }): ItemOutcome => {

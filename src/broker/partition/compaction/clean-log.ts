@@ -30,7 +30,7 @@ import type { AbortedRecords } from '../transactions/aborted-records.ts';
 import type { AbortedTransactions } from '../transactions/aborted-transactions.ts';
 import { type CleaningRoom, missingBytes } from './cleaning-room.ts';
 import type { CompactionRules } from './compaction-state.ts';
-import { eachKey, filterBatch, type Rest } from './filter-batch.ts';
+import { eachKey, filterBatch, type MaybeYield } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
 import { ReplacementSegments } from './replacement-segments.ts';
 
@@ -310,7 +310,7 @@ class LogCleaning {
     return true;
   }
 
-  readonly #rest: Rest = (records = 1) => {
+  readonly #rest: MaybeYield = (records = 1) => {
     this.#records += records;
     return this.#records < RECORDS_AT_A_TIME ? undefined : this.#pause();
   };

@@ -25,14 +25,14 @@ const RECORD_WORTH_BYTES = 128;
 export type KeepsRecord = (key: Uint8Array, offset: number, isTombstone: boolean) => boolean;
 
 /** Called per record, since a batch may have 100,000. Returns a promise when the caller should yield. */
-export type Rest = (records?: number) => Promise<void> | undefined;
+export type MaybeYield = (records?: number) => Promise<void> | undefined;
 
 /** Returns undefined if no record survives. */
 export async function filterBatch(
   bytes: Uint8Array,
   at: number,
   keeps: KeepsRecord,
-  rest: Rest,
+  rest: MaybeYield,
   rules: CompactionRules,
   onUnreadable?: () => void,
 ): Promise<Uint8Array | undefined> {
@@ -63,7 +63,7 @@ export async function filterBatch(
   if (isWhole) return batch.bytes;
   if (kept.length === 0) return undefined;
   const codec = rules === 1 || batch.codec === Codec.none ? Codec.none : Codec.gzip;
-  const pause = (sizeBytes: number): ReturnType<Rest> => rest(Math.ceil(sizeBytes / RECORD_WORTH_BYTES));
+  const pause = (sizeBytes: number): ReturnType<MaybeYield> => rest(Math.ceil(sizeBytes / RECORD_WORTH_BYTES));
   const records = codec === Codec.none ? kept : [await repeatableGzip(Buffer.concat(kept), pause)];
   const filtered = Buffer.concat([batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES), ...records]);
   const { producerId, producerEpoch, baseSequence } = batch;
@@ -91,7 +91,7 @@ export async function eachKey(
   bytes: Uint8Array,
   at: number,
   visit: (key: Uint8Array, offset: number) => boolean,
-  rest: Rest,
+  rest: MaybeYield,
 ): Promise<boolean> {
   const batch = RecordBatch.at(bytes, at);
   assert(batch !== undefined, 'A log read must return whole batches');

@@ -9,14 +9,14 @@ const BYTES_ALONE = 128;
 const BYTES_BESIDE_CLIENTS = 1280;
 /** With a backlog this old, the cleaner stops yielding to producers. */
 const PATIENCE_MS = 300_000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Fewer entries than this between two samples count as housekeeping. */
 const ENTRIES_MIN = 5;
 
 export class RecordPrice {
   readonly #clock: Clock;
   readonly #entriesApplied: () => number;
-  #look = { atMs: Number.NEGATIVE_INFINITY, entries: 0, areClientsWriting: false };
+  #poll = { atMs: Number.NEGATIVE_INFINITY, entries: 0, areClientsWriting: false };
 
   /** `entriesApplied` is a running total over all replicas of this broker. */
   constructor(clock: Clock, entriesApplied: () => number) {
@@ -31,10 +31,10 @@ export class RecordPrice {
 
   #areClientsWriting(): boolean {
     const atMs = this.#clock.monotonicMs();
-    if (atMs - this.#look.atMs >= LOOK_MS) {
+    if (atMs - this.#poll.atMs >= POLL_MS) {
       const entries = this.#entriesApplied();
-      this.#look = { atMs, entries, areClientsWriting: entries - this.#look.entries >= ENTRIES_MIN };
+      this.#poll = { atMs, entries, areClientsWriting: entries - this.#poll.entries >= ENTRIES_MIN };
     }
-    return this.#look.areClientsWriting;
+    return this.#poll.areClientsWriting;
   }
 }

@@ -7,7 +7,7 @@ import { Pace } from '../../../std/pace.ts';
 
 /** Bytes per second. Keeps reassignments going when something else slows commits down. */
 const RATE_MIN = 8_000_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const SLOWER = 0.6;
 const FASTER = 1.1;
 const TOLERATED_SHARE = 1.25;
@@ -24,7 +24,7 @@ export class CatchUpPace {
   readonly #yielding: Pace;
   #rate = RATE_MIN;
   readonly #usual = { ms: 0, commits: 0 };
-  #look = { atMs: Number.NEGATIVE_INFINITY, commits: 0, commitMs: 0, sentBytes: 0 };
+  #poll = { atMs: Number.NEGATIVE_INFINITY, commits: 0, commitMs: 0, sentBytes: 0 };
   #commitAtMs = Number.NEGATIVE_INFINITY;
   #stepAtMs = Number.NEGATIVE_INFINITY;
 
@@ -39,8 +39,8 @@ export class CatchUpPace {
   didCommit(proposedAtMs: number, nowMs: number): void {
     const tookMs = nowMs - proposedAtMs;
     this.#commitAtMs = nowMs;
-    this.#look.commits++;
-    this.#look.commitMs += tookMs;
+    this.#poll.commits++;
+    this.#poll.commitMs += tookMs;
     if (nowMs - this.#stepAtMs < QUIET_MS) return;
     const usual = this.#usual;
     const countedMs = usual.commits === 0 ? tookMs : Math.min(tookMs, OUTLIER_SHARE * usual.ms + TOLERATED_MS);
@@ -54,19 +54,19 @@ export class CatchUpPace {
     this.#stepAtMs = nowMs;
     const givesWay = canWait && nowMs - this.#commitAtMs < QUIET_MS;
     if (!givesWay || Number.isFinite(this.#throttled.bytesPerSecond)) return this.#throttled;
-    if (nowMs - this.#look.atMs >= LOOK_MS) this.#adjust(nowMs);
+    if (nowMs - this.#poll.atMs >= POLL_MS) this.#adjust(nowMs);
     return {
       bytesPerSecond: this.#rate,
       take: (sizeBytes) => {
-        this.#look.sentBytes += sizeBytes;
+        this.#poll.sentBytes += sizeBytes;
         return this.#yielding.take(sizeBytes);
       },
     };
   }
 
   #adjust(nowMs: number): void {
-    const { atMs, commits, commitMs, sentBytes } = this.#look;
-    this.#look = { atMs: nowMs, commits: 0, commitMs: 0, sentBytes: 0 };
+    const { atMs, commits, commitMs, sentBytes } = this.#poll;
+    this.#poll = { atMs: nowMs, commits: 0, commitMs: 0, sentBytes: 0 };
     const isFelt = commitMs > commits * (TOLERATED_SHARE * this.#usual.ms + TOLERATED_MS);
     // Cap the rate near the achieved throughput, or it would take long to come down.
     const achieved = (1000 * sentBytes) / (nowMs - atMs);

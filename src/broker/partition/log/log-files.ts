@@ -29,7 +29,7 @@ export function replicaDirectory(topic: string, partition: number, replicaId: nu
 }
 
 /** The files referenced by the restored checkpoint. */
-interface Inheritance {
+interface RestoredFiles {
   readonly segments: readonly LogSegment[];
   readonly stateFile: string | undefined;
 }
@@ -46,7 +46,7 @@ export class LogFiles {
   #hasDirectory = false;
   #isDirectoryDurable = false;
   /** Set until {@link tidy} has run. Until then the directory may hold extra files, and files that are too long. */
-  #inheritance: Inheritance | undefined;
+  #inheritance: RestoredFiles | undefined;
   /** Files were created or removed since the last directory sync. */
   #areNamesDirty = false;
   /** Checkpoints begun so far. */
@@ -93,7 +93,7 @@ export class LogFiles {
     await this.tidy();
     if ((await disk.sizeOf(segment.logPath)) === undefined) {
       // Otherwise writes would continue through the deleted file's open handle.
-      this.letGo(segment);
+      this.closeFiles(segment);
       await disk.makeDirectory(this.#directory);
       this.#areNamesDirty = true;
       this.#isDirectoryDurable = false;
@@ -190,7 +190,7 @@ export class LogFiles {
     const removable = this.#obsolete.filter(({ fromCheckpoint }) => fromCheckpoint <= limit);
     this.#obsolete = this.#obsolete.filter(({ fromCheckpoint }) => fromCheckpoint > limit);
     for (const { path, segment } of removable) {
-      if (segment !== undefined) this.letGo(segment);
+      if (segment !== undefined) this.closeFiles(segment);
       await this.#resources.disk.removeFile(path);
     }
     // A segment dropped before its first write has no files, and the directory may not exist.
@@ -266,7 +266,7 @@ export class LogFiles {
   /** Removes the files of a segment that no checkpoint ever referenced. */
   async discard(segment: LogSegment): Promise<void> {
     await this.tidy();
-    this.letGo(segment);
+    this.closeFiles(segment);
     for (const path of [segment.logPath, segment.offsetIndexPath, segment.timeIndexPath]) {
       await this.#resources.disk.removeFile(path);
     }
@@ -274,7 +274,7 @@ export class LogFiles {
   }
 
   /** Closes the segment's files without syncing them. */
-  letGo(segment: LogSegment): void {
+  closeFiles(segment: LogSegment): void {
     segment.unsynced?.release();
     segment.unsynced = undefined;
     segment.unsyncedBytes = 0;

@@ -76,13 +76,19 @@ export async function offsetBeforeTimestamp(
   const bytes = await loadIndex(shared, segment.timeIndexPath, timeIndex.fileCount * timeIndex.entryBytes);
   const entry = bytes === undefined ? undefined : timeIndex.findBelowInFile(bytes, timestampMs);
   if (bytes !== undefined && entry === undefined) return baseOffset;
-  if (entry !== undefined && (await isTrue(shared, segment, epochs, entry))) return baseOffset + entry.relativeOffset;
+  if (entry !== undefined && (await isValidTimeEntry(shared, segment, epochs, entry)))
+    return baseOffset + entry.relativeOffset;
   segment.isIndexDamaged = true;
   return baseOffset;
 }
 
 /** Verifies a time index entry: its batch must end at that offset and have that timestamp. */
-async function isTrue(shared: Shared, segment: LogSegment, epochs: EpochTable, entry: TimeEntry): Promise<boolean> {
+async function isValidTimeEntry(
+  shared: Shared,
+  segment: LogSegment,
+  epochs: EpochTable,
+  entry: TimeEntry,
+): Promise<boolean> {
   const offset = segment.baseOffset + entry.relativeOffset;
   if (offset < segment.baseOffset || offset >= segment.nextOffset) return false;
   const read = await readSegment(shared, segment, epochs, offset, 1, true);

@@ -384,7 +384,7 @@ export class SegmentedLog implements TailOwner {
     await this.exclusive(async () => {
       for (const chunk of this.#chunks) this.#resources.tail.release(chunk);
       this.#chunks = [];
-      for (const segment of this.#segments) this.#files.letGo(segment);
+      for (const segment of this.#segments) this.#files.closeFiles(segment);
     });
   }
 

@@ -120,14 +120,14 @@ function start(group: GroupId): ByteWriter {
   return writer;
 }
 
-export interface ScrubAnswers {
+export interface ScrubHandlers {
   read(group: GroupId, offset: number, maxBytes: number): Promise<readonly Uint8Array[] | undefined>;
   readCompacted(group: GroupId, place: CompactedPlace): Promise<Uint8Array | undefined>;
   digest(group: GroupId, range: OffsetRange, isFullSpeed: boolean): Promise<RangeDigest | undefined>;
   restore(group: GroupId, range: OffsetRange, source: BrokerId): Promise<boolean>;
 }
 
-export function serveScrub(raft: Pick<RaftGroups, 'serve'>, answers: ScrubAnswers): void {
+export function serveScrub(raft: Pick<RaftGroups, 'serve'>, answers: ScrubHandlers): void {
   const serve = (
     service: string,
     handle: (group: GroupId, question: ByteReader) => Promise<readonly Uint8Array[] | undefined>,

@@ -157,7 +157,7 @@ export class Scrubber {
   }
 
   /** Starts repairing a file in which a read found corruption. */
-  damageMet(target: ScrubTarget, { path }: PartitionDamageError): void {
+  repairNow(target: ScrubTarget, { path }: PartitionDamageError): void {
     const segment = target.log.segments.find(({ logPath }) => logPath === path);
     if (segment === undefined || this.#healing.has(path) || this.#pace.isStopped) return;
     this.#healing.add(path);
@@ -347,7 +347,7 @@ export class Scrubber {
       return first === undefined || storedBaseOffset(first, 0) !== offset ? undefined : pieces;
     } catch (error) {
       if (!(error instanceof PartitionDamageError)) throw error;
-      this.damageMet(target, error);
+      this.repairNow(target, error);
       return undefined;
     }
   }
@@ -368,7 +368,7 @@ export class Scrubber {
       return undefined;
     } catch (error) {
       if (!(error instanceof PartitionDamageError)) throw error;
-      this.damageMet(target, error);
+      this.repairNow(target, error);
       return undefined;
     }
   }
@@ -408,7 +408,7 @@ export class Scrubber {
       }
     } catch (error) {
       if (!(error instanceof PartitionDamageError)) throw error;
-      this.damageMet(target, error);
+      this.repairNow(target, error);
       return undefined;
     }
     return digest;
@@ -421,7 +421,7 @@ export class Scrubber {
       return await this.#repair.restore(target, range, source);
     } catch (error) {
       if (!(error instanceof PartitionDamageError)) throw error;
-      this.damageMet(target, error);
+      this.repairNow(target, error);
       return false;
     }
   }

@@ -6,7 +6,7 @@ import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Timers } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import { sleep } from '../../../std/sleep.ts';
-import { leavesDisks } from '../../config/remote-storage-rules.ts';
+import { deletesLocalCopies } from '../../config/remote-storage-rules.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { type BatchRun, readBatchRun } from '../batch-run.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
@@ -157,7 +157,7 @@ export class PartitionTier implements TierablePartition {
    */
   get #keepsNothing(): boolean {
     const { settings, isSpaceShort, records } = this.#options;
-    return isSpaceShort() || (leavesDisks(settings()) && records.isBackupNeeded);
+    return isSpaceShort() || (deletesLocalCopies(settings()) && records.isBackupNeeded);
   }
 
   /** Call every few minutes. If `nowMs` is undefined, nothing is released by age. */
@@ -223,11 +223,13 @@ export class PartitionTier implements TierablePartition {
     const to = this.#keepsNothing ? endOffset : closed.findLast(({ nextOffset }) => nextOffset <= tieredTo)?.nextOffset;
     if (to === undefined || to <= releasedOffset || this.#isProposing) return;
     this.#isProposing = true;
-    const goOn = (): void => {
+    const resume = (): void => {
       this.#isProposing = false;
       this.makeRoom();
     };
-    void this.#releaseConfirmed(to).then((isReleased) => (isReleased ? goOn() : timers.after(RELEASE_PAUSE_MS, goOn)));
+    void this.#releaseConfirmed(to).then((isReleased) =>
+      isReleased ? resume() : timers.after(RELEASE_PAUSE_MS, resume),
+    );
   }
 
   /** Verifies the objects first: they may be days old, and only the local copy could replace them. */

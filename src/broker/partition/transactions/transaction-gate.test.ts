@@ -6,7 +6,7 @@ import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { Partition } from '../partition.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import type { TransactionAnswer, TransactionQuestion } from '../transaction.ts';
+import type { TransactionLookup, TransactionLookupResult } from '../transaction.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 
@@ -15,7 +15,7 @@ let group: FakeRaftGroup;
 let partition: Partition;
 let featureLevel: number;
 /** Coordinator requests that the test has yet to answer. */
-let questions: { question: TransactionQuestion; answer: (answer: TransactionAnswer) => void }[];
+let questions: { question: TransactionLookup; answer: (answer: TransactionLookupResult) => void }[];
 
 beforeEach(async () => {
   fixture = new PartitionFixture();

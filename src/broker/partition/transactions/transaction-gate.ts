@@ -8,7 +8,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
 import type { ProducerStates } from '../producer-states.ts';
-import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../transaction.ts';
+import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../transaction.ts';
 
 /** Exponential backoff while the previous transaction is ending. */
 const RETRY_MS_MIN = 10;
@@ -23,7 +23,7 @@ export interface TransactionRequest {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** See {@link TransactionQuestion}. */
+  /** See {@link TransactionLookup}. */
   readonly isJoining: boolean;
   /** Bytes held until the response. */
   readonly sizeBytes: number;
@@ -146,7 +146,7 @@ export class TransactionGate {
     const { transactionalId, producerId, producerEpoch, isJoining } = question.askers[0]!.request;
     const { expiries } = producers();
     const isConfirmed = producers().epochOf(producerId) === undefined;
-    const asked: TransactionQuestion = {
+    const asked: TransactionLookup = {
       transactionalId,
       producerId,
       producerEpoch,
@@ -160,7 +160,7 @@ export class TransactionGate {
     });
   }
 
-  #answered(question: Question, answer: TransactionAnswer, expiries: number): void {
+  #answered(question: Question, answer: TransactionLookupResult, expiries: number): void {
     const { producers } = this.#options;
     const { producerId, producerEpoch } = question.askers[0]!.request;
     if (answer.kind === 'refused') {

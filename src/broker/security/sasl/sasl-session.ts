@@ -10,7 +10,7 @@ import type { SaslAuthenticateResponse } from '../../../kafka-protocol/messages/
 import type { SaslHandshakeResponse } from '../../../kafka-protocol/messages/sasl-handshake.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { Principal } from '../principal.ts';
-import { isNobody } from '../scram-credential.ts';
+import { isReservedName } from '../scram-credential.ts';
 import type { Exchange, Proof, Step } from './exchange.ts';
 import type { LoginObserver } from './login-observer.ts';
 import type { RefusalDelays } from './refusal-delays.ts';
@@ -139,7 +139,7 @@ export class SaslSession {
     if (step.kind !== 'proven') return step;
     const { user, expiresAtMs = Number.POSITIVE_INFINITY } = step.proof;
     const no = (cause: string): Step => ({ kind: 'refused', user, cause });
-    if (isNobody(user)) return no('Nobody can have this name');
+    if (isReservedName(user)) return no('Nobody can have this name');
     if (step.proof.isValid?.() === false) return no('The user was deleted during the login');
     if (expiresAtMs <= this.#server.clock.wallMs()) return no('Its credentials have expired');
     const before = this.#login?.proof.user;

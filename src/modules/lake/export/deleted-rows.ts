@@ -25,7 +25,7 @@ interface DeletedValues {
 
 const PLACES = 1;
 /** Iceberg's reserved field ids for position delete files. */
-const PLACE_COLUMNS = [
+const POSITION_COLUMNS = [
   { id: 2_147_483_546, name: 'file_path' },
   { id: 2_147_483_545, name: 'pos' },
 ] as const;
@@ -83,7 +83,7 @@ export class DeletedRows {
   }
 
   async #addPlaces(path: string): Promise<void> {
-    for await (const [files, places] of readColumns(this.#table, { path, columns: PLACE_COLUMNS }, this.#machine)) {
+    for await (const [files, places] of readColumns(this.#table, { path, columns: POSITION_COLUMNS }, this.#machine)) {
       for (const [row, file] of files!.entries()) {
         const name = Buffer.from(file as Uint8Array).toString();
         const known = this.#places.get(name);

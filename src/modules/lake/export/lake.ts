@@ -21,7 +21,7 @@ import type { ExportSettings, OpenedTable, TableKind, TableOwnership } from './t
 
 /** Each task holds tens of megabytes. */
 const TASKS_MAX = 2;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const TABLE_TIMEOUT_MS = 30_000;
 const SNAPSHOT_AGE_MAX_MS = 24 * 3_600_000;
 /** Lets queries on an expired snapshot finish. */
@@ -72,8 +72,8 @@ export class Lake {
   }
 
   start(): void {
-    this.#look();
-    this.#timer = this.#options.environment.timers.after(LOOK_MS, () => this.start());
+    this.#poll();
+    this.#timer = this.#options.environment.timers.after(POLL_MS, () => this.start());
   }
 
   async stop(): Promise<void> {
@@ -91,7 +91,7 @@ export class Lake {
     return [...this.#exports.values()].find((each) => each.topic.topic === topic)?.exporter;
   }
 
-  #look(): void {
+  #poll(): void {
     const topics = new Map(this.#options.topics().map((topic) => [topic.topicId, topic]));
     for (const [topicId, { exporter }] of this.#exports) {
       if (topics.has(topicId)) continue;

@@ -1,6 +1,6 @@
 /** Reads columns of a data file from any engine, in chunks of rows. */
 import type { AsyncBuffer } from 'hyparquet';
-import { breathe } from '../../../iceberg/attempts.ts';
+import { yieldToEventLoop } from '../../../iceberg/attempts.ts';
 import type { LoadedTable } from '../../../iceberg/catalog.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
 import type { Value } from '../../../parquet/column-reader.ts';
@@ -29,7 +29,7 @@ export async function* readColumns(
   const read = isOwnFile(path) ? readOwn : readOther;
   for await (const values of read(table, path, columns)) {
     yield values;
-    await breathe(machine);
+    await yieldToEventLoop(machine);
   }
 }
 

@@ -15,7 +15,7 @@ import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
 import { mayHaveOffsets, OFFSET, PARTITION } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import { isOwnFile, newFilePath } from './own-file.ts';
-import type { Succession } from './succeed.ts';
+import type { Succession } from './plan-succession.ts';
 import { TableAppender } from './table-appender.ts';
 
 export interface SupersededRowsOptions {

@@ -780,7 +780,7 @@ describe('TableExporter', () => {
     const verified = async () => (await time.settle(exporter!.verify()))[0];
     const engine = otherEngine(IDENTIFIER);
     const [newest, , oldest] = await pathsOf(IDENTIFIER);
-    await time.settle(engine.deletePlaces(oldest!, [1, 2]));
+    await time.settle(engine.deletePositions(oldest!, [1, 2]));
     await time.settle(engine.deleteOffsets([5, 6, 99]));
     await time.settle(engine.deleteOffsets([7], 11));
     expect(await verified()).toMatchObject({ rows: 8, deleted: 4, duplicates: 0, missing: 0 });
@@ -807,7 +807,7 @@ describe('TableExporter', () => {
     await time.settle(exporter!.rewind({ 0: 111 }, true));
     await time.runFor(15_000);
     expect(await verified()).toMatchObject({ rows: 106, deleted: 9, duplicates: 2, missing: 0 });
-    await time.settle(engine.deletePlaces((await pathsOf(IDENTIFIER))[0]!, [0, 1]));
+    await time.settle(engine.deletePositions((await pathsOf(IDENTIFIER))[0]!, [0, 1]));
     expect(await verified()).toMatchObject({ rows: 104, deleted: 9, duplicates: 0, missing: 0 });
   });
 
@@ -820,7 +820,7 @@ describe('TableExporter', () => {
       await time.runFor(12_000);
     }
     const before = await pathsOf(IDENTIFIER);
-    await time.settle(otherEngine(IDENTIFIER).deletePlaces(before.at(-1)!, [0]));
+    await time.settle(otherEngine(IDENTIFIER).deletePositions(before.at(-1)!, [0]));
     for (let i = 0; i < 10; i++) {
       topic.write(0, 1);
       await time.runFor(12_000);
@@ -841,7 +841,7 @@ describe('TableExporter', () => {
     topic.write(0, 5);
     await time.runFor(12_000);
     const [path] = await pathsOf(REJECTS);
-    await time.settle(otherEngine(REJECTS).deletePlaces(path!, [0, 3]));
+    await time.settle(otherEngine(REJECTS).deletePositions(path!, [0, 3]));
     await renameColumn('n', 'old_n');
     expect(await time.settle(exporter.replay())).toEqual({ replayed: 3, rejects: 0 });
     expect(await time.settle(exporter.replay())).toEqual({ replayed: 0, rejects: 0 });

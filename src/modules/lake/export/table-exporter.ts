@@ -166,7 +166,7 @@ export class TableExporter {
     this.#isPaused = this.#options.settings().isPaused;
     try {
       // Keep the lag current: a cycle may fail before it fetches the end offsets.
-      if (this.#isPaused || this.#problem !== undefined) await this.#look();
+      if (this.#isPaused || this.#problem !== undefined) await this.#poll();
       if (this.#isPaused) return 'done';
       const isMore = await this.#inTurn(() => this.#cycle().catch((error: unknown) => this.#cycleFailed(error)));
       if (this.#problem !== undefined)
@@ -203,7 +203,7 @@ export class TableExporter {
   }
 
   /** Fetches the partitions' end offsets. Returns the time of the request if all partitions responded. */
-  async #look(): Promise<Moment | undefined> {
+  async #poll(): Promise<Moment | undefined> {
     const { source, clock, partitionCount } = this.#options;
     const askedAt = { wallMs: Math.round(clock.wallMs()), monotonicMs: clock.monotonicMs() };
     this.#positions = await source.positions();
@@ -214,7 +214,7 @@ export class TableExporter {
 
   /** Returns true if a backlog remains. */
   async #cycle(): Promise<boolean> {
-    const completeAt = await this.#look();
+    const completeAt = await this.#poll();
     if (this.#isStopped) return false;
     this.#tables.checkOwner();
     const positions = this.#positions;

@@ -21,11 +21,11 @@ import {
 import { earlierIn, exportedRows } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
 import { lostByRecovery } from './lost-by-recovery.ts';
+import { planSuccession, type SurvivingTopic } from './plan-succession.ts';
 import { RejectsTable } from './rejects-table.ts';
-import { type Heir, succeed } from './succeed.ts';
 import { SupersededRows } from './superseded-rows.ts';
 import { TableAppender } from './table-appender.ts';
-import { TableKeeper } from './table-keeper.ts';
+import { TableMaintainer } from './table-maintainer.ts';
 import { TableWriter } from './table-writer.ts';
 import { type PartitionPosition, type RecordSource, TopicCursor } from './topic-cursor.ts';
 
@@ -80,7 +80,7 @@ export class TopicTables {
   readonly #options: TopicTablesOptions;
   readonly #counters: ExportCounters;
   readonly #opened = new Map<TableKind, OpenedTable>();
-  readonly #keepers = new Map<TableKind, TableKeeper>();
+  readonly #maintainers = new Map<TableKind, TableMaintainer>();
   /** The dead-letter file replaced since the last {@link begin}. Checking that again would read all manifests. */
   #justFinished: string | undefined;
 
@@ -99,7 +99,7 @@ export class TopicTables {
     const { openTable, encoder, clock, random } = this.#options;
     const opened = await openTable(kind);
     this.#opened.set(kind, opened);
-    this.#keepers.set(kind, new TableKeeper({ ...opened, encoder, clock, random }));
+    this.#maintainers.set(kind, new TableMaintainer({ ...opened, encoder, clock, random }));
     return opened;
   }
 
@@ -107,15 +107,15 @@ export class TopicTables {
   forget(kinds: readonly TableKind[] = ['records', 'rejects']): void {
     for (const kind of kinds) {
       this.#opened.delete(kind);
-      this.#keepers.delete(kind);
+      this.#maintainers.delete(kind);
     }
   }
 
   /** Runs one maintenance step on each table. Failed work is retried later. */
   async keep(): Promise<void> {
-    for (const keeper of this.#keepers.values()) {
+    for (const maintainer of this.#maintainers.values()) {
       try {
-        await keeper.keep();
+        await maintainer.keep();
       } catch (error) {
         this.#options.log.warn(
           { table: this.location, error: String(error) },
@@ -127,7 +127,7 @@ export class TopicTables {
 
   async mergeRejects(): Promise<void> {
     await this.open('rejects');
-    await this.#keepers.get('rejects')!.mergeFiles();
+    await this.#maintainers.get('rejects')!.mergeFiles();
   }
 
   /** Starts a run at the topic's watermark, if there is one. Undefined if another exporter is active. */
@@ -231,7 +231,10 @@ export class TopicTables {
   }
 
   /** By partition, the offset from which the topic no longer has the records that a watermark has passed. */
-  async #lostSince({ next }: ExportWatermark, positions: readonly PartitionPosition[]): Promise<Heir['ownSince']> {
+  async #lostSince(
+    { next }: ExportWatermark,
+    positions: readonly PartitionPosition[],
+  ): Promise<SurvivingTopic['ownSince']> {
     const { source } = this.#options;
     const present = new Map([...next].filter(([partition]) => partition < positions.length));
     const absent = [...next.keys()].filter((partition) => !present.has(partition));
@@ -262,12 +265,12 @@ export class TopicTables {
     kind: TableKind,
     table: ExportTable,
     before: ExportWatermark | undefined,
-    heir: Omit<Heir, 'clusterId' | 'exporterId'>,
+    heir: Omit<SurvivingTopic, 'clusterId' | 'exporterId'>,
   ): Promise<AppendOutcome> {
     const { ownership, source, random, log, encoder, readFiles, openSuperseded } = this.#options;
     if (before === undefined) return 'appended';
     const { clusterId } = ownership;
-    const succession = succeed(before, {
+    const succession = planSuccession(before, {
       ...heir,
       clusterId,
       exporterId: toHex(random.bytes(8)),

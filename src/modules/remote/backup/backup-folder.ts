@@ -5,7 +5,7 @@ import { foldersIn } from '../../../std/folders-in.ts';
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../../../std/object-store.ts';
 import { POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
-import { decodePoint, type Place, type Point } from './point.ts';
+import { decodePoint, type ObjectRange, type Point } from './point.ts';
 
 /** An object of the backup is missing or corrupt. */
 export class BackupDamageError extends Error {
@@ -74,7 +74,7 @@ export class BackupFolder {
   }
 
   /** Rejects with a {@link BackupDamageError} if the bytes are missing or corrupt. */
-  async readPlace({ key, position, sizeBytes, checksum }: Place): Promise<Uint8Array> {
+  async readPlace({ key, position, sizeBytes, checksum }: ObjectRange): Promise<Uint8Array> {
     const bytes = await this.store.read(this.keyOf(key), { from: position, to: position + sizeBytes });
     if (bytes === undefined) throw new BackupDamageError(`${this.addressOf(key)} is missing`);
     if (bytes.length === sizeBytes && crc32c(bytes) === checksum) return bytes;

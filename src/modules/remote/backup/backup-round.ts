@@ -13,11 +13,11 @@ import { toHex } from '../../../std/hex.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { eraOf } from '../../../std/term-era.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
+import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-requests.ts';
 import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
-import type { ClusterSource, KeptPartition, MetadataCapture } from './cluster-source.ts';
+import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
-import type { Extent, Gap, Place, Point, PointRow } from './point.ts';
-import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './questions.ts';
+import type { Extent, Gap, ObjectRange, Point, PointRow } from './point.ts';
 import { extentsOf, newestTiered } from './tiered-extents.ts';
 
 /** How long to keep retrying a partition that was reachable in the last round. */
@@ -76,13 +76,13 @@ export interface RoundResult {
 }
 
 interface Captured {
-  readonly partition: KeptPartition;
+  readonly partition: BackupPartition;
   readonly broker: number;
   readonly log: CapturedLog | 'same';
 }
 
-export class KeeperChangedError extends Error {
-  override name = 'KeeperChangedError';
+export class BackupLeaderChangedError extends Error {
+  override name = 'BackupLeaderChangedError';
 }
 
 export class BackupRound {
@@ -108,7 +108,7 @@ export class BackupRound {
     this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
   }
 
-  /** Rejects with a {@link KeeperChangedError} if this broker is no longer the controller. */
+  /** Rejects with a {@link BackupLeaderChangedError} if this broker is no longer the controller. */
   async run(): Promise<RoundResult> {
     const { cluster, last, fingerprint: previous, settled, isWanted } = this.#options;
     const startedMs = cluster.nowMs();
@@ -171,18 +171,18 @@ export class BackupRound {
 
   async #metadata(): Promise<MetadataCapture> {
     const metadata = await this.#options.cluster.metadata();
-    if (metadata === undefined) throw new KeeperChangedError('This broker is no longer the controller');
+    if (metadata === undefined) throw new BackupLeaderChangedError('This broker is no longer the controller');
     return metadata;
   }
 
   /** Retries until every partition has responded, for at most {@link SEARCH_MS}. */
-  async #capture(partitions: readonly KeptPartition[]): Promise<void> {
+  async #capture(partitions: readonly BackupPartition[]): Promise<void> {
     const { cluster, environment, gaps } = this.#options;
     const { clock, timers } = environment;
     const untilMs = clock.monotonicMs() + SEARCH_MS;
     let missing = partitions;
     for (;;) {
-      const byLeader = new Map<number, KeptPartition[]>();
+      const byLeader = new Map<number, BackupPartition[]>();
       for (const partition of missing) {
         const leader = cluster.leaderOf(partition);
         if (leader !== undefined) addTo(byLeader, leader, partition);
@@ -191,7 +191,7 @@ export class BackupRound {
       missing = missing.filter((partition) => !this.#captured.has(nameOf(partition)));
       missing = missing.filter((partition) => !partition.isBeingRestored || this.#rows.has(nameOf(partition)));
       // A lost partition cannot change, so its last row stays valid and the round need not wait for it.
-      const isLost = (partition: KeptPartition): boolean =>
+      const isLost = (partition: BackupPartition): boolean =>
         partition.isLostForGood === true && cluster.leaderOf(partition) === undefined;
       for (const partition of missing.filter(isLost)) this.#lost.set(nameOf(partition), partition);
       missing = missing.filter((partition) => !isLost(partition));
@@ -202,7 +202,7 @@ export class BackupRound {
     for (const partition of missing) this.#leaveGap(partition, 'It has no leader that answers');
   }
 
-  async #captureAt(broker: number, partitions: readonly KeptPartition[]): Promise<void> {
+  async #captureAt(broker: number, partitions: readonly BackupPartition[]): Promise<void> {
     const { cluster, last } = this.#options;
     const question = {
       round: this.#id,
@@ -346,7 +346,12 @@ export class BackupRound {
     return this.#row(partition, log, state, withUploaded(this.#extentsBefore(captured), uploaded));
   }
 
-  #row({ topicId, partition }: PartitionId, log: CapturedLog, state: Place, extents: readonly Extent[]): PointRow {
+  #row(
+    { topicId, partition }: PartitionId,
+    log: CapturedLog,
+    state: ObjectRange,
+    extents: readonly Extent[],
+  ): PointRow {
     const { index, term, logEndOffset } = log;
     // No extent reaches the log end if all records were deleted before the upload, or in a coordinator's log.
     const isEmpty = log.logStartOffset === logEndOffset || extents.at(-1)?.next !== logEndOffset;
@@ -357,7 +362,7 @@ export class BackupRound {
 
   /** Adds extents but keeps the previous state, because the new state's records are not all uploaded yet. */
   #rowWithMore(
-    partition: KeptPartition,
+    partition: BackupPartition,
     previous: PointRow | undefined,
     extents: readonly Extent[],
   ): PointRow | undefined {
@@ -412,9 +417,9 @@ export function completeUntil({ completeUntilMs, gaps }: Pick<RoundOptions, 'com
 /** Transaction coordinators that may have committed during the capture; all of them if a coordinator is new. */
 function unsureCoordinators(
   { partitions }: MetadataCapture,
-  captured: readonly KeptPartition[],
+  captured: readonly BackupPartition[],
   held: ReadonlySet<number>,
-): KeptPartition[] {
+): BackupPartition[] {
   const areAllCaptured = partitions.filter(({ isCoordinator }) => isCoordinator).length === captured.length;
   return partitions.filter(
     ({ decidesTransactions, partition }) => decidesTransactions && !(areAllCaptured && held.has(partition)),

@@ -131,7 +131,7 @@ it('does not report a topic as backed up just because the backup leader changed'
   await time.runFor(20_000);
   cluster.partitions.get(`${other}-0`)!.append(1, time.wallMs());
   bucket.onStored = () => {
-    cluster.keepers = [2, undefined];
+    cluster.backupLeaders = [2, undefined];
   };
   expect(await time.settle(cluster.deleteTopic(topicId))).toBe(false);
 });

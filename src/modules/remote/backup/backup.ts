@@ -21,8 +21,9 @@ import type { ObjectStore } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { BackupKeeper } from './backup-keeper.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
+import { BackupLeader } from './backup-leader.ts';
+import type { BackupRequestKind, BackupRequests, CoverRequest, CoverResponse } from './backup-requests.ts';
 import type { BackupCounters } from './backup-status.ts';
 import type { ClusterSource } from './cluster-source.ts';
 import { lastNotes, readDeletedTopic } from './deleted-topics.ts';
@@ -31,7 +32,6 @@ import { OwnedStore } from './owned-store.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 import { PartitionUploads, type PartitionUploadsOptions } from './partition-uploads.ts';
 import { firstOffset, isConsistent, isIncomplete, type Point, sizeOfRecords } from './point.ts';
-import type { CoverAnswer, CoverQuestion, QuestionKind, Questions } from './questions.ts';
 import type { RetentionRules } from './retained-points.ts';
 import { type Flaw, verifyContent, verifyNames } from './verify-point.ts';
 
@@ -54,7 +54,7 @@ export interface BackupOptions {
 
 /** Commands respond within this time; clients poll for longer operations. */
 const ANSWER_MS = 5_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The longest that a topic deletion waits for the backup. */
 const DELETION_WAIT_MS = 5_000;
 const COVER_ATTEMPTS = 3;
@@ -66,7 +66,7 @@ export class Backup {
   readonly store: CountedStore;
   readonly #options: BackupOptions;
   readonly #folder: BackupFolder;
-  readonly #keeper: BackupKeeper;
+  readonly #leader: BackupLeader;
   readonly #uploads: PartitionUploads;
   #waiting: TimerHandle | undefined;
 
@@ -75,30 +75,32 @@ export class Backup {
     const { cluster, prefix } = options;
     this.store = new CountedStore(new OwnedStore(options.store, options.ownership));
     this.#folder = new BackupFolder(this.store, prefix, cluster.clusterId);
-    this.#keeper = new BackupKeeper({ ...options, folder: this.#folder });
+    this.#leader = new BackupLeader({ ...options, folder: this.#folder });
     this.#uploads = new PartitionUploads({ ...options, folder: this.#folder, brokerId: cluster.brokerId });
   }
 
   get counters(): BackupCounters {
-    return this.#keeper.counters;
+    return this.#leader.counters;
   }
 
   start(): void {
-    this.#keeper.start();
+    this.#leader.start();
   }
 
   stop(): void {
-    this.#keeper.stop();
+    this.#leader.stop();
     this.#waiting?.cancel();
   }
 
   /** Serves a backup request from another broker, or from this one. */
-  async answer<Kind extends QuestionKind>(
+  async answer<Kind extends BackupRequestKind>(
     kind: Kind,
-    question: Questions[Kind]['question'],
-  ): Promise<Questions[Kind]['answer']> {
-    if ('completeUntilMs' in question) this.#keeper.heard(question.completeUntilMs);
-    type Answers = { readonly [K in QuestionKind]: (q: Questions[K]['question']) => Promise<Questions[K]['answer']> };
+    question: BackupRequests[Kind]['question'],
+  ): Promise<BackupRequests[Kind]['answer']> {
+    if ('completeUntilMs' in question) this.#leader.heard(question.completeUntilMs);
+    type Answers = {
+      readonly [K in BackupRequestKind]: (q: BackupRequests[K]['question']) => Promise<BackupRequests[K]['answer']>;
+    };
     const answers: Answers = {
       capture: (asked) => this.#uploads.capture(asked),
       upload: (asked) => this.#uploads.upload(asked),
@@ -116,9 +118,10 @@ export class Backup {
   /** Resolves to whether these topics are fully backed up. Waits for at most half of `timeoutMs`. */
   async beforeDeletion(topicIds: readonly string[], timeoutMs: number): Promise<boolean> {
     const { cluster, log } = this.#options;
-    const keeper = cluster.keeper();
+    const backupLeader = cluster.backupLeader();
     const limitMs = Math.min(DELETION_WAIT_MS, timeoutMs / 2);
-    const asked = keeper === undefined ? undefined : cluster.ask(keeper, 'cover', { topicIds, limitMs }, limitMs);
+    const asked =
+      backupLeader === undefined ? undefined : cluster.ask(backupLeader, 'cover', { topicIds, limitMs }, limitMs);
     const answer = await asked?.catch(() => undefined);
     if (answer?.isCovered === true) return true;
     const topics = topicIds.map((topicId) => cluster.topicOf(topicId));
@@ -126,22 +129,22 @@ export class Backup {
     return false;
   }
 
-  async #cover({ topicIds, limitMs }: CoverQuestion): Promise<CoverAnswer> {
+  async #cover({ topicIds, limitMs }: CoverRequest): Promise<CoverResponse> {
     const { clock } = this.#options.environment;
     const endMs = clock.monotonicMs() + limitMs;
     // Leaves time for a last round that includes the old records uploaded until then.
     const settledMs = endMs - LAST_ROUND_SHARE * limitMs;
     for (let attempt = 1; attempt <= COVER_ATTEMPTS; attempt++) {
-      if (!this.#options.cluster.isKeeper() || this.#keeper.isFailing) break;
-      const wanted = this.#keeper.want({ isPoint: false });
-      if (!(await this.#until(() => this.#keeper.isDone(wanted), endMs))) break;
-      const kept = this.#keeper.kept;
+      if (!this.#options.cluster.isBackupLeader() || this.#leader.isFailing) break;
+      const wanted = this.#leader.want({ isPoint: false });
+      if (!(await this.#until(() => this.#leader.isDone(wanted), endMs))) break;
+      const kept = this.#leader.kept;
       const isMeant = ({ topicId }: PartitionId): boolean => topicIds.includes(topicId);
       // A partition that was never reached has a gap and no row.
       const partitions = [...(kept?.last.rows ?? []), ...(kept?.gaps.values() ?? [])].filter(isMeant);
       if (kept !== undefined && this.hasWhole(partitions)) return { isCovered: true };
       if (clock.monotonicMs() >= settledMs) break;
-      await Promise.race([this.#keeper.settleFirst(topicIds, settledMs), this.#until(() => false, settledMs)]);
+      await Promise.race([this.#leader.settleFirst(topicIds, settledMs), this.#until(() => false, settledMs)]);
     }
     return { isCovered: false };
   }
@@ -149,14 +152,14 @@ export class Backup {
   /** The maximum age of an acknowledged change that a restore would lose. Defined only on the backup leader. */
   recoveryPointAgeMs(): number | undefined {
     const { cluster } = this.#options;
-    if (!cluster.isKeeper()) return undefined;
-    const untilMs = this.#keeper.completeUntilMs;
+    if (!cluster.isBackupLeader()) return undefined;
+    const untilMs = this.#leader.completeUntilMs;
     return untilMs === undefined ? Number.POSITIVE_INFINITY : Math.max(0, cluster.nowMs() - untilMs);
   }
 
   /** Whether the newest point has all records of these partitions. Only the backup leader can tell. */
   hasWhole(partitions: readonly PartitionId[]): boolean {
-    const kept = this.#keeper.kept;
+    const kept = this.#leader.kept;
     const rows = new Map(kept?.last.rows.map((row) => [nameOf(row), row]));
     return partitions.every((partition) => {
       const row = rows.get(nameOf(partition));
@@ -170,16 +173,16 @@ export class Backup {
 
   /** Counts partitions with records missing from the newest point. */
   uncoveredPartitions(): number {
-    const kept = this.#keeper.kept;
+    const kept = this.#leader.kept;
     return kept === undefined ? 0 : kept.gaps.size + incomplete(kept.last).length;
   }
 
   get damagedObjects(): number {
-    return this.#keeper.damagedObjects;
+    return this.#leader.damagedObjects;
   }
 
   commands(): ServedCommand[] {
-    const rules = { isHere: () => this.#options.cluster.isKeeper(), reportsAllErrors: true };
+    const rules = { isHere: () => this.#options.cluster.isBackupLeader(), reportsAllErrors: true };
     return [
       serve(BACKUP.now, ({ broker, wanted }) => this.#now(broker, wanted), rules),
       serve(BACKUP.status, () => this.#status(), rules),
@@ -194,9 +197,9 @@ export class Backup {
     const { refusal } = this.#options.ownership;
     if (refusal !== undefined) throw new CommandRefusal(refusal);
     const { brokerId } = this.#options.cluster;
-    const number = broker === brokerId && wanted !== undefined ? wanted : this.#keeper.want({ isPoint: true });
+    const number = broker === brokerId && wanted !== undefined ? wanted : this.#leader.want({ isPoint: true });
     // A former backup leader does not know the newest point, so the client must retry at the new one.
-    const isDone = (await this.#until(() => this.#keeper.isDone(number))) && this.#keeper.kept !== undefined;
+    const isDone = (await this.#until(() => this.#leader.isDone(number))) && this.#leader.kept !== undefined;
     return { broker: brokerId, wanted: number, isDone, ...this.#status() };
   }
 
@@ -215,7 +218,7 @@ export class Backup {
     const { clock, timers } = this.#options.environment;
     while (!isMet() && clock.monotonicMs() < endMs) {
       await new Promise<void>((resolve) => {
-        this.#waiting = timers.after(LOOK_MS, resolve);
+        this.#waiting = timers.after(POLL_MS, resolve);
       });
     }
     return isMet();
@@ -223,9 +226,9 @@ export class Backup {
 
   #status(): BackupStatus {
     const { cluster } = this.#options;
-    const { kept, oldest } = this.#keeper;
+    const { kept, oldest } = this.#leader;
     const { successor, refusal } = this.#options.ownership;
-    const problem = successor === undefined ? this.#keeper.problem : { message: refusal!, sinceMs: successor.sinceMs };
+    const problem = successor === undefined ? this.#leader.problem : { message: refusal!, sinceMs: successor.sinceMs };
     const named = <T extends { readonly topicId: string }>({ topicId, ...rest }: T) => ({
       topic: cluster.topicOf(topicId),
       ...rest,
@@ -242,7 +245,7 @@ export class Backup {
       uploading: kept?.unsettled.length,
       problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
       takenOverBy: successor,
-      takenOver: this.#keeper.oldBackups.describe(),
+      takenOver: this.#leader.oldBackups.describe(),
     };
   }
 
@@ -253,11 +256,11 @@ export class Backup {
     const describeFlaw = ({ topicId, ...flaw }: Flaw) => ({ topic: this.#options.cluster.topicOf(topicId), ...flaw });
     if (next === undefined) {
       const flaws = await verifyNames(this.#folder, point);
-      this.#keeper.replace(flaws.map(({ key }) => key));
+      this.#leader.replace(flaws.map(({ key }) => key));
       return { ...describe(point), flaws: flaws.map(describeFlaw) };
     }
     const part = await verifyContent(this.#folder, point, next, () => clock.monotonicMs() < endMs);
-    this.#keeper.replace(part.flaws.map(({ key }) => key));
+    this.#leader.replace(part.flaws.map(({ key }) => key));
     return { ...describe(point), readBytes: part.bytes, next: part.next, flaws: part.flaws.map(describeFlaw) };
   }
 
@@ -279,8 +282,8 @@ export class Backup {
   async #deletedTopics(after: string | undefined): Promise<DeletedTopicsPage> {
     const { cluster } = this.#options;
     // A recent deletion is recorded only by the next round.
-    const wanted = after === undefined ? this.#keeper.want({ isPoint: false }) : 0;
-    await this.#until(() => this.#keeper.isDone(wanted));
+    const wanted = after === undefined ? this.#leader.want({ isPoint: false }) : 0;
+    await this.#until(() => this.#leader.isDone(wanted));
     const topics: RestorableTopic[] = [];
     for await (const note of lastNotes(this.#folder)) {
       if (after !== undefined && compareObjectKeys(note.key, after) <= 0) continue;
@@ -292,7 +295,7 @@ export class Backup {
   }
 
   async #pointOf(number: number | undefined): Promise<Point> {
-    const newest = this.#keeper.kept?.last;
+    const newest = this.#leader.kept?.last;
     const wanted = number ?? newest?.number;
     if (wanted === undefined || wanted === 0) throw new Error('There is no recovery point yet');
     const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);

@@ -3,9 +3,9 @@
  * they are merged level by level, by uploading their records again.
  */
 import { dataNumberOf, isPack } from './backup-keys.ts';
+import type { NextExtent, SettleRequest } from './backup-requests.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { type Extent, isIncomplete, type Point, type PointRow } from './point.ts';
-import type { NextExtent, SettleQuestion } from './questions.ts';
 
 /** Where the next upload starts: after the last extent, or earlier if small extents are due to be merged. */
 export function nextExtent(extents: readonly Extent[], { joined, fullBytes }: ExtentRules): NextExtent {
@@ -27,7 +27,7 @@ export function oldPacks({ objects, number }: Point, { packPoints }: ExtentRules
 export function unsettled(
   row: PointRow,
   old: ReadonlySet<string>,
-): Pick<SettleQuestion, 'from' | 'to' | 'level'> | undefined {
+): Pick<SettleRequest, 'from' | 'to' | 'level'> | undefined {
   const { extents } = row;
   if (extents.length > 0 && isIncomplete(row)) return { to: extents[0]!.base, level: 0 };
   const first = old.size === 0 ? -1 : extents.findIndex(({ key }) => old.has(key));

@@ -1,10 +1,10 @@
 /** The backup leader's view of the cluster. */
 import type { BackupFolder } from './backup-folder.ts';
 import type { PartitionId } from './backup-keys.ts';
+import type { BackupRequestKind, BackupRequests } from './backup-requests.ts';
 import type { Owner } from './ownership.ts';
-import type { QuestionKind, Questions } from './questions.ts';
 
-export interface KeptPartition extends PartitionId {
+export interface BackupPartition extends PartitionId {
   readonly topic: string;
   /** Its state refers to records of other partitions, so it is captured before them. */
   readonly isCoordinator: boolean;
@@ -18,7 +18,7 @@ export interface KeptPartition extends PartitionId {
 
 export interface MetadataCapture {
   readonly featureLevel: number;
-  readonly partitions: readonly KeptPartition[];
+  readonly partitions: readonly BackupPartition[];
   /** Includes topics that are excluded from the backup. */
   hasTopic(topicId: string): boolean;
   encode(): Uint8Array;
@@ -43,11 +43,11 @@ export interface ClusterSource {
   readonly clusterId: string;
   readonly brokerId: number;
   /** Whether this broker is the controller, and therefore the backup leader. */
-  isKeeper(): boolean;
+  isBackupLeader(): boolean;
   /** Covers everything committed before the call. Undefined if this broker cannot confirm that. */
   metadata(): Promise<MetadataCapture | undefined>;
   /** The last known backup leader. */
-  keeper(): number | undefined;
+  backupLeader(): number | undefined;
   leaderOf(partition: PartitionId): number | undefined;
   /** The topic's name, for messages. */
   topicOf(topicId: string): string;
@@ -55,12 +55,12 @@ export interface ClusterSource {
   /** Topic names by id, from the output of {@link MetadataCapture.encode}. */
   topicNamesIn(metadata: Uint8Array): ReadonlyMap<string, string>;
   /** Rejects if the broker does not respond. */
-  ask<Kind extends QuestionKind>(
+  ask<Kind extends BackupRequestKind>(
     broker: number,
     kind: Kind,
-    question: Questions[Kind]['question'],
+    question: BackupRequests[Kind]['question'],
     timeoutMs: number,
-  ): Promise<Questions[Kind]['answer']>;
+  ): Promise<BackupRequests[Kind]['answer']>;
   /** Delays transaction commits during `work`, up to a limit. Returns the coordinators that certainly made none. */
   withoutCommits(
     hold: { readonly name: string; readonly limitMs: number },

@@ -26,24 +26,24 @@ function setup() {
     create: () => time.settle(createPoint(folder, POINT, { environment, recentMs: RECENT_MS })),
     points: () => bucket.keys().map((key) => Number(key.slice(-1))),
     /** Another backup leader has created later points and deleted point 2. */
-    goOn: () => write(3),
+    resume: () => write(3),
   };
 }
 
 describe('createPoint()', () => {
   it('does not recreate an expired recovery point', async () => {
-    const { create, goOn, points } = setup();
-    goOn();
+    const { create, resume, points } = setup();
+    resume();
     expect(await create()).toBe(false);
     expect(points()).toEqual([1, 3]);
   });
 
   it('does not trust a listing from before a long pause', async () => {
-    const { time, machine, bucket, create, goOn, points } = setup();
+    const { time, machine, bucket, create, resume, points } = setup();
     bucket.onCall = (operation) => {
       if (operation !== 'list' || time.now > RECENT_MS) return;
       machine.pause();
-      time.after(RECENT_MS, goOn);
+      time.after(RECENT_MS, resume);
       time.after(2 * RECENT_MS, () => machine.resume());
     };
     expect(await create()).toBe(false);

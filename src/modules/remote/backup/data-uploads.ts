@@ -9,7 +9,7 @@ import type { Pace } from '../../../std/pace.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { logKey, type PartitionId, packKey } from './backup-keys.ts';
 import type { ExtentRules } from './extent-rules.ts';
-import type { Place } from './point.ts';
+import type { ObjectRange } from './point.ts';
 
 const NONCE_BYTES = 8;
 
@@ -43,7 +43,7 @@ export class DataUploads {
   }
 
   /** The caller must not modify `content` afterwards. Rejects if an earlier upload failed. */
-  async addSmall(content: readonly Uint8Array[]): Promise<Place> {
+  async addSmall(content: readonly Uint8Array[]): Promise<ObjectRange> {
     this.#pack ??= { key: packKey(this.number, this.#options.brokerId, this.#nonce()), content: [], sizeBytes: 0 };
     const pack = this.#pack;
     const place = placeOf(pack.key, pack.sizeBytes, content);
@@ -53,7 +53,7 @@ export class DataUploads {
     return place;
   }
 
-  async addSingle(partition: PartitionId, content: readonly Uint8Array[]): Promise<Place> {
+  async addSingle(partition: PartitionId, content: readonly Uint8Array[]): Promise<ObjectRange> {
     const place = placeOf(logKey(this.number, partition, this.#nonce()), 0, content);
     await this.#upload(place.key, content, place.sizeBytes);
     return place;
@@ -106,7 +106,7 @@ export class DataUploads {
   }
 }
 
-function placeOf(key: string, position: number, content: readonly Uint8Array[]): Place {
+function placeOf(key: string, position: number, content: readonly Uint8Array[]): ObjectRange {
   const sizeBytes = content.reduce((sum, piece) => sum + piece.length, 0);
   return { key, position, sizeBytes, checksum: content.reduce((checksum, piece) => crc32c(piece, checksum), 0) };
 }

@@ -54,7 +54,7 @@ export class OwnerWatch {
   }
 
   /** The check before clients are served. A failure is only logged. */
-  async lookFirst(): Promise<void> {
+  async checkBeforeServing(): Promise<void> {
     const { environment, log } = this.#options;
     const { timers } = environment;
     const problem = await new Promise<string | undefined>((resolve) => {

@@ -1,23 +1,23 @@
 /** Serves the backup leader's requests to capture and upload the partitions that this broker leads. */
 import type { Environment } from '../../../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
+import type {
+  CapturedLog,
+  CaptureRequest,
+  CaptureResponse,
+  SettleRequest,
+  SettleResponse,
+  TieredObjects,
+  UploadedPartition,
+  UploadRequest,
+  UploadResponse,
+} from './backup-requests.ts';
+import { ROLLED_BACK } from './backup-requests.ts';
 import { continuesExtent } from './continues-extent.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
 import { withKept } from './kept-records.ts';
 import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
-import type { Extent, Place } from './point.ts';
-import type {
-  CaptureAnswer,
-  CapturedLog,
-  CaptureQuestion,
-  SettleAnswer,
-  SettleQuestion,
-  TieredObjects,
-  UploadAnswer,
-  UploadedPartition,
-  UploadQuestion,
-} from './questions.ts';
-import { ROLLED_BACK } from './questions.ts';
+import type { Extent, ObjectRange } from './point.ts';
 
 /** Bounds the memory of states that are not in a pack yet. */
 const CAPTURED_AT_ONCE = 200;
@@ -38,7 +38,7 @@ export interface PartitionUploadsOptions extends DataUploadsOptions {
 
 interface Captured {
   readonly log: CapturedLog;
-  readonly state: Place | (() => Promise<Uint8Array>);
+  readonly state: ObjectRange | (() => Promise<Uint8Array>);
   readonly tiered: TieredRecords | undefined;
   readonly hold: RecordsHold | undefined;
 }
@@ -91,7 +91,7 @@ export class PartitionUploads {
     this.#options = options;
   }
 
-  async capture({ round: id, number, partitions }: CaptureQuestion): Promise<CaptureAnswer> {
+  async capture({ round: id, number, partitions }: CaptureRequest): Promise<CaptureResponse> {
     if (this.#round?.id !== id) {
       if (this.#round !== undefined) release(this.#round);
       this.#round = {
@@ -102,7 +102,7 @@ export class PartitionUploads {
       };
     }
     const round = this.#round;
-    const answer: CaptureAnswer[number][] = [];
+    const answer: CaptureResponse[number][] = [];
     for (let at = 0; at < partitions.length; at += CAPTURED_AT_ONCE) {
       const some = partitions.slice(at, at + CAPTURED_AT_ONCE);
       answer.push(...(await Promise.all(some.map((partition) => this.#capture(round, partition)))));
@@ -110,7 +110,7 @@ export class PartitionUploads {
     return answer;
   }
 
-  async upload({ round: id, partitions }: UploadQuestion): Promise<UploadAnswer> {
+  async upload({ round: id, partitions }: UploadRequest): Promise<UploadResponse> {
     const round = this.#round;
     if (round?.id !== id) throw new Error('Another backup round has started');
     const untilMs = this.#options.environment.clock.monotonicMs() + UPLOAD_MS;
@@ -132,7 +132,7 @@ export class PartitionUploads {
     return { objects: await round.uploads.finish(), partitions: answers };
   }
 
-  async settle({ number, topicId, partition, from, to, level, kept = [] }: SettleQuestion): Promise<SettleAnswer> {
+  async settle({ number, topicId, partition, from, to, level, kept = [] }: SettleRequest): Promise<SettleResponse> {
     const source = this.#options.find({ topicId, partition });
     if (source === undefined) throw new Error('This broker has no replica of the partition');
     const uploads = new DataUploads(this.#options, number);
@@ -153,8 +153,8 @@ export class PartitionUploads {
 
   async #capture(
     { uploads, captured }: Round,
-    { topicId, partition, knownIndex, knownTerm }: CaptureQuestion['partitions'][number],
-  ): Promise<CaptureAnswer[number]> {
+    { topicId, partition, knownIndex, knownTerm }: CaptureRequest['partitions'][number],
+  ): Promise<CaptureResponse[number]> {
     const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm);
     if (capture === undefined || capture === 'same') return capture ?? 'unknown';
     const { state, tiered, hold, ...log } = capture;
@@ -166,7 +166,7 @@ export class PartitionUploads {
   /** Returns the partitions that must not continue their backup now, each with the reason. */
   async #findRolledBack(
     { captured }: Round,
-    partitions: UploadQuestion['partitions'],
+    partitions: UploadRequest['partitions'],
   ): Promise<ReadonlyMap<PartitionId, string>> {
     const { find, folder } = this.#options;
     const doubts = new Map<PartitionId, string>();
@@ -187,7 +187,7 @@ export class PartitionUploads {
     return doubts;
   }
 
-  #sizeOf({ captured }: Round, partition: UploadQuestion['partitions'][number]): number {
+  #sizeOf({ captured }: Round, partition: UploadRequest['partitions'][number]): number {
     const end = captured.get(nameOf(partition))?.log.logEndOffset ?? 0;
     const { from = 0 } = partition;
     return from < end ? (this.#options.find(partition)?.sizeBetween(from, end) ?? 0) : 0;
@@ -195,7 +195,7 @@ export class PartitionUploads {
 
   async #uploadPartition(
     round: Round,
-    question: UploadQuestion['partitions'][number],
+    question: UploadRequest['partitions'][number],
     untilMs: number,
   ): Promise<UploadedPartition | string> {
     const { topicId, partition, level, kept = [] } = question;

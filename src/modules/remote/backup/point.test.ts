@@ -5,7 +5,7 @@ import {
   type Extent,
   encodePoint,
   firstOffset,
-  type Place,
+  type ObjectRange,
   type Point,
   type PointRow,
   restoredExtents,
@@ -19,7 +19,7 @@ const partition = fc.nat(0x7fff_ffff);
 const point: fc.Arbitrary<Point> = fc
   .uniqueArray(fc.string({ minLength: 1 }), { minLength: 1, maxLength: 5 })
   .chain((keys) => {
-    const place: fc.Arbitrary<Place> = fc.record({
+    const place: fc.Arbitrary<ObjectRange> = fc.record({
       key: fc.constantFrom(...keys),
       position: uint32,
       sizeBytes: uint32,

@@ -27,7 +27,7 @@ const VERSION = 1;
 const CHECKSUM_BYTES = 4;
 
 /** A byte range of an object. */
-export interface Place {
+export interface ObjectRange {
   /** Relative to the cluster's folder. */
   readonly key: string;
   readonly position: number;
@@ -36,7 +36,7 @@ export interface Place {
 }
 
 /** Consecutive whole record batches of one partition in Kafka's format, with offsets in [`base`, `next`). */
-export interface Extent extends Place {
+export interface Extent extends ObjectRange {
   readonly base: number;
   readonly next: number;
   /** How many times small extents were merged to produce this one. */
@@ -53,7 +53,7 @@ export interface PointRow {
   /** Exclusive. */
   readonly logEndOffset: number;
   /** Encoded by `partition/catch-up-codec.ts`. */
-  readonly state: Place;
+  readonly state: ObjectRange;
   /**
    * Ordered and contiguous. One ends at the log end, and any after it were uploaded for a later point. Empty for a
    * coordinator, whose data is all in its state.
@@ -177,7 +177,7 @@ export function decodePoint(bytes: Uint8Array): Point {
 }
 
 function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<string, number>): void {
-  const writePlace = ({ key, position, sizeBytes, checksum }: Place): void => {
+  const writePlace = ({ key, position, sizeBytes, checksum }: ObjectRange): void => {
     const object = positions.get(key);
     assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
     writer.uvarint(object);
@@ -210,7 +210,7 @@ function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<stri
 }
 
 function readRow(reader: ByteReader, keys: readonly string[]): PointRow {
-  const readPlace = (): Place => {
+  const readPlace = (): ObjectRange => {
     const key = keys[reader.uvarint()];
     assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
     return { key, position: reader.uint32(), sizeBytes: reader.uint32(), checksum: reader.uint32() };

@@ -1,11 +1,11 @@
 import { crc32c } from '../../../std/crc32c.ts';
 import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
-import type { Place } from './point.ts';
+import type { ObjectRange } from './point.ts';
 
 const READ_BYTES = 4 * 2 ** 20;
 
 /** Streams a large range. A wrong checksum throws a {@link BackupDamageError} only after the last piece. */
-export async function* readInPieces(folder: BackupFolder, place: Place): AsyncGenerator<Uint8Array> {
+export async function* readInPieces(folder: BackupFolder, place: ObjectRange): AsyncGenerator<Uint8Array> {
   const { key, position, sizeBytes, checksum } = place;
   const end = position + sizeBytes;
   let actual = 0;

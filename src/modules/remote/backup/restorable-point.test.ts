@@ -4,15 +4,15 @@ import { crc32c } from '../../../std/crc32c.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { pointKey } from './backup-keys.ts';
 import { encodePoint } from './point.ts';
-import { type ChosenPoint, checkPoint, findPoint, type PointWish } from './restorable-point.ts';
+import { type ChosenPoint, checkPoint, findPoint, type PointSelector } from './restorable-point.ts';
 
 const STATE = Buffer.from('state');
 const STATES = 'data/000000000001/pack-1-00';
 const TOPIC_ID = Buffer.alloc(16, 1).toString('base64url');
 const OWN = { ownClusterId: 'new' };
 
-const find = (store: MapObjectStore, wish: PointWish, hasTransactions = true): Promise<ChosenPoint> =>
-  findPoint(store, '', wish, () => hasTransactions);
+const find = (store: MapObjectStore, selector: PointSelector, hasTransactions = true): Promise<ChosenPoint> =>
+  findPoint(store, '', selector, () => hasTransactions);
 
 /** `gaps` says which points are partial. Points are an hour apart, and the last two a minute. */
 async function backupOf(store: MapObjectStore, clusterId: string, gaps: readonly boolean[]): Promise<void> {

@@ -4,9 +4,9 @@ import type { ObjectStore } from '../../../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
 import { nameOf } from './backup-keys.ts';
 import { findDeletedTopic } from './deleted-topics.ts';
-import { firstOffset, isConsistent, isIncomplete, type Place, type Point, type PointRow } from './point.ts';
+import { firstOffset, isConsistent, isIncomplete, type ObjectRange, type Point, type PointRow } from './point.ts';
 
-export interface PointWish {
+export interface PointSelector {
   /** Optional if only one cluster has a backup at the location. */
   readonly clusterId?: string | undefined;
   /** The target cluster, which may already have its own backup at the same location. */
@@ -35,13 +35,13 @@ const PROBLEMS_NAMED_MAX = 5;
 export async function findPoint(
   store: ObjectStore,
   prefix: string,
-  wish: PointWish,
+  selector: PointSelector,
   hasTransactions: (metadata: Uint8Array) => boolean,
 ): Promise<ChosenPoint> {
-  const clusterIds = (await clustersIn(store, prefix)).filter((id) => id !== wish.ownClusterId);
-  const folder = chooseBackup(store, prefix, clusterIds, wish.clusterId);
-  if (wish.point !== undefined) return { folder, point: await readNumbered(folder, wish.point) };
-  const { numbers, newest } = await newestBefore(folder, wish.asOfMs);
+  const clusterIds = (await clustersIn(store, prefix)).filter((id) => id !== selector.ownClusterId);
+  const folder = chooseBackup(store, prefix, clusterIds, selector.clusterId);
+  if (selector.point !== undefined) return { folder, point: await readNumbered(folder, selector.point) };
+  const { numbers, newest } = await newestBefore(folder, selector.asOfMs);
   const mayTear = !isConsistent(newest) && hasTransactions(newest.metadata);
   if (!mayTear && !newest.rows.some(isIncomplete)) return { folder, point: newest };
   const older = await consistentBefore(folder, numbers, newest);
@@ -53,26 +53,27 @@ export async function findPoint(
 export async function findPointOfTopic(
   store: ObjectStore,
   prefix: string,
-  wish: Pick<PointWish, 'clusterId' | 'asOfMs' | 'point'> & { readonly topic: string },
+  selector: Pick<PointSelector, 'clusterId' | 'asOfMs' | 'point'> & { readonly topic: string },
   isIn: (metadata: Uint8Array) => boolean,
 ): Promise<FoundPoint> {
-  const folder = chooseBackup(store, prefix, await clustersIn(store, prefix), wish.clusterId);
-  if (wish.point !== undefined) {
-    const point = await readNumbered(folder, wish.point);
+  const folder = chooseBackup(store, prefix, await clustersIn(store, prefix), selector.clusterId);
+  if (selector.point !== undefined) {
+    const point = await readNumbered(folder, selector.point);
     if (isIn(point.metadata)) return { folder, point };
     throw new Error(
-      `Recovery point ${wish.point} has no topic ${wish.topic}. To list deleted topics: flotilla backup topics --deleted`,
+      `Recovery point ${selector.point} has no topic ${selector.topic}. To list deleted topics: flotilla backup topics --deleted`,
     );
   }
-  const { newest: point } = await newestBefore(folder, wish.asOfMs);
-  const deleted = await findDeletedTopic(folder, wish.topic, wish.asOfMs);
+  const { newest: point } = await newestBefore(folder, selector.asOfMs);
+  const deleted = await findDeletedTopic(folder, selector.topic, selector.asOfMs);
   // Compare numbers, since the times may come from different clocks. A deleted topic's exact time selects it.
-  const isDeletedMeant = deleted !== undefined && (deleted.point > point.number || deleted.startedMs === wish.asOfMs);
+  const isDeletedMeant =
+    deleted !== undefined && (deleted.point > point.number || deleted.startedMs === selector.asOfMs);
   if (isIn(point.metadata) && !isDeletedMeant) return { folder, point };
   if (deleted !== undefined) return { folder, point: await readExisting(folder, deleted.point) };
   const time = new Date(point.startedMs).toISOString();
   throw new Error(
-    `There was no topic ${wish.topic} at ${time} (recovery point ${point.number}). Choose another time with --as-of. To list deleted topics: flotilla backup topics --deleted`,
+    `There was no topic ${selector.topic} at ${time} (recovery point ${point.number}). Choose another time with --as-of. To list deleted topics: flotilla backup topics --deleted`,
   );
 }
 
@@ -189,7 +190,7 @@ function runsOf(rows: readonly PointRow[]): PointRow[][] {
   return runs;
 }
 
-function follows(run: readonly PointRow[], { key, position, sizeBytes }: Place): boolean {
+function follows(run: readonly PointRow[], { key, position, sizeBytes }: ObjectRange): boolean {
   const first = run[0]!.state;
   const last = run.at(-1)!.state;
   const end = last.position + last.sizeBytes;

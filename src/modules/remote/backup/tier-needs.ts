@@ -69,7 +69,7 @@ export class TierNeeds {
     unneeded<T extends DroppedObject>(partition: LedPartition, dropped: readonly T[]): Promise<readonly T[]>;
     isTopicNeeded(topicId: string): Promise<boolean>;
   }> {
-    const look = await this.#look();
+    const look = await this.#poll();
     for (const number of this.#topics.keys()) if (!look.numbers.includes(number)) this.#topics.delete(number);
     return {
       unneeded: (partition, dropped) => this.#unneeded(look, partition, dropped),
@@ -77,7 +77,7 @@ export class TierNeeds {
     };
   }
 
-  async #look(): Promise<Look> {
+  async #poll(): Promise<Look> {
     const folder = this.#folder;
     const numbers = (await folder.pointNumbers()).filter((number) => number > 0);
     const holds = await readHolds(folder);

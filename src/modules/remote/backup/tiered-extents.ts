@@ -1,7 +1,7 @@
 /** Represents tiered objects as extents of a recovery point. */
 import { isTiered } from './backup-keys.ts';
+import type { TieredObjects } from './backup-requests.ts';
 import type { Extent } from './point.ts';
-import type { TieredObjects } from './questions.ts';
 
 /** The highest level, so that they are never merged. */
 const LEVEL = 127;

@@ -1,7 +1,7 @@
 /** Verifies the objects of a recovery point, either by size or by reading them. */
 import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import { DATA, TIER } from './backup-keys.ts';
-import type { Extent, Place, Point, PointRow } from './point.ts';
+import type { Extent, ObjectRange, Point, PointRow } from './point.ts';
 
 export interface Flaw {
   readonly topicId: string;
@@ -75,11 +75,11 @@ export async function verifyContent(
   return { flaws, bytes, next: undefined };
 }
 
-function placesOf(row: PointRow): readonly (Place | Extent)[] {
+function placesOf(row: PointRow): readonly (ObjectRange | Extent)[] {
   return [row.state, ...row.extents];
 }
 
-function flawOf({ topicId, partition }: PointRow, place: Place | Extent, problem: string): Flaw {
+function flawOf({ topicId, partition }: PointRow, place: ObjectRange | Extent, problem: string): Flaw {
   const offsets = 'base' in place ? { from: place.base, to: place.next } : {};
   return { topicId, partition, ...offsets, key: place.key, problem };
 }

@@ -81,7 +81,7 @@ export class BucketProblems {
     );
   }
 
-  wentWell(task: BucketTask): void {
+  succeeded(task: BucketTask): void {
     if (this.#problems.delete(task)) this.#log.info({}, END[task]);
   }
 }

@@ -35,7 +35,7 @@ export class DeletedTopics {
 
   start(): void {
     const { environment, intervalMs, problems } = this.#options;
-    this.#look()
+    this.#poll()
       .catch((error: unknown) => {
         if (error instanceof ObjectStoreError) problems.failed('delete', error);
       })
@@ -49,7 +49,7 @@ export class DeletedTopics {
     this.#timer?.cancel();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { environment, intervalMs, topicIds } = this.#options;
     if ((await topicIds()) === undefined) {
       this.#missing.clear();
@@ -81,7 +81,7 @@ export class DeletedTopics {
       const { objects, isLast } = await store.list(folder, after);
       const keys = objects.map(({ key }) => key);
       if (keys.length > 0) await store.remove(keys);
-      problems.wentWell('delete');
+      problems.succeeded('delete');
       if (isLast) return;
       after = keys.at(-1)!;
     }

@@ -160,6 +160,6 @@ export class TierRemovals {
   async #remove(keys: readonly string[]): Promise<void> {
     if (keys.length === 0) return;
     await this.#options.store.remove(keys);
-    this.#options.problems.wentWell('delete');
+    this.#options.problems.succeeded('delete');
   }
 }

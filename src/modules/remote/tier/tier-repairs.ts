@@ -109,7 +109,7 @@ export class TierRepairs {
     this.#isShared = isFound === true;
     const message = `No other broker can find ${this.#addressOf(partition, extent)}`;
     if (isFound === false) problems.failed('share', new ObjectStoreError('refused', message));
-    else problems.wentWell('share');
+    else problems.succeeded('share');
     return isFound !== false;
   }
 
@@ -141,7 +141,7 @@ export class TierRepairs {
     const [first] = extents;
     if (term === undefined || first === undefined) return;
     const found = await this.#listFrom(partition, first);
-    problems.wentWell('check');
+    problems.succeeded('check');
     const absent = extents.filter((extent) => found.get(extent.nonce)?.sizeBytes !== objectBytes(extent));
     // A broker with the wrong remote.storage.url finds nothing, and must not start a second copy of the log there.
     const isKnownPlace = found.has(first.nonce) || [...found.values()].some(({ base }) => base > first.base);

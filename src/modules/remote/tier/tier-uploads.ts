@@ -78,7 +78,7 @@ export class TierUploads {
 
   start(): void {
     this.#timer = this.#options.environment.timers.after(this.#options.intervalMs, () => this.start());
-    this.#look();
+    this.#poll();
   }
 
   stop(): void {
@@ -97,7 +97,7 @@ export class TierUploads {
     return remains.filter(({ isNamed }) => !isNamed()).map(({ key }) => key);
   }
 
-  #look(): void {
+  #poll(): void {
     for (const partition of this.#options.partitions()) {
       if (!this.#busy.has(partition) && this.#hasWork(partition)) this.#queue.add(partition);
     }
@@ -154,7 +154,7 @@ export class TierUploads {
       throw error;
     }
     this.#pauseMs = 0;
-    problems.wentWell('copy');
+    problems.succeeded('copy');
     // If this rejects, the outcome is unknown and the object must stay. A later leader's orphan search decides.
     const isNeeded = await partition.addExtent(extent);
     if (!isNeeded) this.#leave(key, isNamed);
@@ -220,7 +220,7 @@ export class TierUploads {
     this.#pauseMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, 2 * this.#pauseMs));
     environment.timers.after(this.#pauseMs * (0.5 + environment.random.next() / 2), () => {
       this.#isPaused = false;
-      if (this.#timer !== undefined) this.#look();
+      if (this.#timer !== undefined) this.#poll();
     });
   }
 }

@@ -69,7 +69,7 @@ export class Tier {
       limitBytes: options.cacheBytes,
       chunkBytes: rules.chunkBytes,
       onFetched: (error) => {
-        if (error === undefined) this.#problems.wentWell('fetch');
+        if (error === undefined) this.#problems.succeeded('fetch');
         else if (error instanceof ObjectStoreError) this.#problems.failed('fetch', error);
       },
     });

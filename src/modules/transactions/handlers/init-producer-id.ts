@@ -58,7 +58,7 @@ async function initTransactionalId(
   // @platformatic/kafka sends 0 for "no producer id", so 0 is never assigned to a transactional id.
   const isNewcomer = producerId <= 0;
   const { connections } = coordinator;
-  const isGone = () => context.isClosed || (isNewcomer && connections.doubtNewcomer(transactionalId, context));
+  const isGone = () => context.isClosed || (isNewcomer && connections.mustRetryInit(transactionalId, context));
   const { errorCode, identity } = await new Promise<TransactionResult>((resolve) => {
     const known = isNewcomer ? undefined : { producerId, producerEpoch };
     shard.init({ transactionalId, identity: known, timeoutMs, isGone }, resolve);

@@ -4,7 +4,7 @@ import { ownRows } from './exported-rows.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
 
 /** The topic as it is after a take-over or a recovery. */
-export interface Heir {
+export interface SurvivingTopic {
   readonly clusterId: string;
   readonly exporterId: string;
   /** By partition, the offset from which its records differ from the exported ones. */
@@ -23,7 +23,7 @@ export interface Succession {
 }
 
 /** Rewinds a watermark to the records that the topic still has. */
-export function succeed(before: ExportWatermark, heir: Heir): Succession {
+export function planSuccession(before: ExportWatermark, heir: SurvivingTopic): Succession {
   const { clusterId, exporterId, ownSince, positions } = heir;
   const first = new Map(before.first);
   const next = new Map<number, NextOffset>(before.next);

@@ -1,32 +1,32 @@
 /** Sends partition leaders' queries to transaction coordinators, batched per broker and event loop turn. */
 
-import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
+import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
-import { decodeAnswers, encodeQuestions, JOIN_SERVICE } from './transaction-messages.ts';
+import { decodeAnswers, encodeLookups, JOIN_SERVICE } from './transaction-messages.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
-const QUESTIONS_MAX = 1_000;
-const BUSY: TransactionAnswer = { kind: 'busy' };
+const LOOKUPS_MAX = 1_000;
+const BUSY: TransactionLookupResult = { kind: 'busy' };
 
-export interface CoordinatorQuestionsOptions {
+export interface CoordinatorClientOptions {
   readonly raft: Pick<RaftGroups, 'request'>;
   readonly timers: Timers;
   coordinatorOf(transactionalId: string): BrokerId | undefined;
 }
 
 interface Asked {
-  readonly question: TransactionQuestion;
-  readonly done: (answer: TransactionAnswer) => void;
+  readonly question: TransactionLookup;
+  readonly done: (answer: TransactionLookupResult) => void;
 }
 
-export class CoordinatorQuestions {
-  readonly #options: CoordinatorQuestionsOptions;
+export class CoordinatorClient {
+  readonly #options: CoordinatorClientOptions;
   #asked: Asked[] = [];
 
-  constructor(options: CoordinatorQuestionsOptions) {
+  constructor(options: CoordinatorClientOptions) {
     this.#options = options;
   }
 
@@ -43,13 +43,12 @@ export class CoordinatorQuestions {
         for (const { done } of all) done(BUSY);
         continue;
       }
-      for (let at = 0; at < all.length; at += QUESTIONS_MAX)
-        void this.#request(broker, all.slice(at, at + QUESTIONS_MAX));
+      for (let at = 0; at < all.length; at += LOOKUPS_MAX) void this.#request(broker, all.slice(at, at + LOOKUPS_MAX));
     }
   }
 
   async #request(broker: BrokerId, asked: readonly Asked[]): Promise<void> {
-    const questions = encodeQuestions(asked.map(({ question }) => question));
+    const questions = encodeLookups(asked.map(({ question }) => question));
     const answers = await this.#options.raft.request(broker, JOIN_SERVICE, questions, REQUEST_TIMEOUT_MS).then(
       decodeAnswers,
       // The coordinator is unreachable, or the response was lost.

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { MetadataState } from '../metadata-state.ts';
-import { unservedConfig } from './unserved-config.ts';
+import { unsupportedConfig } from './unsupported-config.ts';
 
 interface Given {
   readonly featureLevel?: number;
@@ -21,7 +21,7 @@ function refusal(after: Record<string, string>, before?: Record<string, string>,
     defaults: { partitionCount: 1, replicationFactor: 1, fileValues: map(file) },
   };
   const changed = { name: topic, ...(before === undefined ? {} : { configs: map(before) }) };
-  return unservedConfig(context, changed, map(after))?.errorMessage ?? '';
+  return unsupportedConfig(context, changed, map(after))?.errorMessage ?? '';
 }
 
 const TIERED = { 'remote.storage.enable': 'true' };

@@ -25,7 +25,7 @@ export interface SecurityFounderOptions {
   fail(error: unknown): void;
 }
 
-export function securityFounderTask(options: SecurityFounderOptions): BackgroundTask {
+export function securityBootstrapTask(options: SecurityFounderOptions): BackgroundTask {
   const { raft, stateMachine, changes, timers, random, firstUsers, fail } = options;
   const isDue = (): boolean => {
     const { image } = stateMachine;

@@ -1,18 +1,21 @@
 /** Deletion markers. A broker deletes a replica only if it has one. */
-import type { PartitionPlacement, ReplicaPlacement, Tombstone } from '../metadata-image.ts';
+import type { DeletionMarker, PartitionPlacement, ReplicaPlacement } from '../metadata-image.ts';
 import type { MetadataState } from '../metadata-state.ts';
 
 /** Skips retired data directories, which could never confirm the deletion. */
-export function tombstonesOf(
+export function deletionMarkersOf(
   state: MetadataState,
   partition: PartitionPlacement,
   replicas: readonly ReplicaPlacement[],
-): Tombstone[] {
+): DeletionMarker[] {
   return replicas
     .filter((replica) => !state.retiredStores.has(replica.storeId))
     .map((replica) => ({ ...replica, groupId: partition.groupId }));
 }
 
-export function withTombstones(state: MetadataState, tombstones: readonly Tombstone[]): MetadataState['tombstones'] {
-  return state.tombstones.withChanges(tombstones.map((tombstone) => [tombstone.replicaId, tombstone]));
+export function withDeletionMarkers(
+  state: MetadataState,
+  deletionMarkers: readonly DeletionMarker[],
+): MetadataState['deletionMarkers'] {
+  return state.deletionMarkers.withChanges(deletionMarkers.map((marker) => [marker.replicaId, marker]));
 }

@@ -2,20 +2,20 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../../../test/simulation/simulated-disk.ts';
 import { SILENT_LOG } from '../../std/log.ts';
-import { PatientDisk } from './patient-disk.ts';
+import { RetryingDisk } from './retrying-disk.ts';
 
 let time: SimulatedTime;
 let platter: SimulatedDisk;
-let disk: PatientDisk;
+let disk: RetryingDisk;
 
 beforeEach(() => {
   time = new SimulatedTime();
   platter = new SimulatedDisk(time, { seed: 1 });
   const machine = time.machine({});
-  disk = new PatientDisk(platter.mount(machine), machine, SILENT_LOG);
+  disk = new RetryingDisk(platter.mount(machine), machine, SILENT_LOG);
 });
 
-describe('PatientDisk', () => {
+describe('RetryingDisk', () => {
   test('retries a write until there is space, including an overwrite', async () => {
     const file = await time.settle(disk.openFile('a', { create: true }));
     await time.settle(file.write(0, [Buffer.from('before')]));

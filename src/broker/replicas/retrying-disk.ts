@@ -15,7 +15,7 @@ const NO_SPACE: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 const NO_DESCRIPTOR: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 const NO_ROOM: ReadonlySet<string> = new Set([...NO_SPACE, ...NO_DESCRIPTOR]);
 
-export class PatientDisk implements Disk {
+export class RetryingDisk implements Disk {
   readonly #disk: Disk;
   readonly #timers: Timers;
   readonly #log: Log;

@@ -4,7 +4,7 @@ import { CONFIG_TYPE, long, text } from './config-definition.ts';
 /** A snapshot transfer must send a megabyte every few seconds, or the leader considers it stuck. */
 const RATE_MIN = 262_144;
 
-export const OWN_CONFIGS = {
+export const PER_BROKER_CONFIGS = {
   'leader.replication.throttled.rate': long({
     min: RATE_MIN,
     documentation:
@@ -28,5 +28,7 @@ export const throttledReplicas = text({
 /** The broker's limit for snapshot transfers, in bytes per second. */
 export function throttledRate(own: ReadonlyMap<string, string> | undefined): number {
   const rate = own?.get('leader.replication.throttled.rate');
-  return rate === undefined ? Number.POSITIVE_INFINITY : OWN_CONFIGS['leader.replication.throttled.rate'].parse(rate)!;
+  return rate === undefined
+    ? Number.POSITIVE_INFINITY
+    : PER_BROKER_CONFIGS['leader.replication.throttled.rate'].parse(rate)!;
 }

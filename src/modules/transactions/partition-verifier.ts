@@ -5,17 +5,17 @@
  * confirmed by a quorum first.
  */
 
-import type { TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
+import type { TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Proposed, TransactionLog } from './transaction-log.ts';
 import { identityRefusal, isIn, type TransactionState } from './transaction-state.ts';
 import { isEnding } from './transactional-id.ts';
 
-const BUSY: TransactionAnswer = { kind: 'busy' };
+const BUSY: TransactionLookupResult = { kind: 'busy' };
 /** Producers do not expect these codes in a Produce response. */
 const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE]);
 
-export class PartitionAnswers {
+export class PartitionVerifier {
   readonly #log: TransactionLog;
   readonly #state: TransactionState;
   readonly #stampMs: () => number;
@@ -27,10 +27,10 @@ export class PartitionAnswers {
   }
 
   /** All `questions` must be from one producer, so that one entry can add all of their partitions. */
-  answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer>[] {
+  answer(questions: readonly TransactionLookup[]): Promise<TransactionLookupResult>[] {
     if (this.#log.availability() !== ErrorCode.NONE) return questions.map(() => Promise.resolve(BUSY));
     const judged = questions.map((question) => this.#judge(question));
-    let added: Promise<TransactionAnswer> | undefined;
+    let added: Promise<TransactionLookupResult> | undefined;
     return questions.map((question, at) => {
       const answer = judged[at]!;
       if (answer === 'absent') {
@@ -43,7 +43,7 @@ export class PartitionAnswers {
   }
 
   /** `absent` means that the partition must be added now. */
-  #judge(question: TransactionQuestion): TransactionAnswer | 'absent' {
+  #judge(question: TransactionLookup): TransactionLookupResult | 'absent' {
     const known = this.#state.get(question.transactionalId);
     if (known === undefined) return { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_ID_MAPPING };
     const errorCode = identityRefusal(known, question);
@@ -54,7 +54,7 @@ export class PartitionAnswers {
     return isEnding(known) ? BUSY : { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
   }
 
-  #confirm(question: TransactionQuestion): Promise<TransactionAnswer> {
+  #confirm(question: TransactionLookup): Promise<TransactionLookupResult> {
     return new Promise((resolve) => {
       this.#log.confirmed((unavailable) => {
         const answer = unavailable === ErrorCode.NONE ? this.#judge(question) : BUSY;
@@ -63,7 +63,7 @@ export class PartitionAnswers {
     });
   }
 
-  async #add(partitions: readonly TransactionQuestion[]): Promise<TransactionAnswer> {
+  async #add(partitions: readonly TransactionLookup[]): Promise<TransactionLookupResult> {
     const { transactionalId, producerId, producerEpoch } = partitions[0]!;
     const join = { transactionalId, identity: { producerId, producerEpoch }, partitions, timeMs: this.#stampMs() };
     const outcome = await new Promise<Proposed>((resolve) =>

@@ -17,7 +17,7 @@ interface ChangedTopic {
 }
 
 /** Returns an error if the cluster's setup or feature level does not support these topic configs. */
-export function unservedConfig(
+export function unsupportedConfig(
   context: Context,
   topic: ChangedTopic,
   configs: ReadonlyMap<string, string>,

@@ -1,9 +1,9 @@
 /** Requests and responses between the backup leader and all brokers, including itself. */
 import type { PartitionId } from './backup-keys.ts';
-import type { Extent, Place } from './point.ts';
+import type { Extent, ObjectRange } from './point.ts';
 
 /** Asks a broker to capture the states of partitions that it leads, and keep them for the upload. */
-export interface CaptureQuestion {
+export interface CaptureRequest {
   /** A new round id abandons the previous round. */
   readonly round: string;
   /** The number of the point being built. */
@@ -29,10 +29,10 @@ export interface CapturedLog {
 }
 
 /** In request order. `unknown` means that this broker cannot tell what is committed. */
-export type CaptureAnswer = readonly ('unknown' | 'same' | CapturedLog)[];
+export type CaptureResponse = readonly ('unknown' | 'same' | CapturedLog)[];
 
 /** Asks a broker to upload the captured states and their records. */
-export interface UploadQuestion {
+export interface UploadRequest {
   readonly round: string;
   readonly partitions: readonly (PartitionId & NextExtent & KnownObjects)[];
 }
@@ -57,7 +57,7 @@ export interface NextExtent {
   readonly prefersWhole?: boolean;
 }
 
-export interface UploadAnswer {
+export interface UploadResponse {
   readonly objects: readonly (readonly [key: string, sizeBytes: number])[];
   /** In request order. A string is the reason why a partition was not uploaded. */
   readonly partitions: readonly (UploadedPartition | string)[];
@@ -65,7 +65,7 @@ export interface UploadAnswer {
 
 export interface UploadedPartition {
   /** Undefined if time ran out before all records were uploaded. */
-  readonly state?: Place | undefined;
+  readonly state?: ObjectRange | undefined;
   readonly extents: readonly Extent[];
   /** These precede `extents`, and replace the backup's copies of their records. */
   readonly tiered?: TieredObjects | undefined;
@@ -87,7 +87,7 @@ export interface TieredObjects {
 }
 
 /** Asks a broker to upload old records as large objects: those that predate the backup or are in old packs. */
-export interface SettleQuestion extends PartitionId {
+export interface SettleRequest extends PartitionId {
   readonly number: number;
   /** If undefined, one object's worth of records before `to`. */
   readonly from?: number | undefined;
@@ -97,8 +97,8 @@ export interface SettleQuestion extends PartitionId {
   readonly kept?: readonly Extent[] | undefined;
 }
 
-export interface SettleAnswer {
-  readonly objects: UploadAnswer['objects'];
+export interface SettleResponse {
+  readonly objects: UploadResponse['objects'];
   /** Empty if the records were deleted. */
   readonly extents: readonly Extent[];
   /** Compaction removed the whole range from this offset on, so the following extent is extended back to it. */
@@ -108,23 +108,23 @@ export interface SettleAnswer {
 }
 
 /** Asks the backup leader to back up all acknowledged records of topics that are about to be deleted. */
-export interface CoverQuestion {
+export interface CoverRequest {
   readonly topicIds: readonly string[];
   readonly limitMs: number;
 }
 
-export interface CoverAnswer {
+export interface CoverResponse {
   readonly isCovered: boolean;
 }
 
-export interface Questions {
-  readonly capture: { readonly question: CaptureQuestion; readonly answer: CaptureAnswer };
-  readonly upload: { readonly question: UploadQuestion; readonly answer: UploadAnswer };
-  readonly settle: { readonly question: SettleQuestion; readonly answer: SettleAnswer };
-  readonly cover: { readonly question: CoverQuestion; readonly answer: CoverAnswer };
+export interface BackupRequests {
+  readonly capture: { readonly question: CaptureRequest; readonly answer: CaptureResponse };
+  readonly upload: { readonly question: UploadRequest; readonly answer: UploadResponse };
+  readonly settle: { readonly question: SettleRequest; readonly answer: SettleResponse };
+  readonly cover: { readonly question: CoverRequest; readonly answer: CoverResponse };
 }
 
-export type QuestionKind = keyof Questions;
+export type BackupRequestKind = keyof BackupRequests;
 
 /** How far a log is compacted. */
 export interface CompactedLog {

@@ -14,7 +14,7 @@ export interface LookOptions {
 }
 
 /** Checks a point before a restore. Rejects with a user-facing error on missing data, unless it is skipped. */
-export async function lookAtPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
+export async function checkOrRepairPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
   if (options.skipsDamaged) return repairPoint(found, options);
   await checkPoint(found, (_, state) => void decodePartitionState(state));
   return { point: found.point, holes: [] };

@@ -13,7 +13,7 @@ import { runCommand } from '../../client/run-command.ts';
 import type { TopicPartition } from '../../client/topic-partition.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
 
-export const LOOK_MS = 5000;
+export const POLL_MS = 5000;
 /** Polls further apart than this leave a gap in the history. */
 export const UNWATCHED_MS = 60_000;
 
@@ -56,7 +56,7 @@ export interface Broker {
   readonly findings?: readonly Finding[] | undefined;
 }
 
-export interface Look {
+export interface Poll {
   readonly atMs: number;
   readonly isFlotilla: boolean;
   readonly controller: number;
@@ -69,7 +69,7 @@ export interface Look {
 }
 
 /** Rejects only if no broker responds. */
-export async function lookAt(client: KafkaClient): Promise<Look> {
+export async function pollCluster(client: KafkaClient): Promise<Poll> {
   const metadata = await client.metadata(null);
   // Other implementations close the connection on a Flotilla-specific request.
   const isFlotilla = (await readFeatureLevel(client)).highest > 1;
@@ -113,7 +113,7 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
   };
 }
 
-async function findingsOf(client: KafkaClient, brokers: readonly Broker[]): Promise<Look['findings']> {
+async function findingsOf(client: KafkaClient, brokers: readonly Broker[]): Promise<Poll['findings']> {
   if (brokers.every(({ findings }) => findings === undefined)) return undefined;
   const own = brokers.flatMap(({ findings = [] }) => findings);
   // Only a direct probe tells whether an offline broker is dead, frozen or cut off.

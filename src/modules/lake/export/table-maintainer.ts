@@ -14,7 +14,7 @@ const REWRITE_MS = 60 * 60_000;
 /** Files are merged in memory. */
 const REWRITE_LIMITS: RewriteLimits = { targetBytes: 32 * 1024 * 1024, filesMin: 8, isReadable: isOwnFile };
 
-export interface TableKeeperOptions {
+export interface TableMaintainerOptions {
   readonly table: ExportTable;
   readonly maintenance: TableMaintenance;
   readonly encoder: Encoder;
@@ -22,14 +22,14 @@ export interface TableKeeperOptions {
   readonly random: Random;
 }
 
-export class TableKeeper {
-  readonly #options: TableKeeperOptions;
+export class TableMaintainer {
+  readonly #options: TableMaintainerOptions;
   #maintainedMs: number;
   #plannedMs: number;
   #rewrites: FileRewrite[] = [];
   readonly #unused = new UnusedFiles();
 
-  constructor(options: TableKeeperOptions) {
+  constructor(options: TableMaintainerOptions) {
     this.#options = options;
     this.#maintainedMs = options.clock.monotonicMs();
     this.#plannedMs = this.#maintainedMs;

@@ -15,9 +15,9 @@ import { messageWithAdvice } from '../../../std/store-advice.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
 import {
+  BackupLeaderChangedError,
   BackupRound,
   completeUntil,
-  KeeperChangedError,
   type RoundResult,
   type SettledRecords,
 } from './backup-round.ts';
@@ -35,7 +35,7 @@ import type { ListedPoint, RetentionRules } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
 import { missingObjects } from './verify-point.ts';
 
-export interface BackupKeeperOptions {
+export interface BackupLeaderOptions {
   readonly cluster: ClusterSource;
   readonly folder: BackupFolder;
   readonly ownership: OwnerWatch;
@@ -49,7 +49,7 @@ export interface BackupKeeperOptions {
 }
 
 /** How often to check for work. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** An idle cluster still gets a recovery point this often, so that old ones can expire. */
 const IDLE_MS = 3_600_000;
 const SETTLE_TIMEOUT_MS = 120_000;
@@ -60,7 +60,7 @@ const FAILING_MS = 10_000;
 const URGENT_PAUSE_MS = 10;
 
 /** State that lasts while this broker is the backup leader. */
-interface Kept {
+interface LeaderState {
   last: Point;
   completeUntilMs: number;
   gaps: ReadonlyMap<string, Gap>;
@@ -72,12 +72,12 @@ interface Kept {
   settledObjects: Map<string, number>;
 }
 
-export class BackupKeeper {
+export class BackupLeader {
   readonly counters: BackupCounters = newCounters();
   readonly oldBackups: OldBackups;
-  readonly #options: BackupKeeperOptions;
+  readonly #options: BackupLeaderOptions;
   #timer: TimerHandle | undefined;
-  #kept: Kept | undefined;
+  #kept: LeaderState | undefined;
   /** `#kept` has the newest point: no other broker created one since, and none of ours is in flight. */
   #isSure = false;
   #isBusy = false;
@@ -100,7 +100,7 @@ export class BackupKeeper {
   #completeUntilMs: number | undefined;
   #problem: { readonly message: string; readonly sinceMs: number; saidAtMs: number } | undefined;
 
-  constructor(options: BackupKeeperOptions) {
+  constructor(options: BackupLeaderOptions) {
     this.#options = options;
     const { cluster, retention } = options;
     const { clusterId } = cluster;
@@ -113,8 +113,8 @@ export class BackupKeeper {
 
   start(): void {
     const { timers } = this.#options.environment;
-    this.#look();
-    this.#timer = timers.after(Math.min(LOOK_MS, this.#options.intervalMs), () => this.start());
+    this.#poll();
+    this.#timer = timers.after(Math.min(POLL_MS, this.#options.intervalMs), () => this.start());
   }
 
   stop(): void {
@@ -123,8 +123,8 @@ export class BackupKeeper {
   }
 
   /** Undefined unless this broker is the backup leader and has loaded the newest point. */
-  get kept(): Readonly<Pick<Kept, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'unsettled'>> | undefined {
-    return this.#options.cluster.isKeeper() ? this.#kept : undefined;
+  get kept(): Readonly<Pick<LeaderState, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'unsettled'>> | undefined {
+    return this.#options.cluster.isBackupLeader() ? this.#kept : undefined;
   }
 
   /** Everything acknowledged before this time is in the backup. Undefined if not known yet. */
@@ -149,7 +149,7 @@ export class BackupKeeper {
   /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
   replace(keys: Iterable<string>): void {
     const { cluster, folder, log } = this.#options;
-    const kept = cluster.isKeeper() ? this.#kept : undefined;
+    const kept = cluster.isBackupLeader() ? this.#kept : undefined;
     if (kept === undefined) return;
     const found = [...keys].filter((key) => kept.last.objects.has(key) && !this.#damaged.has(key));
     if (found.length === 0) return;
@@ -174,7 +174,7 @@ export class BackupKeeper {
     this.#wanted++;
     if (isPoint) this.#pointWanted = this.#wanted;
     this.#interrupt();
-    this.#look();
+    this.#poll();
     return this.#wanted;
   }
 
@@ -205,9 +205,9 @@ export class BackupKeeper {
     return this.#done >= wanted;
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#isBusy) return;
-    if (!this.#options.cluster.isKeeper()) {
+    if (!this.#options.cluster.isBackupLeader()) {
       this.#kept = undefined;
       this.#isSure = false;
       this.#problem = undefined;
@@ -219,7 +219,7 @@ export class BackupKeeper {
       () => {
         this.#isBusy = false;
         // A round may have been requested during the last one.
-        if (this.#isRoundWanted()) this.#look();
+        if (this.#isRoundWanted()) this.#poll();
       },
       (error: unknown) => {
         this.#failed(error);
@@ -266,7 +266,7 @@ export class BackupKeeper {
     if (successor !== undefined) throw new TakenOverError(successor, refusal!);
   }
 
-  async #tidyUp(kept: Kept): Promise<void> {
+  async #tidyUp(kept: LeaderState): Promise<void> {
     const { environment, sweepMs } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#settle(kept);
@@ -277,7 +277,7 @@ export class BackupKeeper {
   }
 
   /** Loads the newest point, or an empty one if this cluster has created none since it became the owner. */
-  async #find(): Promise<Kept> {
+  async #find(): Promise<LeaderState> {
     const { folder, environment, ownership } = this.#options;
     if (!this.#isProbed) await probeObjectStore(folder.store, { prefix: folder.keyOf(''), random: environment.random });
     this.#isProbed = true;
@@ -310,7 +310,7 @@ export class BackupKeeper {
   async #emptyPoint(number: number): Promise<Point> {
     const { cluster } = this.#options;
     const metadata = await cluster.metadata();
-    if (metadata === undefined) throw new KeeperChangedError('This broker is no longer the controller');
+    if (metadata === undefined) throw new BackupLeaderChangedError('This broker is no longer the controller');
     return {
       number,
       clusterId: cluster.clusterId,
@@ -323,7 +323,7 @@ export class BackupKeeper {
     };
   }
 
-  async #round(kept: Kept): Promise<void> {
+  async #round(kept: LeaderState): Promise<void> {
     const { cluster, folder, environment, rules, retention, log } = this.#options;
     const { clock } = environment;
     const wanted = this.#wanted;
@@ -339,7 +339,8 @@ export class BackupKeeper {
       await this.#noteDeleted(kept.last, result.deletedTopicIds);
       if (result.supersedesLast) await this.#noteSuperseded(kept.last);
       const isCreated = await createPoint(folder, result.point, { environment, recentMs: retention.recentMs });
-      if (!isCreated) throw new KeeperChangedError(`Another broker created recovery point ${result.point.number}`);
+      if (!isCreated)
+        throw new BackupLeaderChangedError(`Another broker created recovery point ${result.point.number}`);
       this.#pointAtMs = clock.monotonicMs();
       this.counters[isConsistent(result.point) ? 'evenPoints' : 'unevenPoints']++;
     }
@@ -357,11 +358,11 @@ export class BackupKeeper {
     this.#done = wanted;
     this.#failingSinceMs = undefined;
     const [gap] = gaps.values();
-    if (gap === undefined) this.#wentWell();
+    if (gap === undefined) this.#succeeded();
     else this.#say(`The backup of ${gaps.size} partitions is behind. First reason: ${gap.reason}`);
   }
 
-  #keep(last: Point, known: Pick<Kept, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): Kept {
+  #keep(last: Point, known: Pick<LeaderState, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): LeaderState {
     const unsettled = this.#unsettledIn(last);
     return { ...known, last, unsettled, settled: new Map(), settledObjects: new Map() };
   }
@@ -406,7 +407,7 @@ export class BackupKeeper {
   }
 
   /** Requests one large object from each broker that has records to settle. */
-  async #settle(kept: Kept, isChosen = (_: string): boolean => true): Promise<void> {
+  async #settle(kept: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
     if (kept.unsettled.length === 0) return;
     const { cluster } = this.#options;
     const rows = new Map(kept.last.rows.map((row) => [nameOf(row), row]));
@@ -419,7 +420,7 @@ export class BackupKeeper {
     await Promise.all([...byBroker].map(([broker, row]) => this.#settleAt(kept, broker, row)));
   }
 
-  async #settleAt(kept: Kept, broker: number, row: PointRow): Promise<void> {
+  async #settleAt(kept: LeaderState, broker: number, row: PointRow): Promise<void> {
     const { cluster } = this.#options;
     const name = nameOf(row);
     const { topicId, partition } = row;
@@ -451,7 +452,7 @@ export class BackupKeeper {
   }
 
   /** Skips a partition until the next round. */
-  #drop(kept: Kept, name: string): void {
+  #drop(kept: LeaderState, name: string): void {
     kept.unsettled = kept.unsettled.filter((other) => other !== name);
   }
 
@@ -470,7 +471,7 @@ export class BackupKeeper {
   }
 
   /** Uses the object store's timestamp of the newest point as the current time. */
-  async #sweepOldBackups({ last, gaps, lost = [] }: Kept): Promise<void> {
+  async #sweepOldBackups({ last, gaps, lost = [] }: LeaderState): Promise<void> {
     const { folder, cluster } = this.#options;
     if (cluster.takenOver().length === 0) return;
     const isWhole = last.number > 0 && gaps.size + lost.length === 0 && !last.rows.some(isIncomplete);
@@ -482,7 +483,7 @@ export class BackupKeeper {
   #failed(error: unknown): void {
     // Reload the points next time: another broker may have created one, or our own request may have succeeded.
     this.#isSure = false;
-    if (error instanceof KeeperChangedError) return;
+    if (error instanceof BackupLeaderChangedError) return;
     this.#failedAtMs = this.#options.environment.clock.monotonicMs();
     this.#failingSinceMs ??= this.#failedAtMs;
     // OwnerWatch has already logged it.
@@ -501,7 +502,7 @@ export class BackupKeeper {
     log.warn({ error: message }, 'The backup is incomplete');
   }
 
-  #wentWell(): void {
+  #succeeded(): void {
     if (this.#problem !== undefined) this.#options.log.info({}, 'The backup is complete again');
     this.#problem = undefined;
   }

@@ -4,7 +4,7 @@ import type { Membership } from '../../raft/core/types.ts';
 import type { BrokerId } from '../../std/brands.ts';
 
 /** Advice for a group without a leader, phrased as the end of a sentence. */
-export function whatElects(membership: Membership, isLive: (broker: BrokerId) => boolean): string {
+export function electionAdvice(membership: Membership, isLive: (broker: BrokerId) => boolean): string {
   const absent = absentVoters(membership, isLive);
   const hasMajority = (voters: Membership['voters']): boolean =>
     voters.length === 0 || voters.filter((voter) => isLive(voter.brokerId)).length >= majority(voters.length);
