@@ -330,5 +330,5 @@ export function addressOf({ host, port }: Endpoint): string {
 }
 
 class UnsupportedApiError extends Error {
-  override name = 'UnservedApiError';
+  override name = 'UnsupportedApiError';
 }

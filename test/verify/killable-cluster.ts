@@ -45,11 +45,11 @@ export class KillableCluster {
       await this.#brokers.start();
     });
     afterAll(async () => {
-      const { exitedUnexpectedly: diedUnasked, ids } = this.#brokers;
+      const { exitedUnexpectedly, ids } = this.#brokers;
       const log = ids.flatMap((id) => readFileSync(this.#brokers.logFile(id), 'utf8').split('\n'));
       await this.#brokers.destroy();
       rmSync(this.directory, { recursive: true, force: true });
-      expect(diedUnasked).toEqual([]);
+      expect(exitedUnexpectedly).toEqual([]);
       // A broker closes the connection on an unsupported request, and clients hide that by retrying.
       expect(log.filter((line) => line.includes('Closing a client connection'))).toEqual([]);
     });

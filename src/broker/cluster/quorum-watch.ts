@@ -72,12 +72,12 @@ export class QuorumWatch {
     const names = leaderless.slice(0, PARTITIONS_NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
     const standstill = `${leaderless.length} of ${held.length} local partitions have no leader and accept no records`;
     const warn = (message: string): void => log.warn({ leaderless: leaderless.length, partitions: names }, message);
-    if (isClusterDown) warn(`The cluster has no controller: ${this.#whatElects(metadata)}. ${standstill}`);
-    else if (lost === undefined) warn(`${standstill}. For ${names[0]}, ${this.#whatElects(leaderless[0]!.group)}`);
+    if (isClusterDown) warn(`The cluster has no controller: ${this.#electionAdvice(metadata)}. ${standstill}`);
+    else if (lost === undefined) warn(`${standstill}. For ${names[0]}, ${this.#electionAdvice(leaderless[0]!.group)}`);
     else warn(`${standstill}. ${lost.topic}-${lost.partition} has permanently lost its majority: run flotilla recover`);
   }
 
-  #whatElects({ membership }: RaftGroup): string {
+  #electionAdvice({ membership }: RaftGroup): string {
     const { brokerId, raft } = this.#options;
     return electionAdvice(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker));
   }

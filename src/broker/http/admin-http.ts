@@ -92,7 +92,7 @@ export class AdminHttp {
         // A partition that has lost its majority does not block readiness: no restart or wait brings it back.
         lost ??= lostGroups(cluster.image);
         if (lost.has(groupId)) continue;
-        return { reason: `${what()} has no known leader: ${this.#whatElects(group)}`, leaderless: what() };
+        return { reason: `${what()} has no known leader: ${this.#electionAdvice(group)}`, leaderless: what() };
       }
       if (isVoter && !announced.inSync.includes(cluster.brokerId)) {
         return {
@@ -109,7 +109,7 @@ export class AdminHttp {
     return undefined;
   }
 
-  #whatElects({ membership }: RaftGroup): string {
+  #electionAdvice({ membership }: RaftGroup): string {
     const { cluster } = this.#options;
     const live = new Set([cluster.brokerId, ...cluster.liveBrokers()]);
     return electionAdvice(membership, (broker) => live.has(broker));

@@ -73,7 +73,7 @@ describe('refuseHttpRequest()', () => {
   });
 });
 
-describe('refuseStranger()', () => {
+describe('rejectUnauthenticated()', () => {
   const base = 'node.id=1\nlog.dirs=/data\ncontroller.quorum.voters=1@127.0.0.1:9192\n';
   const tls =
     'http.security.protocol=SSL\nssl.keystore.location=/k\nssl.truststore.location=/t\nssl.client.auth=required\n';

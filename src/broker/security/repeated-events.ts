@@ -60,10 +60,10 @@ export class RepeatedEvents {
     }
     this.#known.delete(key);
     this.#known.set(key, { reportedMs: nowMs, unreported: 0, tell: (repetitions) => tell({ ...told, repetitions }) });
-    for (const [oldest, { reportedMs: toldMs, unreported: untold, tell: tellOldest }] of this.#known) {
-      const isOver = nowMs - toldMs >= INTERVAL_MS && untold === 0;
+    for (const [oldest, { reportedMs, unreported, tell: tellOldest }] of this.#known) {
+      const isOver = nowMs - reportedMs >= INTERVAL_MS && unreported === 0;
       if (!isOver && this.#known.size <= KNOWN_MAX) break;
-      if (untold > 0) tellOldest(untold);
+      if (unreported > 0) tellOldest(unreported);
       this.#known.delete(oldest);
     }
     this.#lines.set(source, lines + 1);
