@@ -96,7 +96,7 @@ describe('findProblems()', () => {
     expect(problem).toMatchObject({
       severity: 'critical',
       remedy:
-        'Start brokers 2, 3, which do not run or cannot be reached. If their data is lost for good: flotilla recover --lost 2,3',
+        'Start brokers 2, 3, which are offline or unreachable. If their data is lost for good: flotilla recover --lost 2,3',
       command: 'flotilla recover --lost 2,3',
       partitions: ['orders-0', 'orders-1'],
     });

@@ -15,5 +15,5 @@ test.each([
   ],
 ])('finds %s', (code, [...findings]) => {
   expect(findings.map((finding) => finding.code)).toEqual([code]);
-  for (const text of Object.values(findings[0]!)) expect(text).not.toMatch(/undefined|NaN|^$/);
+  for (const text of Object.values(findings[0]!)) expect(`${text}`).not.toMatch(/undefined|NaN|^$/);
 });
