@@ -229,6 +229,9 @@ export class FolderCatalog implements Catalog {
         await this.#store.put(`${folder}/metadata/version-hint.text`, [Buffer.from(String(version))]);
         version++;
       } while ((await this.#store.sizeOf(versionKey(folder, version))) !== undefined);
+      // Hadoop's local file system leaves a checksum of the hint that it wrote, and logs an error once that is stale.
+      if (this.#store.location.startsWith('file:'))
+        await this.#store.remove([`${folder}/metadata/.version-hint.text.crc`]);
     } catch (error) {
       // The commit has succeeded, and the next one writes the hint again.
       if (!(toTableError(error) instanceof TableError)) throw error;

@@ -131,7 +131,14 @@ export function mainChange(table: LoadedTable, snapshot: Snapshot): { requiremen
     ],
     updates: [
       { action: 'add-snapshot', snapshot },
-      { action: 'set-snapshot-ref', 'ref-name': MAIN, type: 'branch', 'snapshot-id': snapshot['snapshot-id'] },
+      // The update replaces the whole ref, including its retention.
+      {
+        ...metadata.refs?.[MAIN],
+        action: 'set-snapshot-ref',
+        'ref-name': MAIN,
+        type: 'branch',
+        'snapshot-id': snapshot['snapshot-id'],
+      },
     ],
   };
 }

@@ -64,6 +64,8 @@ export class TableMaintainer {
       if (content === undefined) return;
       contents.push(content);
     }
+    // Another exporter may have added columns, which a merge with the older schema would leave out.
+    await table.refresh();
     const { content, ...facts } = await encoder.merge(table.schema, contents);
     const file = { ...facts, path: newFilePath(table.location, random) };
     try {
