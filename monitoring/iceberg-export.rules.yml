@@ -91,6 +91,21 @@ groups:
             resolves an hour after the last loss.
           runbook_url: docs/alerts/IcebergOffloadRecordsLost.md
 
+      - alert: IcebergOffloadRejects
+        expr: |
+          sum by (table) (
+            (offload_rejects_total unless offload_rejects_total offset 1h)
+              or increase(offload_rejects_total[1h])
+          ) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The Iceberg export is rejecting records
+          description: >-
+            {{ $value | printf "%.0f" }} records went to the dead-letter table of {{ $labels.table }}.
+            The alert resolves an hour after the last one.
+          runbook_url: docs/alerts/IcebergOffloadRejects.md
+
       # The limit is per broker, across all tables.
       - alert: IcebergOffloadRecordsAtRisk
         expr: |

@@ -199,6 +199,27 @@ tests:
               runbook_url: docs/alerts/IcebergOffloadRecordsLost.md
       - { alertname: IcebergOffloadRecordsLost, eval_time: 165m, exp_alerts: [] }
 
+  - name: Records were rejected, also before the first scrape of a new exporter
+    interval: 1m
+    input_series:
+      - series: 'offload_rejects_total{table="kafka.orders", instance="1"}'
+        values: '3x99 stale'
+      - series: 'offload_rejects_total{table="kafka.orders", instance="2"}'
+        values: '_x100 250x100'
+    alert_rule_test:
+      - { alertname: IcebergOffloadRejects, eval_time: 90m, exp_alerts: [] }
+      - alertname: IcebergOffloadRejects
+        eval_time: 102m
+        exp_alerts:
+          - exp_labels: { table: kafka.orders, severity: warning }
+            exp_annotations:
+              summary: The Iceberg export is rejecting records
+              description: >-
+                250 records went to the dead-letter table of kafka.orders.
+                The alert resolves an hour after the last one.
+              runbook_url: docs/alerts/IcebergOffloadRejects.md
+      - { alertname: IcebergOffloadRejects, eval_time: 165m, exp_alerts: [] }
+
   - name: Broker 1 is near its limit, with all its tables together
     interval: 1m
     input_series:

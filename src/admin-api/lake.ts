@@ -42,6 +42,16 @@ export interface Export
   extends Omit<ExportStatus, 'next'>,
     Readonly<Record<'rows' | 'bytes' | 'rejects' | 'commits' | 'lostRecords', number>> {
   readonly next: Readonly<Record<string, number>>;
+  /** The newest first. Older brokers omit them. */
+  readonly lastCommits?: readonly ExportCommit[];
+}
+
+export interface ExportCommit {
+  readonly timeMs: number;
+  readonly rows: number;
+  readonly bytes: number;
+  /** From reading its first record to the end of the commit, including retries. */
+  readonly durationMs: number;
 }
 
 /** What an exporter tells of itself, for operators and metrics. */
@@ -58,6 +68,15 @@ export interface ExportStatus {
   readonly lagMs: number;
   /** The table has everything acknowledged before this time. Undefined before the first commit. */
   readonly completeUntilMs: number | undefined;
+  // Older brokers omit the following fields.
+  /** The rows in the files of the dead-letter table. */
+  readonly deadLetters?: number;
+  /** This exporter has rejected a record within the last hour. */
+  readonly isRejecting?: boolean;
+  /** JSON fields that are not exported, because their columns were dropped. */
+  readonly omittedFields?: readonly string[];
+  /** The topic's `iceberg.mode`, if the table was created with the other one. */
+  readonly ignoredMode?: string | undefined;
 }
 
 /** Offsets by partition, or one end of all. */

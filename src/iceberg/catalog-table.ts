@@ -2,6 +2,8 @@
 import type { Environment } from '../std/environment.ts';
 import { Attempts } from './attempts.ts';
 import { type Catalog, type LoadedTable, type NewTable, type TableIdentifier, tableName } from './catalog.ts';
+import type { ColumnOrigins } from './column-origins.ts';
+import { columnOrigins, originsProperty } from './column-origins.ts';
 import type { DataFile } from './data-file.ts';
 import { writeDataManifest } from './data-manifest.ts';
 import type { Long } from './exact-json.ts';
@@ -18,7 +20,7 @@ import {
   type TimePartitioning,
 } from './partition-spec.ts';
 import { isDeletedFrom, planReplacements, replaceFiles, replacementCounts } from './rewrite-files.ts';
-import { exportedSchema, incompatibilityOf, withColumns } from './schema-changes.ts';
+import { exportedSchema, incompatibilityOf, keepsColumns, withColumns } from './schema-changes.ts';
 import { mainChange, manifestsOf, type NewManifest, type SnapshotContent, writeSnapshot } from './snapshot-writer.ts';
 import type { Requirement, Update } from './table-change.ts';
 import { TableError } from './table-error.ts';
@@ -137,6 +139,10 @@ export class CatalogTable implements ExportTable {
     return exportedSchema(this.#table.metadata, this.#options.columns);
   }
 
+  get origins(): ColumnOrigins {
+    return columnOrigins(this.#table.metadata);
+  }
+
   get watermark(): Watermark | undefined {
     return this.#position.watermark;
   }
@@ -154,13 +160,18 @@ export class CatalogTable implements ExportTable {
     return this.#inTurn((attempts) => this.#append(request, attempts));
   }
 
-  changeColumns(columns: readonly NewColumn[]): Promise<void> {
+  changeColumns(columns: readonly NewColumn[], basis?: TableSchema): Promise<void> {
     return this.#inTurn(async (attempts) => {
       for (;;) {
         const { metadata } = await this.#reload(attempts);
         const schema = currentSchema(metadata);
+        if (basis !== undefined && basis['schema-id'] !== schema['schema-id']) return this.#adopt(attempts);
         const changed = withColumns({ schema, lastColumnId: metadata['last-column-id'] }, columns);
         if (changed === undefined) return this.#adopt(attempts);
+        const fields = new Map(columns.map(({ name, field }) => [name, field]));
+        const added = changed.schema.fields
+          .slice(schema.fields.length)
+          .map(({ id, name }) => ({ id, name, field: fields.get(name) }));
         const assertions = [
           { type: 'assert-current-schema-id', 'current-schema-id': metadata['current-schema-id'] },
           { type: 'assert-last-assigned-field-id', 'last-assigned-field-id': metadata['last-column-id'] },
@@ -168,6 +179,7 @@ export class CatalogTable implements ExportTable {
         await this.#change(attempts, assertions, [
           { action: 'add-schema', schema: changed.schema, 'last-column-id': changed.lastColumnId },
           { action: 'set-current-schema', 'schema-id': -1 },
+          { action: 'set-properties', updates: originsProperty(metadata, added) },
         ]);
       }
     });
@@ -211,6 +223,7 @@ export class CatalogTable implements ExportTable {
     const spec = await this.#ownSpec(attempts);
     // Reading the history or adding the spec loads a newer state, which must pass all checks again.
     if (hasMoved() || this.#table !== table) return 'again';
+    if (!this.#hasColumnsFor(attempted)) return 'overtaken';
     const before = await manifestsOf(table);
     if (before === undefined) {
       await this.#reloadOther(table, attempts);
@@ -230,6 +243,7 @@ export class CatalogTable implements ExportTable {
     const snapshot = await writeSnapshot(table, content, this.#machine);
     const { requirements, updates } = mainChange(table, snapshot);
     const tagged = refIdOf(table.metadata, place.tag) ?? null;
+    requirements.push({ type: 'assert-current-schema-id', 'current-schema-id': table.metadata['current-schema-id'] });
     attempted.ids.add(id);
     const outcome = await this.#catalog.commit(table, {
       requirements: [...requirements, { type: 'assert-ref-snapshot-id', ref: place.tag, 'snapshot-id': tagged }],
@@ -246,6 +260,16 @@ export class CatalogTable implements ExportTable {
     // The earlier attempts were rejected. Had one committed, this one would have conflicted.
     if (attempted.isCertain) void table.files.remove(attempted.lists).catch(() => {});
     return 'appended';
+  }
+
+  /** Readers would not see values that are written under the id of a dropped column. */
+  #hasColumnsFor({ request, isCertain, ids, lists }: Attempted): boolean {
+    const { schema } = this;
+    const earlier = new Set(request.files.flatMap(({ writtenFor }) => writtenFor ?? []));
+    if ([...earlier].every((each) => keepsColumns(schema, each))) return true;
+    if (isCertain && lists.length === ids.size) return false;
+    // The files must stay: catalogs reuse the id of an equal schema, so a delayed attempt could still commit.
+    throw new TableError('unavailable', `The columns of table ${tableName(this.#options)} changed during a commit`);
   }
 
   /** Undefined if another writer has changed one of the files. */

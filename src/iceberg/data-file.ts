@@ -1,3 +1,5 @@
+import type { TableSchema } from './table-schema.ts';
+
 /** A manifest's description of one Parquet file. */
 export interface DataFile {
   /** The full URI. */
@@ -8,6 +10,8 @@ export interface DataFile {
   readonly partition: readonly (number | string | null)[];
   /** By the field id of each leaf column. */
   readonly columns: ReadonlyMap<number, ColumnMetrics>;
+  /** For a new file. It is appended only while the table still has all these columns. */
+  readonly writtenFor?: TableSchema;
   /** Where row groups begin. */
   readonly splitOffsets: readonly number[];
 }

@@ -4,6 +4,8 @@
  * The watermark is in the snapshot that adds the rows, so both commit together. A tag keeps that snapshot from
  * expiring. Every append asserts the tag, so only one of two concurrent exporters can commit.
  */
+
+import type { ColumnOrigins } from './column-origins.ts';
 import type { DataFile } from './data-file.ts';
 import type { Long } from './exact-json.ts';
 import type { FileRewrite, FinishedRewrite, RewriteLimits } from './rewrite-files.ts';
@@ -19,6 +21,8 @@ export type Watermark = ReadonlyMap<string, string>;
 export interface NewColumn {
   readonly name: string;
   readonly type: 'boolean' | 'long' | 'double' | 'string';
+  /** The field that it is for, if that has another name. */
+  readonly field?: string;
 }
 
 /** A data file from which rows are to be removed. */
@@ -41,9 +45,9 @@ export interface AppendRequest {
 }
 
 /**
- * `overtaken`: nothing was committed, because another writer moved the watermark or deleted one of the files. Resume
- * from the current watermark. The files may be deleted, unless they were also passed to an earlier append that threw,
- * because that one may have committed since.
+ * `overtaken`: nothing was committed, because another writer moved the watermark, deleted one of the files, or dropped
+ * or renamed one of their columns. Resume from the current watermark. The files may be deleted, unless they were also
+ * passed to an earlier append that threw, because that one may have committed since.
  */
 export type AppendOutcome = 'appended' | 'overtaken';
 
@@ -54,14 +58,18 @@ export interface ExportTable {
   readonly files: TableFiles;
   /** Uses the column names that the table was opened with, even for columns renamed since. */
   readonly schema: TableSchema;
+  readonly origins: ColumnOrigins;
   /** Undefined before the first append. */
   readonly watermark: Watermark | undefined;
   /** Reloads the table. An append that threw may still commit afterwards, and then overtakes the next one. */
   refresh(): Promise<void>;
   /** Rejects with a {@link TableError} if the outcome is unknown. Check the watermark after a refresh then. */
   append(request: AppendRequest): Promise<AppendOutcome>;
-  /** Adds missing columns as optional, widens types, and refreshes the table. */
-  changeColumns(columns: readonly NewColumn[]): Promise<void>;
+  /**
+   * Adds missing columns as optional, widens types, and refreshes the table. If the changes were planned for `basis`
+   * and the schema is another one by now, it only refreshes.
+   */
+  changeColumns(columns: readonly NewColumn[], basis?: TableSchema): Promise<void>;
 }
 
 /** Maintenance may run concurrently with exports, on any broker. */

@@ -59,6 +59,12 @@ export function exportedSchema(metadata: TableMetadata, columns: readonly Field[
   return { ...schema, fields: schema.fields.map((field) => ({ ...field, name: names.get(field.id)! })) };
 }
 
+/** Whether `current` has every column of `earlier`, under the same id and name. */
+export function keepsColumns(current: TableSchema, earlier: TableSchema): boolean {
+  const names = new Map(current.fields.map(({ id, name }) => [id, name]));
+  return earlier.fields.every(({ id, name }) => names.get(id) === name);
+}
+
 /** Why records with `columns` cannot be written to the table, or undefined if they can. */
 export function incompatibilityOf(schema: StructType, columns: readonly Field[]): string | undefined {
   const known = new Map(columns.map((column) => [column.name, column]));

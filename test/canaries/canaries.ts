@@ -752,6 +752,22 @@ export const CANARIES: readonly Canary[] = [
     replace: '!this.#table;',
   },
   {
+    name: 'json-number-rounded',
+    bug: 'A number with more digits than a double keeps is rounded without a trace',
+    harness: 'lake',
+    file: 'src/modules/lake/export/encoding/staged-values.ts',
+    find: 'this.#set(index, Write.double, number, isExact)',
+    replace: 'this.#set(index, Write.double, number)',
+  },
+  {
+    name: 'json-misfit-left-out',
+    bug: 'A value of another type than its column is in neither the row nor the dead-letter table',
+    harness: 'lake',
+    file: 'src/modules/lake/export/encoding/json-columns.ts',
+    find: 'return isFraction && this.#inferred.addSibling(route);',
+    replace: 'return !isFraction || this.#inferred.addSibling(route);',
+  },
+  {
     name: 'files-of-unknown-commit-deleted',
     bug: 'The files of an append with an unknown outcome are deleted, although the table has them (iceberg 2317)',
     harness: 'lake',

@@ -91,12 +91,19 @@ test("operators can see a table's progress, verify it against its topic, and rew
   await flotilla('pause', 'orders');
   await until(async () => (await status()).state === 'paused');
   await expect(flotilla('trigger', 'orders')).rejects.toThrow('paused. To resume it: flotilla lake resume orders');
+  const before = new Date().toISOString();
   await send('orders', 1000, 5);
   await flotilla('resume', 'orders');
   await until(async () => (await table('orders')).size === 1005);
+  await until(async () => (await status()).lagRecords === 0);
+  const [{ lastCommits }] = (await flotilla('status', 'orders')) as [{ lastCommits: object[] }];
+  expect(lastCommits[0]).toMatchObject({ rows: 5 });
+  expect(await flotilla('rewind', 'orders', '--to', before)).toMatchObject({ repeated: 5, skipped: 0, to: { 0: 50 } });
+  expect(await flotilla('rewind', 'orders', '--to', '1h')).toMatchObject({ repeated: 1005 });
   await expect(flotilla('verify', 'no-such-topic')).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION');
   await expect(flotilla('pause', 'no-such-topic')).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION');
   await admin.createTopics({ topics: [{ topic: 'plain' }] });
+  await expect(flotilla('status', 'plain')).rejects.toThrow('iceberg.enable=true');
   await expect(flotilla('pause', 'plain')).rejects.toThrow('flotilla topics alter plain iceberg.enable=true');
 });
 
@@ -114,6 +121,7 @@ test('a table keeps the mode that it was created with', async () => {
   await cluster.untilReady(leader);
   await send('orders', 1005, 5);
   await until(async () => (await table('orders')).size === 1010);
+  expect(await status()).toMatchObject({ ignoredMode: 'json' });
 });
 
 test('the export cannot be enabled without a warehouse', async () => {

@@ -32,6 +32,6 @@ function trigger(exporter: TableExporter): object {
 
 function describeExport({ status, counters }: Pick<TableExporter, 'status' | 'counters'>): Export {
   const { next, ...rest } = status;
-  const { rows, bytes, rejects, commits, lostRecords } = counters;
-  return { ...rest, next: Object.fromEntries(next), rows, bytes, rejects, commits, lostRecords };
+  const { rows, bytes, rejects, commits, lostRecords, lastCommits } = counters;
+  return { ...rest, next: Object.fromEntries(next), rows, bytes, rejects, commits, lostRecords, lastCommits };
 }

@@ -3,6 +3,10 @@ import { lakeFindings } from './lake-findings.ts';
 
 test.each([
   ['export-failing', lakeFindings([{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } } as never])],
+  [
+    'export-rejects',
+    lakeFindings([{ table: 'kafka.orders', status: { topic: 'orders', isRejecting: true } } as never]),
+  ],
   ['tables-late', lakeFindings([{ table: 'kafka.orders', status: { lagMs: 3_600_000 } } as never])],
 ])('finds %s', (code, [...findings]) => {
   expect(findings.map((finding) => finding.code)).toEqual([code]);

@@ -1,6 +1,7 @@
 import type { Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import type { TableExport } from './exported-tables.ts';
 
@@ -17,6 +18,17 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
       cause: `${table}: ${status.problem}`,
       consequence: 'The tables get no new rows. Retention and compaction wait for the export, so disks fill up',
       ...advise('Fix the cause, and the export resumes. To see it for each table', 'flotilla lake status'),
+    };
+  }
+  const rejecting = exports.filter(({ status }) => status.isRejecting);
+  if (rejecting.length > 0) {
+    yield {
+      code: 'export-rejects',
+      severity: 'warning',
+      problem: `The export to ${counted(rejecting.length, 'table')} rejected records in the last hour: ${named(rejecting.map(({ table }) => table))}`,
+      cause: 'The records are not valid JSON, cannot be decoded, or do not fit a table without _kafka_rest',
+      consequence: 'They are kept in the dead-letter table, but queries of the main table do not see them',
+      ...advise('See the reasons', flotillaCommand('lake', 'rejects', { operand: rejecting[0]!.status.topic })),
     };
   }
   const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);

@@ -6,6 +6,7 @@ import { currentSchema } from '../../../src/iceberg/table-metadata.ts';
 import type { Field } from '../../../src/iceberg/table-schema.ts';
 import { lakeApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { REST } from '../../../src/modules/lake/export/encoding/json-layout.ts';
 import { identifierOf } from './lake-plan.ts';
 import { MIXED_FIELD } from './record-value.ts';
 import { RoutedConnection, type VirtualClient } from './virtual-client.ts';
@@ -50,7 +51,7 @@ export class LakeOperator {
     return partitions;
   }
 
-  /** Renames the numeric column and adds a string column, so that every value of the mixed field fits. */
+  /** Renames the numeric column and adds a string column, and adds `_kafka_rest` so that every value fits. */
   async fixColumn(topic: string): Promise<void> {
     const table = await this.#catalog.load(identifierOf(topic), 'refs');
     if (table === undefined) return;
@@ -60,7 +61,8 @@ export class LakeOperator {
     if (!schema.fields.some(isNumber)) return;
     const id = metadata['last-column-id'] + 1;
     const fields = schema.fields.map((field) => (isNumber(field) ? { ...field, name: FORMER_MIXED_FIELD } : field));
-    const changed = [...fields, { id, name: MIXED_FIELD, required: false, type: 'string' } as const];
+    const added = [MIXED_FIELD, REST.name].filter((name) => !fields.some((field) => field.name === name));
+    const changed = [...fields, ...added.map((name, at) => ({ id: id + at, name, required: false, type: 'string' }))];
     await this.#catalog.commit(table, {
       requirements: [
         { type: 'assert-table-uuid', uuid: metadata['table-uuid'] },
@@ -68,7 +70,7 @@ export class LakeOperator {
         { type: 'assert-last-assigned-field-id', 'last-assigned-field-id': metadata['last-column-id'] },
       ],
       updates: [
-        { action: 'add-schema', schema: { ...schema, fields: changed }, 'last-column-id': id },
+        { action: 'add-schema', schema: { ...schema, fields: changed }, 'last-column-id': id + added.length - 1 },
         { action: 'set-current-schema', 'schema-id': -1 },
       ],
     });

@@ -1,6 +1,8 @@
 /** Checks that each exported record is in its table once and unchanged, unless the table reports it as lost. */
 import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import type { ColumnOrigin } from '../../../src/iceberg/column-origins.ts';
+import { ORIGINS_PROPERTY } from '../../../src/iceberg/column-origins.ts';
 import { currentSchema, type TableMetadata } from '../../../src/iceberg/table-metadata.ts';
 import type { LogRecord } from '../../../src/kafka-protocol/records.ts';
 import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
@@ -11,9 +13,12 @@ import { ownFiles } from '../../support/own-files.ts';
 import { Violation } from '../raft-oracle.ts';
 import { AppliedRecords } from './applied-records.ts';
 import type { Coverage } from './coverage.ts';
+import { FORMER_MIXED_FIELD } from './lake-operator.ts';
+import type { LakePlan } from './lake-plan.ts';
 import { identifierOf, rejectsOf } from './lake-plan.ts';
-import { fieldsOf, MIXED_FIELD } from './record-value.ts';
+import { fieldsOf, hasChangingField, MIXED_FIELD } from './record-value.ts';
 import type { SimulatedLake } from './simulated-lake.ts';
+import type { FieldOf } from './table-rows.ts';
 import { isSameRecord, placeOf } from './table-rows.ts';
 import { WatchedTable } from './watched-table.ts';
 
@@ -143,10 +148,11 @@ export class LakeOracle {
     // Put the current incarnation first, so that a row that matches two counts for it.
     lives.sort((some, other) => Number(other.topicId === topicId) - Number(some.topicId === topicId));
     const { mode } = this.#lake.plan;
-    for await (const row of this.#rowsOf(name, mode)) find(lives, row, { table: name, mode });
+    const fieldOf = await this.#fieldsIn(name);
+    for await (const row of this.#rowsOf(name, mode)) find(lives, row, { table: name, mode, fieldOf });
     for await (const row of this.#rowsOf(rejectsOf(name), 'raw')) {
-      const record = find(lives, row, { table: rejectsOf(name), mode: 'raw' });
-      if (mayBeRejected(record, mode) && !(areReplayed && fieldsOf(record.value) !== undefined)) continue;
+      const record = find(lives, row, { table: rejectsOf(name), mode: 'raw', fieldOf });
+      if (mayBeRejected(record, this.#lake.plan) && !(areReplayed && fieldsOf(record.value) !== undefined)) continue;
       throw new Violation(
         `Table ${name} refuses what fits: ${Buffer.from(record.value ?? [])
           .toString()
@@ -159,6 +165,13 @@ export class LakeOracle {
       if (isCurrent && !mayLose(name)) checkNothingLost(name, life, watermark);
       checkFound(name, life, { watermark, isCurrent });
     }
+  }
+
+  async #fieldsIn(table: string): Promise<FieldOf> {
+    const loaded = await this.#lake.tables.direct().load(identifierOf(table), 'refs');
+    const origins = JSON.parse(loaded?.metadata.properties?.[ORIGINS_PROPERTY] ?? '[]') as ColumnOrigin[];
+    const fields = new Map(origins.map(({ name, field }) => [name, field])).set(FORMER_MIXED_FIELD, MIXED_FIELD);
+    return (column) => fields.get(column) ?? column;
   }
 
   /** All files must have the columns of the table, so that readers find them. */
@@ -203,12 +216,12 @@ function checkColumns(
 function find(
   lives: readonly Life[],
   row: Row,
-  { table, mode }: { readonly table: string; readonly mode: TableMode },
+  { table, mode, fieldOf }: { readonly fieldOf: FieldOf; readonly table: string; readonly mode: TableMode },
 ): LogRecord {
   const { partition: at, offset } = placeOf(row, mode);
   const same = lives
     .flatMap(({ partitions }) => partitions[at] ?? [])
-    .filter(({ records }) => records.has(offset) && isSameRecord(records.get(offset)!, row, mode));
+    .filter(({ records }) => records.has(offset) && isSameRecord(records.get(offset)!, row, mode, fieldOf));
   const partition = same.find(({ found }) => !found.has(offset));
   if (partition === undefined) {
     const what = same.length > 0 ? 'twice' : 'with another record than the topic';
@@ -218,10 +231,13 @@ function find(
   return partition.records.get(offset)!;
 }
 
-/** The value is not an object, or a field's type differs from its column's. */
-function mayBeRejected({ value }: LogRecord, mode: TableMode): boolean {
+/** The value is not JSON, or it may not fit a table without `_kafka_rest`. */
+function mayBeRejected({ value }: LogRecord, { mode, endsReplayed }: LakePlan): boolean {
   const fields = fieldsOf(value);
-  return mode === 'json' && (fields === undefined || typeof fields[MIXED_FIELD] === 'string');
+  return (
+    mode === 'json' &&
+    (fields === undefined || (endsReplayed && (typeof fields[MIXED_FIELD] === 'string' || hasChangingField(fields))))
+  );
 }
 
 function checkNothingLost(name: string, { partitions }: Life, watermark: ExportWatermark | undefined): void {

@@ -51,7 +51,7 @@ export interface LakePlan {
   readonly faultEveryMs: number;
   /** The tables exist before the topics, with other column ids than brokers would assign. */
   readonly hasOlderTables: boolean;
-  /** The run ends with a replay of the dead letters. */
+  /** The tables start without `_kafka_rest`, and the run ends with a replay of the dead letters. */
   readonly endsReplayed: boolean;
   /** The run ends with brokers verifying their tables. */
   readonly endsVerified: boolean;

@@ -1,7 +1,10 @@
 /** The bucket and optional catalog that simulated brokers export to. */
+
+import { ORIGINS_PROPERTY } from '../../../src/iceberg/column-origins.ts';
 import type { Field } from '../../../src/iceberg/table-schema.ts';
 import { initialColumns } from '../../../src/modules/lake/export/encoding/initial-columns.ts';
 import { InlineEncoder } from '../../../src/modules/lake/export/encoding/inline-encoder.ts';
+import { REST } from '../../../src/modules/lake/export/encoding/json-layout.ts';
 import type { Lake } from '../../../src/modules/lake/export/lake.ts';
 import { createTopicExports, type TopicExportsOptions } from '../../../src/modules/lake/topic-exports.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -46,7 +49,7 @@ export class SimulatedLake {
 
   /** Before any broker runs. */
   async prepare(topics: readonly string[]): Promise<void> {
-    const { mode, hasOlderTables } = this.plan;
+    const { mode, hasOlderTables, endsReplayed } = this.plan;
     if (!hasOlderTables) return;
     const own = initialColumns(mode);
     const fields = withOtherIds(mode === 'raw' ? own : [...own, { ...MIXED_COLUMN, id: MIXED_COLUMN_ID }]) as Field[];
@@ -55,7 +58,12 @@ export class SimulatedLake {
         .direct()
         .create(
           { namespace: [WAREHOUSE.namespace], name },
-          { schema: { type: 'struct', fields }, partitionFields: [], properties: {}, location: undefined },
+          {
+            schema: { type: 'struct', fields },
+            partitionFields: [],
+            properties: endsReplayed ? WITHOUT_REST : {},
+            location: undefined,
+          },
         );
     }
   }
@@ -64,6 +72,8 @@ export class SimulatedLake {
 /** Some values do not fit it. */
 const MIXED_COLUMN = { name: MIXED_FIELD, required: false, type: 'long' } as const;
 const MIXED_COLUMN_ID = 100;
+/** As if `_kafka_rest` had been dropped, so that values that do not fit are rejected and can be replayed. */
+const WITHOUT_REST = { [ORIGINS_PROPERTY]: JSON.stringify([{ id: 9_999, name: REST.name }]) };
 
 /** Changes the ids of all columns, lists and nested fields. */
 function withOtherIds(value: unknown): unknown {

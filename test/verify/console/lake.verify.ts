@@ -35,18 +35,18 @@ it('starts an export by keyboard, lists dead-letter records by reason, replays t
   await press('Start the export');
   await sees(page, /1 topic is exported[\s\S]*\d\d:\d\d:\d\d/);
 
-  await write('orders.placed', '{"total":"1,940.00"}', '{"total":"<b>7</b>"}', 'no JSON');
+  await write('orders.placed', '{"total":1,940.00}', '{"total":<b>7</b>}', '{"total":');
   await create('audit.log', { 'remote.storage.enable': true, 'segment.bytes': 2 ** 20, 'local.retention.ms': 1 });
   await write('audit.log', ...new Array<string>(8).fill('x'.repeat(600_000)));
   await sees(page, /3 records rejected\s+[\d.]+ MB in the object store/);
   await lookOver(page, 'lake-rejects');
-  expect(await stage.flotilla('lake', 'rejects', 'orders.placed')).toMatch(/2 +0@1 +total is .*, the column is long/);
+  expect(await stage.flotilla('lake', 'rejects', 'orders.placed')).toMatch(/2 +0@1 +The value is not JSON from byte/);
   await press('Try again');
   await sees(page, /0 records of\s+orders.placed\s+added to the table, 3 still rejected/);
   await press('Pause');
   await press('Resume');
   await sees(page, 'has resumed');
-  await page.getByRole('link', { name: 'the column is long' }).press('Enter');
+  await page.getByRole('link', { name: 'not JSON from byte' }).press('Enter');
   await sees(page, '1,940.00');
 });
 

@@ -1,5 +1,8 @@
 /** Turns record batches into Parquet files. Brokers do that in a worker thread, to keep the event loop free. */
+
+import type { ColumnOrigins } from '../../../iceberg/column-origins.ts';
 import type { DataFile } from '../../../iceberg/data-file.ts';
+import type { NewColumn } from '../../../iceberg/export-table.ts';
 import type { TableSchema } from '../../../iceberg/table-schema.ts';
 
 export type TableMode = 'raw' | 'json';
@@ -24,6 +27,7 @@ export interface RecordSlice {
 export interface EncodeTask {
   readonly mode: TableMode;
   readonly schema: TableSchema;
+  readonly origins?: ColumnOrigins;
   readonly partitionSpec: PartitionSpec;
   readonly slices: readonly RecordSlice[];
   /** Fingerprints of records already in the dead-letter table. They are skipped even if they fit the schema now. */
@@ -52,15 +56,9 @@ export interface Reject {
   readonly value: Uint8Array | null;
 }
 
-/** A column to add or widen. A string column accepts any value, and stores non-strings as JSON text. */
-export interface ColumnChange {
-  readonly name: string;
-  readonly type: 'boolean' | 'long' | 'double' | 'string';
-}
-
 export type EncodeResult =
   /** Nothing was written. Change the schema, then retry the task. */
-  | { readonly kind: 'schema'; readonly changes: readonly ColumnChange[] }
+  | { readonly kind: 'schema'; readonly changes: readonly NewColumn[] }
   /**
    * Nothing was written, because the task needs too many files (1,000, fewer with many columns) or has too many
    * rejects. Retry with fewer offsets. A single record is never too large.

@@ -22,6 +22,7 @@ import type { PartitionPosition, RecordSource, TopicCursor } from './topic-curso
 const TASK_BYTES = 16 * 1024 * 1024;
 /** During a backlog, files are appended at this total size or after the commit interval. */
 const APPEND_BYTES = 128 * 1024 * 1024;
+const LAST_COMMITS_MAX = 10;
 
 export interface Moment {
   readonly wallMs: number;
@@ -67,6 +68,8 @@ export class ExportRun {
   #files: DataFile[] = [];
   #completeUntil: Moment;
   #appendedMs: number;
+  /** When reading began for the next append. */
+  #readMs = 0;
   /** An append with an unknown outcome. It is resolved before anything else is done. */
   #append: Append | undefined;
 
@@ -109,6 +112,7 @@ export class ExportRun {
     this.#checkEnds(positions, this.#cursor);
     // Before the cursor is copied, or a failed cycle would count these records again.
     counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.pending.certain);
+    if (this.#files.length === 0) this.#readMs = clock.monotonicMs();
     const cursor = this.#cursor.copy();
     const slices = await cursor.take(source, positions, TASK_BYTES);
     const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)?.epoch ?? 0);
@@ -230,10 +234,17 @@ export class ExportRun {
     this.#committed = append.committed;
     this.#watermark = append.becomes;
     counters.commits++;
-    for (const { recordCount, sizeBytes } of append.files) {
-      counters.rows += recordCount;
-      counters.bytes += sizeBytes;
-    }
+    const rows = append.files.reduce((sum, { recordCount }) => sum + recordCount, 0);
+    const bytes = append.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    counters.rows += rows;
+    counters.bytes += bytes;
+    const commit = {
+      timeMs: Math.round(clock.wallMs()),
+      rows,
+      bytes,
+      durationMs: Math.round(this.#appendedMs - this.#readMs),
+    };
+    counters.lastCommits = [commit, ...counters.lastCommits].slice(0, LAST_COMMITS_MAX);
     await source.noteExported(append.committed.next);
     return 'appended';
   }

@@ -1,3 +1,4 @@
+import type { ExportCommit } from '../../../admin-api/lake.ts';
 import { Histogram } from '../../../std/histogram.ts';
 
 export const ERROR_TYPES = [
@@ -25,6 +26,7 @@ export interface ExportCounters {
   /** Includes failed commits. */
   readonly commitSeconds: Histogram;
   commits: number;
+  lastCommits: readonly ExportCommit[];
   rows: number;
   bytes: number;
   rejects: number;
@@ -43,6 +45,7 @@ export function newCounters(): ExportCounters {
     cycleSeconds: new Histogram(DURATION_BOUNDS_SECONDS),
     commitSeconds: new Histogram(DURATION_BOUNDS_SECONDS),
     commits: 0,
+    lastCommits: [],
     rows: 0,
     bytes: 0,
     rejects: 0,

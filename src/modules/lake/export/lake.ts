@@ -119,7 +119,7 @@ export class Lake {
       ownership,
       source: source(topic),
       partitionCount: () => running.topic.partitionCount,
-      settings: () => ({ ...running.topic.settings, ...running.form }),
+      settings: () => settingsOf(running),
       openTable: (kind) => this.#openTable(running, kind),
       readFiles: (kind) => liveFiles(catalog, this.#identifierOf(topic, kind), environment),
       openSuperseded: (kind, columns) => this.#openSuperseded(this.#identifierOf(topic, kind), columns),
@@ -198,6 +198,10 @@ export class Lake {
     );
     return { table, maintenance };
   }
+}
+
+function settingsOf({ topic: { settings }, form = settings }: RunningExport): ExportSettings {
+  return { ...settings, ...form, ignoredMode: form.mode === settings.mode ? undefined : settings.mode };
 }
 
 function hasColumnsOf(mode: TableMode, { fields }: TableSchema): boolean {

@@ -9,6 +9,7 @@ import { CatalogMaintenance } from '../../../iceberg/catalog-maintenance.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
 import { FolderCatalog } from '../../../iceberg/folder-catalog.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
+import type { Field } from '../../../iceberg/table-schema.ts';
 import { RecordBatch, writeBatchHeader } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { Row } from '../../../parquet/parquet-reader.ts';
@@ -27,6 +28,8 @@ import type { ExportSettings, TableKind, TableOwnership } from './topic-tables.t
 const DAY_MS = 86_400_000;
 const IDENTIFIER = { namespace: ['kafka'], name: 'orders' };
 const REJECTS = { namespace: ['kafka'], name: 'orders__rejects' };
+/** A table whose `_kafka_rest` was dropped rejects values that do not fit. */
+const STRICT = { 'flotilla-columns': '[{"id":999,"name":"_kafka_rest"}]' };
 
 function supersededOf(kind: TableKind): TableIdentifier {
   const { namespace, name } = kind === 'rejects' ? REJECTS : IDENTIFIER;
@@ -142,6 +145,8 @@ let bucket: SimulatedBucket;
 let random: SeededRandom;
 let topic: Topic;
 let settings: ExportSettings;
+/** For a new table. */
+let properties: Record<string, string>;
 let predecessor: ReturnType<TableOwnership['predecessor']>;
 let exporters: TableExporter[];
 let machines: SimulatedMachineTime[];
@@ -154,6 +159,7 @@ beforeEach(() => {
   random = new SeededRandom(1);
   topic = new Topic(3);
   settings = { mode: 'raw', partitionSpec: 'day', commitIntervalMs: 10_000, isPaused: false };
+  properties = {};
   exporters = [];
   machines = [];
   predecessor = undefined;
@@ -184,7 +190,7 @@ function start(clusterId = 'cluster'): TableExporter {
           ...identifier,
           columns: isRejects ? rejectsColumns() : initialColumns(mode),
           partitioning: isRejects ? undefined : { transform: 'day', column: `${columnPrefix(mode)}timestamp` },
-          properties: {},
+          properties: isRejects ? {} : properties,
           watermark,
           timeoutMs: 20_000,
         },
@@ -248,17 +254,29 @@ async function offsets(): Promise<number[][]> {
 }
 
 /** Renames as another engine would. New records then get a new column with the old name. */
-async function renameColumn(from: string, to: string): Promise<void> {
+function renameColumn(from: string, to: string): Promise<void> {
+  return alterTable((fields) => fields.map((field) => (field.name === from ? { ...field, name: to } : field)));
+}
+
+function dropColumn(name: string): Promise<void> {
+  return alterTable((fields) => fields.filter((field) => field.name !== name));
+}
+
+async function alterTable(alter: (fields: readonly Field[]) => Field[]): Promise<void> {
   const environment = { clock: time.machine(), random: random.fork() };
   const catalog = new FolderCatalog({ store: bucket.connect(), warehouse: 'lake', environment });
   const table = (await time.settle(catalog.load(IDENTIFIER)))!;
   const schema = currentSchema(table.metadata);
-  const fields = schema.fields.map((field) => (field.name === from ? { ...field, name: to } : field));
+  const fields = alter(schema.fields);
   const outcome = await time.settle(
     catalog.commit(table, {
       requirements: [],
       updates: [
-        { action: 'add-schema', schema: { ...schema, fields }, 'last-column-id': table.metadata['last-column-id'] },
+        {
+          action: 'add-schema',
+          schema: { ...schema, fields },
+          'last-column-id': Math.max(...fields.map(({ id }) => id)),
+        },
         { action: 'set-current-schema', 'schema-id': -1 },
       ],
     }),
@@ -451,6 +469,7 @@ describe('TableExporter', () => {
     topic.write(0, 1);
     start();
     await time.runFor(5_000);
+    await dropColumn('_kafka_rest');
     await underFaults(25);
     const rows = (await rowsOf(IDENTIFIER)).map((row) => `${row._kafka_partition}/${row._kafka_offset} ${row.n}`);
     const rejects = (await rowsOf(REJECTS)).map((row) => `${row.partition}/${row.offset} ${text(row.reason)}`);
@@ -460,14 +479,88 @@ describe('TableExporter', () => {
     expect([...rows, ...rejects].sort()).toEqual(expected.sort());
   });
 
+  it('encodes records again if another engine replaced or dropped a column since the last commit', async () => {
+    settings = { ...settings, mode: 'json' };
+    topic.valueAt = (_, offset) => `{"amount":${offset},"email":"a"}`;
+    topic.write(0, 1);
+    const exporter = start();
+    await time.runFor(5_000);
+    await dropColumn('email');
+    await alterTable((fields) =>
+      fields.map((each) => (each.name === 'amount' ? { ...each, id: 99, type: 'string' } : each)),
+    );
+    topic.write(0, 1);
+    await time.runFor(25_000);
+    const row = (await rowsOf(IDENTIFIER)).find(({ _kafka_offset }) => _kafka_offset === 1)!;
+    expect([row.amount, row.email, exporter.status.omittedFields]).toEqual([Buffer.from('1'), undefined, ['email']]);
+  });
+
+  it('keeps the columns that another exporter added when a deposed one merges files', async () => {
+    settings = { ...settings, mode: 'json' };
+    topic.valueAt = (_, offset) => `{"f${offset}":1}`;
+    topic.write(0, 1);
+    start();
+    await time.runFor(5_000);
+    // The first exporter sees no further records, as on a broker that is cut off.
+    const { valueAt } = topic;
+    topic = Object.assign(new Topic(3), { valueAt });
+    const next = start();
+    topic.write(0, 1);
+    for (let commit = 0; commit < 10; commit++) {
+      topic.write(0, 1);
+      await time.runFor(11_000);
+    }
+    next.stop();
+    await time.runFor(3_700_000);
+    const rows = await rowsOf(IDENTIFIER);
+    expect([fileCount, rows.map((row) => row[`f${row._kafka_offset}`])]).toEqual([1, Array(11).fill(1)]);
+  });
+
+  it('reports its dead letters, also after a restart, and that it is rejecting for an hour', async () => {
+    settings = { ...settings, mode: 'json' };
+    topic.write(0, 3);
+    const first = start();
+    await time.runFor(5_000);
+    expect(first.status).toMatchObject({ deadLetters: 3, isRejecting: true });
+    await time.runFor(3_600_000);
+    expect(first.status).toMatchObject({ deadLetters: 3, isRejecting: false });
+    first.stop();
+    topic.write(0, 2);
+    const second = start();
+    await time.runFor(5_000);
+    expect(second.status).toMatchObject({ deadLetters: 5, isRejecting: true });
+  });
+
+  it("keeps the retention of the table's main branch", async () => {
+    topic.write(0, 1);
+    start();
+    await time.runFor(5_000);
+    const environment = { clock: time.machine(), random: random.fork() };
+    const catalog = new FolderCatalog({ store: bucket.connect(), warehouse: 'lake', environment });
+    const table = (await time.settle(catalog.load(IDENTIFIER)))!;
+    const retention = { 'max-snapshot-age-ms': 30 * DAY_MS, 'min-snapshots-to-keep': 1_000 };
+    const update = {
+      ...table.metadata.refs!.main!,
+      ...retention,
+      action: 'set-snapshot-ref',
+      'ref-name': 'main',
+    } as const;
+    await time.settle(catalog.commit(table, { requirements: [], updates: [update] }));
+    topic.write(0, 1);
+    await time.runFor(15_000);
+    expect(await offsets()).toEqual([[0, 1], [], []]);
+    expect((await time.settle(catalog.load(IDENTIFIER)))!.metadata.refs!.main).toMatchObject(retention);
+  });
+
   it('replays each reject once after the cause is fixed, even if interrupted', async () => {
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset % 4 === 3 ? `{"n":{"x":${offset}}}` : `{"n":${offset}}`);
     topic.write(0, 3);
     start();
     await time.runFor(15_000);
+    await dropColumn('_kafka_rest');
     for (let partition = 0; partition < 3; partition++) topic.write(partition, 20);
-    await time.runFor(15_000);
+    await time.runFor(25_000);
     const total = topic.partitions.reduce((sum, { end }) => sum + end, 0);
     const counts = async () => [(await rowsOf(IDENTIFIER)).length, (await rowsOf(REJECTS)).length];
     const [fitting, rejected] = await counts();
@@ -555,6 +648,7 @@ describe('TableExporter', () => {
   });
 
   it('does not replay rejects beyond the watermark, which the next exporter would duplicate', async () => {
+    properties = STRICT;
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset % 2 === 1 ? `{"n":{"x":${offset}}}` : `{"${offset === 0 ? 'n' : 'm'}":1}`);
     topic.write(0, 1);
@@ -583,6 +677,7 @@ describe('TableExporter', () => {
   });
 
   it('replays many files of rejects with a few commits, and reads a few manifests for each', async () => {
+    properties = STRICT;
     const files = 60;
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
@@ -603,6 +698,7 @@ describe('TableExporter', () => {
   });
 
   it('replays a merged file with the rejects of two topics of the same name', async () => {
+    properties = STRICT;
     settings = { ...settings, mode: 'json' };
     for (const id of [0, 1]) {
       exporters.at(-1)?.stop();
@@ -833,6 +929,7 @@ describe('TableExporter', () => {
   });
 
   it('does not replay deleted rejects', async () => {
+    properties = STRICT;
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset > 0 ? `{"n":{"x":${offset}}}` : '{"n":1}');
     topic.write(0, 1);
@@ -1205,6 +1302,7 @@ describe('A table with rejects', () => {
   });
 
   it('adds a reject to pending ones that end at the same offsets', async () => {
+    properties = STRICT;
     topic.valueAt = (_, offset) => ['{"n":1,"d":"a"}', 'no JSON', '{"d":"text"}'][offset]!;
     topic.write(0, 1);
     const first = start();
@@ -1231,6 +1329,7 @@ describe('A table with rejects', () => {
   });
 
   it.each(['a rewind', 'a new topic'])('finishes an interrupted replay before %s', async (next) => {
+    properties = STRICT;
     topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
     topic.write(0, 1);
     await exportOnce();

@@ -29,6 +29,7 @@ const BACKOFF_MS_MIN = 500;
 const BACKOFF_MS_MAX = 30_000;
 /** If no cycle completes for this long beyond the interval, a lag of 0 records is no longer trusted. */
 const SILENCE_MS_MAX = 300_000;
+const REJECTING_MS = 3_600_000;
 /** Rows are counted after an hour, then slightly more often than daily, so a one-day alert window has no gap. */
 const FIRST_COMPARE_MS = 3_600_000;
 const COMPARE_MS = 23 * 3_600_000;
@@ -52,6 +53,8 @@ export class TableExporter {
   #positions: readonly PartitionPosition[] = [];
   #problem: string | undefined;
   #failures = 0;
+  #rejected = { count: 0, lastMs: Number.NEGATIVE_INFINITY };
+  #omittedFields: readonly string[] = [];
   #comparesMs: number;
   #isPaused = false;
   #isStopped = false;
@@ -73,6 +76,8 @@ export class TableExporter {
       const outcome = await this.#attempt();
       const tookMs = clock.monotonicMs() - beganMs;
       if (!this.#isPaused) this.counters.cycleSeconds.observe(tookMs / 1000);
+      const count = this.counters.rejects;
+      if (count > this.#rejected.count) this.#rejected = { count, lastMs: beganMs + tookMs };
       if (outcome === 'more') continue;
       const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** this.#failures);
       await this.#pause(outcome === 'failed' ? backoffMs : Math.max(0, settings().commitIntervalMs - tookMs));
@@ -159,6 +164,10 @@ export class TableExporter {
       lagRecords,
       lagMs: lagRecords === 0 && isCurrent ? 0 : sinceMs,
       completeUntilMs: completeUntil.wallMs === 0 ? undefined : completeUntil.wallMs,
+      deadLetters: this.#tables.deadLetters,
+      isRejecting: this.#options.clock.monotonicMs() - this.#rejected.lastMs < REJECTING_MS,
+      omittedFields: this.#omittedFields,
+      ignoredMode: this.#options.settings().ignoredMode,
     };
   }
 
@@ -223,6 +232,7 @@ export class TableExporter {
       if (completeAt !== undefined) this.#run?.noteEnds(positions, completeAt);
     }
     const outcome = await this.#run?.advance(positions, completeAt);
+    this.#omittedFields = this.#tables.omittedFields();
     if (outcome === 'done') await this.#keep();
     if (outcome === 'more' || outcome === 'done') return outcome === 'more';
     this.#endRun();
@@ -230,7 +240,7 @@ export class TableExporter {
     if (outcome === 'recovered') return true;
     this.#options.log.info(
       { event: 'export-watermark-moved', ...this.#names },
-      "Another writer moved the table's watermark; resuming from there",
+      "Another writer changed the table's watermark or columns; resuming from its watermark",
     );
     return false;
   }

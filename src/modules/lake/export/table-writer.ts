@@ -103,9 +103,12 @@ export class TableWriter {
   ): Promise<Exclude<EncodeResult, { kind: 'schema' }>> {
     const { encoder, table, mode, partitionSpec } = this.#options;
     for (let round = 0; round < SCHEMA_ROUNDS_MAX; round++) {
-      const result = await encoder.encode({ mode, schema: table.schema, partitionSpec, slices, rejected });
-      if (result.kind !== 'schema') return result;
-      await table.changeColumns(result.changes);
+      const { schema, origins } = table;
+      const result = await encoder.encode({ mode, schema, origins, partitionSpec, slices, rejected });
+      if (result.kind === 'split') return result;
+      if (result.kind === 'files')
+        return { ...result, files: result.files.map((file) => ({ ...file, writtenFor: schema })) };
+      await table.changeColumns(result.changes, schema);
     }
     throw new ExportError('unsupported', `Cannot add the columns that the records need to ${table.location}`);
   }

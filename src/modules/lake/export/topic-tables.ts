@@ -8,6 +8,7 @@ import type { Clock, Random } from '../../../std/environment.ts';
 import { toHex } from '../../../std/hex.ts';
 import type { Log } from '../../../std/log.ts';
 import type { Encoder, PartitionSpec, TableMode } from './encoder.ts';
+import { JsonLayout } from './encoding/json-layout.ts';
 import { ExportError } from './export-error.ts';
 import { ExportRun } from './export-run.ts';
 import type { ExportCounters } from './export-status.ts';
@@ -34,6 +35,8 @@ export interface ExportSettings {
   readonly partitionSpec: PartitionSpec;
   readonly commitIntervalMs: number;
   readonly isPaused: boolean;
+  /** The topic's config, if it differs from the mode of the table. */
+  readonly ignoredMode?: TableMode | undefined;
 }
 
 export interface OpenedTable {
@@ -83,6 +86,8 @@ export class TopicTables {
   readonly #maintainers = new Map<TableKind, TableMaintainer>();
   /** The dead-letter file replaced since the last {@link begin}. Checking that again would read all manifests. */
   #justFinished: string | undefined;
+  /** The dead letters that the counters do not include. */
+  #earlierRejects = 0;
 
   constructor(options: TopicTablesOptions, counters: ExportCounters) {
     this.#options = options;
@@ -91,6 +96,17 @@ export class TopicTables {
 
   get location(): string | undefined {
     return this.#opened.get('records')?.table.location;
+  }
+
+  get deadLetters(): number {
+    return this.#earlierRejects + this.#counters.rejects;
+  }
+
+  /** Call it inside a cycle, because it throws a `TableError` if the table's properties are invalid. */
+  omittedFields(): readonly string[] {
+    const table = this.#opened.get('records')?.table;
+    if (table === undefined || this.#options.settings().mode === 'raw') return [];
+    return new JsonLayout(table.schema, table.origins, 0).omittedFields;
   }
 
   async open(kind: TableKind): Promise<OpenedTable> {
@@ -248,7 +264,9 @@ export class TopicTables {
 
   /** Undefined if there are no rejects. */
   async #rejectsWatermark(): Promise<ExportWatermark | undefined> {
-    if ((await this.#options.countRows('rejects')).rows === 0) return undefined;
+    const { rows } = await this.#options.countRows('rejects');
+    this.#earlierRejects = rows - this.#counters.rejects;
+    if (rows === 0) return undefined;
     const { table } = await this.open('rejects');
     await table.refresh();
     return table.watermark && decodeWatermark(table.watermark);

@@ -1,15 +1,18 @@
 /** JSON mode: a row has the record's own columns, and one column for each field of its value. */
+
+import { NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
 import type { EncodeResult, EncodeTask } from '../encoder.ts';
 import { JsonColumns } from './json-columns.ts';
+import { JsonLayout } from './json-layout.ts';
 import { RecordColumns } from './record-columns.ts';
 import { unsupported } from './table-columns.ts';
 import { TaskOutput } from './task-output.ts';
 import { rejectOf, walkRecords } from './walk-records.ts';
 
 export function encodeJson(task: EncodeTask): EncodeResult {
-  const { schema, partitionSpec } = task;
+  const { schema, origins = NO_ORIGINS, partitionSpec } = task;
   const ofRecord = new RecordColumns(schema, 'json');
-  const ofValue = new JsonColumns(schema, ofRecord.leafCount);
+  const ofValue = new JsonColumns(new JsonLayout(schema, origins, ofRecord.leafCount));
   if (ofRecord.columns.length === 0) throw unsupported('The table has none of the _kafka_* columns');
 
   const columns = [...ofRecord.columns, ...ofValue.columns];

@@ -1,25 +1,13 @@
 /** Infers the types of new columns from all of their values in a task. */
-import { fieldPaths, type TableSchema } from '../../../../iceberg/table-schema.ts';
-import type { ColumnChange } from '../encoder.ts';
-import { columnPrefix } from './initial-columns.ts';
+
+import type { NewColumn } from '../../../../iceberg/export-table.ts';
+import { ColumnNames } from './column-names.ts';
+import type { FieldRoute, JsonLayout, Target } from './json-layout.ts';
 import { isDouble, isInt64, parseDecimal, parseInteger } from './json-number.ts';
 import { JsonKind } from './json-object-scanner.ts';
-import { recordColumnNames } from './record-columns.ts';
 
 export const COLUMNS_MAX = 1000;
 const NAME_BYTES_MAX = 255;
-/** Engines based on the Java library reject a table with one of these column names. */
-const ICEBERG_NAMES = new Set([
-  '_file',
-  '_pos',
-  '_deleted',
-  '_spec_id',
-  '_partition',
-  '_row_id',
-  '_last_updated_sequence_number',
-  // Partition fields.
-  ...['hour', 'day', 'month', 'year'].map((unit) => `${columnPrefix('json')}timestamp_${unit}`),
-]);
 
 /** Bit flags for the kinds of values seen in a field. */
 const Seen = {
@@ -32,90 +20,85 @@ const Seen = {
   text: 16,
 } as const;
 
-interface NewField {
-  readonly name: string;
-  readonly seen: number;
-}
-
 export class InferredColumns {
-  readonly #columnCount: number;
-  /** Existing names by their lower-case form, because many engines ignore case. */
-  readonly #taken: ReadonlyMap<string, string>;
-  readonly #fields = new Map<string, NewField>();
-  readonly #wider = new Map<string, ColumnChange>();
-  /** Changes for the current record. */
-  #staged: NewField[] = [];
-  #stagedWider: ColumnChange[] = [];
+  readonly #layout: JsonLayout;
+  /** The {@link Seen} flags of the fields without a column. */
+  readonly #fields = new Map<string, number>();
+  /** By field, an integer column that needs a double column beside it. */
+  readonly #siblings = new Map<string, string>();
+  readonly #wider = new Map<string, NewColumn>();
+  /** The current record's changes. A rejected record changes nothing. */
+  #staged: (() => void)[] = [];
+  readonly #reserved = new Set<string>();
+  #isEmpty = true;
 
-  constructor(schema: TableSchema) {
-    this.#columnCount = schema.fields.length;
-    this.#taken = takenNames(schema);
-  }
-
-  get changes(): readonly ColumnChange[] {
-    const added = [...this.#fields.values()].map(({ name, seen }): ColumnChange => ({ name, type: typeOf(seen) }));
-    return [...this.#wider.values(), ...added];
+  constructor(layout: JsonLayout) {
+    this.#layout = layout;
   }
 
   get isEmpty(): boolean {
-    return this.#fields.size === 0 && this.#wider.size === 0;
+    return this.#isEmpty;
+  }
+
+  get changes(): readonly NewColumn[] {
+    const names = new ColumnNames(this.#layout);
+    // Fields that can keep their names choose first.
+    const kept = new Set<string>();
+    for (const field of this.#fields.keys()) if (names.isFree(field)) kept.add(names.take(field));
+    const added = [...this.#fields].map(([field, seen]) =>
+      kept.has(field) ? { name: field, type: typeOf(seen) } : { name: names.take(field), type: typeOf(seen), field },
+    );
+    const siblings = [...this.#siblings].map(
+      ([field, column]): NewColumn => ({ name: names.take(`${column}__double`), type: 'double', field }),
+    );
+    return [...this.#wider.values(), ...this.#layout.missing, ...added, ...siblings];
   }
 
   /** Begins a record. */
   begin(): void {
-    if (this.#staged.length > 0) this.#staged = [];
-    if (this.#stagedWider.length > 0) this.#stagedWider = [];
+    if (this.#staged.length === 0) return;
+    this.#staged = [];
+    this.#reserved.clear();
   }
 
-  /** Stages a value of a field that has no column yet. Returns a reason if the column cannot be added. */
-  stage(name: string, kind: number, bytes: Uint8Array, start: number, end: number): string | undefined {
-    const lowerCase = name.toLowerCase();
-    const other = this.#taken.get(lowerCase) ?? this.#fields.get(lowerCase)?.name ?? this.#stagedName(lowerCase);
-    if (other === undefined) {
-      const reason = nameFault(name);
-      if (reason !== undefined) return reason;
-      if (this.#columnCount + this.#fields.size + this.#staged.length >= COLUMNS_MAX) {
-        return `There is no column for ${name}, and a table has no more than ${COLUMNS_MAX}`;
-      }
-    } else if (other !== name) return `${name} differs from the column ${other} in case only`;
-    else if (this.#taken.has(lowerCase)) return `${name} is a column that the table has for the record itself`;
-    this.#staged.push({ name, seen: seenOf(kind, bytes, start, end) });
-    return undefined;
+  /** Notes a value of a field without a column. False if the field cannot get one. */
+  add(field: string, kind: number, text: Uint8Array): boolean {
+    if (kind === JsonKind.nonFinite || Buffer.byteLength(field) > NAME_BYTES_MAX) return false;
+    if (!this.#fields.has(field) && !this.#reserveColumn(field)) return false;
+    const seen = seenOf(kind, text, 0, text.length);
+    this.#staged.push(() => this.#fields.set(field, seen | (this.#fields.get(field) ?? 0)));
+    return true;
   }
 
-  /** The column `name` is too narrow for a value of the current record. */
-  widen(name: string, type: 'long' | 'double'): void {
-    this.#stagedWider.push({ name, type });
+  /** Iceberg cannot widen an integer column to double. False if the field cannot get another column. */
+  addSibling({ field, targets, isClosed }: FieldRoute): boolean {
+    const integer = targets.find(({ type }) => type === 'long' || type === 'int');
+    if (integer === undefined || isClosed || (!this.#siblings.has(field) && !this.#reserveColumn(field))) return false;
+    this.#staged.push(() => this.#siblings.set(field, integer.name));
+    return true;
   }
 
-  /** Keeps the staged changes, once the whole record fits. */
+  widen({ name, type }: Target): void {
+    this.#staged.push(() => this.#wider.set(name, { name, type: type === 'int' ? 'long' : 'double' }));
+  }
+
+  /** Asks for the layout's missing columns, which any other change adds too. */
+  addMissing(): void {
+    this.#isEmpty = false;
+  }
+
+  /** Keeps the staged changes, once the record is known to become a row. */
   commit(): void {
-    for (const change of this.#stagedWider) this.#wider.set(change.name, change);
-    for (const { name, seen } of this.#staged) {
-      const lowerCase = name.toLowerCase();
-      this.#fields.set(lowerCase, { name, seen: seen | (this.#fields.get(lowerCase)?.seen ?? 0) });
-    }
+    for (const change of this.#staged) change();
+    this.#isEmpty &&= this.#staged.length === 0;
   }
 
-  #stagedName(lowerCase: string): string | undefined {
-    return this.#staged.find(({ name }) => name.toLowerCase() === lowerCase)?.name;
+  #reserveColumn(field: string): boolean {
+    const { schema, missing } = this.#layout;
+    const planned = missing.length + this.#fields.size + this.#siblings.size + this.#reserved.size;
+    if (schema.fields.length + planned < COLUMNS_MAX) this.#reserved.add(field);
+    return this.#reserved.has(field);
   }
-}
-
-function takenNames(schema: TableSchema): Map<string, string> {
-  const names = [...recordColumnNames('json'), ...fieldPaths(schema.fields)];
-  return new Map(names.map((name) => [name.toLowerCase(), name]));
-}
-
-function nameFault(name: string): string | undefined {
-  if (name === '') return 'A field has no name';
-  if (ICEBERG_NAMES.has(name.toLowerCase())) return `${name} is a name that Iceberg keeps for itself`;
-  const sizeBytes = Buffer.byteLength(name);
-  if (sizeBytes > NAME_BYTES_MAX) {
-    return `The name of a field has ${sizeBytes} bytes, and a column's no more than ${NAME_BYTES_MAX}`;
-  }
-  const isPrintable = !/[\p{Cc}\p{Cs}]/u.test(name);
-  return isPrintable ? undefined : `The name ${JSON.stringify(name)} has characters that a column's cannot have`;
 }
 
 function seenOf(kind: number, bytes: Uint8Array, start: number, end: number): number {
@@ -137,7 +120,7 @@ function seenOf(kind: number, bytes: Uint8Array, start: number, end: number): nu
 }
 
 /** Falls back to string, which accepts any value. */
-function typeOf(seen: number): ColumnChange['type'] {
+function typeOf(seen: number): NewColumn['type'] {
   if (seen === Seen.boolean) return 'boolean';
   if ((seen & (Seen.text | Seen.boolean)) !== 0) return 'string';
   if ((seen & Seen.double) === 0) return 'long';

@@ -2,6 +2,8 @@
 const DIGITS_EXACT = 15;
 /** Powers of ten that a double holds exactly. */
 const POWERS = Array.from({ length: 23 }, (_, exponent) => 10 ** exponent);
+/** Smaller doubles have fewer digits. */
+const NORMAL_MIN = 2 ** -1022;
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -54,4 +56,19 @@ export function isInt64(value: bigint): boolean {
 export function isDouble(value: bigint): boolean {
   const number = Number(value);
   return Number.isFinite(number) && (BigInt(number) === value || String(number) === String(value));
+}
+
+/** Whether `value` prints as the number that was written, so that no digit is lost. `1.50` and `15e-1` are 1.5. */
+export function keepsDigits(value: number, bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start <= DIGITS_EXACT && Math.abs(value) > NORMAL_MIN) return true;
+  const printed = String(value);
+  let same = 0;
+  while (same < printed.length && printed.charCodeAt(same) === bytes[start + same]) same++;
+  if (same === printed.length && same === end - start) return true;
+  return significantDigits(textOf(bytes, start, end)) === significantDigits(printed);
+}
+
+function significantDigits(text: string): string {
+  const digits = text.replace(/[-.]|e.*/gi, '');
+  return /[1-9](?:\d*[1-9])?/.exec(digits)?.[0] ?? '';
 }

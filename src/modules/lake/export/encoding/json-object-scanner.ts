@@ -3,6 +3,7 @@
  * leaves numbers unparsed so that 64-bit ids stay exact.
  */
 import { isUtf8 } from 'node:buffer';
+import { textOf } from './json-number.ts';
 
 export const JsonKind = {
   null: 0,
@@ -16,10 +17,12 @@ export const JsonKind = {
   escapedString: 6,
   object: 7,
   array: 8,
+  /** `NaN`, `Infinity` or `-Infinity`. They are not JSON, but Python writes them. */
+  nonFinite: 9,
 } as const;
 export type JsonKind = (typeof JsonKind)[keyof typeof JsonKind];
 
-/** The bytes are not a JSON object. Not an `Error`, whose stack trace would cost more than parsing a record. */
+/** The bytes are not JSON. Not an `Error`, whose stack trace would cost more than parsing a record. */
 export class JsonFault {
   /** Stored as the reject's reason. */
   readonly message: string;
@@ -44,12 +47,15 @@ const OPEN_ARRAY = 0x5b;
 const CLOSE_ARRAY = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
+const CAPITAL_I = 0x49;
 const END = -1;
 
 const LITERALS = [
   { kind: JsonKind.null, text: Buffer.from('null') },
   { kind: JsonKind.true, text: Buffer.from('true') },
   { kind: JsonKind.false, text: Buffer.from('false') },
+  { kind: JsonKind.nonFinite, text: Buffer.from('NaN') },
+  { kind: JsonKind.nonFinite, text: Buffer.from('Infinity') },
 ];
 
 export class JsonObjectScanner {
@@ -65,23 +71,52 @@ export class JsonObjectScanner {
   /** The bitwise OR of all string bytes. Below 0x80, all are ASCII. */
   #seen = 0;
 
-  /** Throws {@link JsonFault} unless `bytes` from `start` on are one object. */
-  scan(bytes: Uint8Array, start = 0): void {
+  /** Returns whether `bytes` from `start` on are an object. Throws {@link JsonFault} unless they are JSON. */
+  scan(bytes: Uint8Array, start = 0): boolean {
     this.#bytes = bytes;
     this.#at = start;
     this.#seen = 0;
     this.count = 0;
     const first = this.#next();
-    if (first !== OPEN_OBJECT) {
-      this.#value(first, 0);
-      if (this.#next() !== END) throw this.#fault();
-      throw new JsonFault('The value is JSON, but no object');
-    }
-    this.#at++;
-    if (this.#next() === CLOSE_OBJECT) this.#at++;
-    else this.#fields();
+    if (first === OPEN_OBJECT) {
+      this.#at++;
+      if (this.#next() === CLOSE_OBJECT) this.#at++;
+      else this.#fields();
+    } else this.#value(first, 0);
     if (this.#next() !== END) throw this.#fault();
-    if (this.#seen >= 0x80 && !isUtf8(bytes.subarray(start))) throw new JsonFault('The value is no valid UTF-8');
+    if (this.#seen >= 0x80 && !isUtf8(bytes.subarray(start))) throw new JsonFault('The value is not valid UTF-8');
+    return first === OPEN_OBJECT;
+  }
+
+  /** The name of a field, unescaped. */
+  nameOf(index: number): string {
+    const text = textOf(this.#bytes, this.nameStarts[index]!, this.nameEnds[index]!);
+    return text.includes('\\') ? (JSON.parse(`"${text}"`) as string) : text;
+  }
+
+  hasName(index: number, name: Uint8Array): boolean {
+    const start = this.nameStarts[index]!;
+    if (this.nameEnds[index]! - start !== name.length) return false;
+    for (let at = 0; at < name.length; at++) if (this.#bytes[start + at] !== name[at]) return false;
+    return true;
+  }
+
+  /** The value as written, with its quotes. */
+  valueAt(index: number): Uint8Array {
+    const quote = isString(this.kinds[index]!) ? 1 : 0;
+    return this.#bytes.subarray(this.starts[index]! - quote, this.ends[index]! + quote);
+  }
+
+  /** `"name": value` as written. */
+  memberAt(index: number): Uint8Array {
+    return this.#bytes.subarray(
+      this.nameStarts[index]! - 1,
+      this.ends[index]! + (isString(this.kinds[index]!) ? 1 : 0),
+    );
+  }
+
+  get bytes(): Uint8Array {
+    return this.#bytes;
   }
 
   #fields(): void {
@@ -118,6 +153,8 @@ export class JsonObjectScanner {
       case 0x6e:
       case 0x74:
       case 0x66:
+      case 0x4e:
+      case CAPITAL_I:
         return this.#literal(first);
       default:
         return this.#number(first);
@@ -202,7 +239,7 @@ export class JsonObjectScanner {
   }
 
   #number(first: number): JsonKind {
-    if (first === MINUS) this.#at++;
+    if (first === MINUS && this.#bytes[++this.#at] === CAPITAL_I) return this.#literal(CAPITAL_I);
     if (this.#bytes[this.#at] === 0x30) this.#at++;
     else this.#digits();
     let kind: JsonKind = JsonKind.integer;
@@ -262,9 +299,13 @@ export class JsonObjectScanner {
   }
 
   #fault(at = this.#at): JsonFault {
-    if (at >= this.#bytes.length) return new JsonFault('The value is no JSON: it ends early');
-    return new JsonFault(`The value is no JSON from byte ${at + 1} on`);
+    if (at >= this.#bytes.length) return new JsonFault('The value is not JSON: it ends early');
+    return new JsonFault(`The value is not JSON from byte ${at + 1} on`);
   }
+}
+
+export function isString(kind: number): boolean {
+  return kind === JsonKind.string || kind === JsonKind.escapedString;
 }
 
 function isHexDigit(byte: number | undefined): boolean {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
 import type { Field, TableSchema } from '../../../../iceberg/table-schema.ts';
 import { encodeRecordBatch } from '../../../../kafka-protocol/records.ts';
 import { ParquetReader, type Row } from '../../../../parquet/parquet-reader.ts';
@@ -13,6 +14,14 @@ import { decompressPage } from './page-codec.ts';
 import { REJECTS_MAX } from './task-output.ts';
 
 const encoder = new InlineEncoder();
+/** The user has dropped both columns. json-rows.test.ts covers tables that have them. */
+const STRICT = {
+  ...NO_ORIGINS,
+  dropped: [
+    { id: 98, name: '_kafka_rest' },
+    { id: 99, name: '_kafka_tombstone' },
+  ],
+};
 
 function schemaOf(columns: Readonly<Record<string, string>>, required = false): TableSchema {
   const fields = Object.entries(columns).map(
@@ -26,7 +35,7 @@ function encode(schema: TableSchema, values: readonly (string | Uint8Array | nul
     values.map((value) => ({ timestamp: 0, value: value === null ? null : Buffer.from(value as string) })),
   );
   const slices = [{ partition: 0, from: 0, to: values.length, batches: [batch] }];
-  return encoder.encode({ mode: 'json', schema, partitionSpec: 'none', slices, rejected: new Set() });
+  return encoder.encode({ mode: 'json', schema, origins: STRICT, partitionSpec: 'none', slices, rejected: new Set() });
 }
 
 /** Returns the JSON columns of the rows, with strings decoded, and the reasons of the rejects. */
@@ -54,7 +63,7 @@ describe('JsonObjectScanner', () => {
 
   function scan(bytes: Uint8Array): [string, unknown][] | undefined {
     try {
-      scanner.scan(bytes);
+      if (!scanner.scan(bytes)) return undefined;
     } catch (error) {
       expect(error).toBeInstanceOf(JsonFault);
       return undefined;
@@ -103,18 +112,16 @@ describe('JsonObjectScanner', () => {
   });
 
   it.each([
-    ['', 'The value is no JSON: it ends early'],
-    ['{"a":tru}', 'The value is no JSON from byte 9 on'],
-    ['[1]', 'The value is JSON, but no object'],
-    ['"text"', 'The value is JSON, but no object'],
+    ['', 'The value is not JSON: it ends early'],
+    ['{"a":tru}', 'The value is not JSON from byte 9 on'],
     [`{"a":${'['.repeat(600)}`, 'The value is nested more than 500 deep'],
-    [Buffer.from('{"a":"\xff"}', 'latin1'), 'The value is no valid UTF-8'],
+    [Buffer.from('{"a":"\xff"}', 'latin1'), 'The value is not valid UTF-8'],
   ])('says what is wrong with %s', (value, message) => {
     expect(() => scanner.scan(Buffer.from(value as string))).toThrow(message);
   });
 });
 
-describe('JSON tables', () => {
+describe('JSON tables without _kafka_rest', () => {
   it('ask for the columns that all records of the task need', async () => {
     const values = [
       '{"whole":1,"mixed":1,"id":9007199254740993,"flag":true,"text":"a","any":1,"nothing":null}',
@@ -146,7 +153,7 @@ describe('JSON tables', () => {
       '{"id":9223372036854775807,"amount":0.1,"text":"gr\u00fcn","flag":true}',
       '{"text":"\\u00fc\\n","flag":false,"amount":-12345678901234567000,"id":-9007199254740993}',
       '{"text":{"a": [1, 9007199254740993]},"id":5.0,"te\\u0078t":"last wins"}',
-      '{"text":12.50,"amount":7,"id":null}',
+      '{"text":"12.50","amount":7,"id":null}',
       null,
       Buffer.from('\0\0\0\0\x07{"id":7}'),
     ]);
@@ -162,14 +169,14 @@ describe('JSON tables', () => {
   });
 
   it('keep nested values as their text', async () => {
-    const { rows } = await write({ text: 'string' }, ['{"text":{"a": [1, 9007199254740993]}}', '{"text":true}']);
-    expect(rows).toEqual([['{"a": [1, 9007199254740993]}'], ['true']]);
+    const { rows } = await write({ text: 'string' }, ['{"text":{"a": [1, 9007199254740993]}}']);
+    expect(rows).toEqual([['{"a": [1, 9007199254740993]}']]);
   });
 
   it('parse dates and times for columns of those types', async () => {
     const times = {
       '1970-01-02T00:00:00Z': 86_400_000_000,
-      '2026-12-22T22:00:00.123456789+01:30': Date.UTC(2026, 11, 22, 20, 30) * 1000 + 123_456,
+      '2026-12-22T22:00:00.123456000+01:30': Date.UTC(2026, 11, 22, 20, 30) * 1000 + 123_456,
       '1969-12-31t23:59:59.5z': -500_000,
       '0001-01-01 00:00:00-00:00': -62_135_596_800_000_000n,
       '9999-12-31T23:59:59.999999Z': 253_402_300_799_999_999n,
@@ -186,7 +193,7 @@ describe('JSON tables', () => {
     const columns = { amount: 'long', share: 'double', flag: 'boolean', day: 'date', at: 'timestamptz' };
     const cases = {
       '{"amount":"5","new":1}': 'amount is a string, the column is long',
-      '{"amount":1.5}': 'amount is 1.5, the column is long',
+      '{"share":99999999999999.99}': 'share is 99999999999999.99, the column is double',
       '{"amount":9223372036854775808}': 'amount is 9223372036854775808, the column is long',
       '{"amount":{}}': 'amount is an object, the column is long',
       '{"share":9007199254740993}': 'share is 9007199254740993, the column is double',
@@ -195,15 +202,9 @@ describe('JSON tables', () => {
       '{"day":"2026-02-29"}': 'day is "2026-02-29", the column is date',
       '{"at":"2026-02-28T10:00:00"}': 'at is "2026-02-28T10:00:00", the column is timestamptz',
       '{"at":1790000000}': 'at is a number, the column is timestamptz',
-      '{"Amount":5}': 'Amount differs from the column amount in case only',
-      '{"_kafka_offset":5}': '_kafka_offset is a column that the table has for the record itself',
-      '{"_Partition":5}': '_Partition is a name that Iceberg keeps for itself',
-      '{"_kafka_timestamp_day":5}': '_kafka_timestamp_day is a name that Iceberg keeps for itself',
       [`{${'"ab":1,'.repeat(2 ** 18)}"ab":1}`]: 'The object has more than 262144 fields',
-      '{"":5}': 'A field has no name',
-      '{"a\\u0000":5}': 'The name "a\\u0000" has characters that a column\'s cannot have',
-      [`{"${'n'.repeat(256)}":5}`]: "The name of a field has 256 bytes, and a column's no more than 255",
-      '[]': 'The value is JSON, but no object',
+      [`{"${'n'.repeat(256)}":5}`]: `No column can be added for "${'n'.repeat(100)}…"`,
+      '[]': 'The value is JSON, but not an object',
     };
     const { rows, reasons } = await write(columns, [...Object.keys(cases), '{"amount":5}']);
     expect(reasons).toEqual(Object.values(cases));
@@ -232,8 +233,6 @@ describe('JSON tables', () => {
     if (result.kind !== 'files') throw new Error(result.kind);
     expect(result.files[0]!.recordCount).toBe(COLUMNS_MAX - 5);
     expect(result.rejects).toHaveLength(5);
-    expect(result.rejects[0]!.reason).toBe(
-      `There is no column for c${COLUMNS_MAX - 5}, and a table has no more than ${COLUMNS_MAX}`,
-    );
+    expect(result.rejects[0]!.reason).toBe(`No column can be added for "c${COLUMNS_MAX - 5}"`);
   });
 });
