@@ -118,6 +118,8 @@ test("dead-letter records are replayed after their column's type changes", async
   await cluster.start(`iceberg.warehouse=${place}`);
   await cluster.sendDuring(() => pause(2000));
   await cluster.expected();
+  const table = 'ALTER TABLE lake.kafka.fields';
+  await cluster.whilePaused(() => spark(place, `${table} DROP COLUMN _kafka_rest`));
   // Each commit writes a dead-letter file, and the replay commits once per file.
   await cluster.flotilla('topics', 'alter', 'fields', 'iceberg.commit.interval.ms=100');
   cluster.amountOf = (id) => (id % 3 === 0 ? `about ${id}` : id);
@@ -129,8 +131,11 @@ test("dead-letter records are replayed after their column's type changes", async
   };
   const rejected = await rejects();
   expect((await read('duckdb', place)).fields![0]).toBe(all.fields![0]! - rejected);
-  const table = 'ALTER TABLE lake.kafka.fields';
-  const columns = [`${table} RENAME COLUMN amount TO amount_before`, `${table} ADD COLUMN amount string`];
+  const columns = [
+    `${table} ADD COLUMN _kafka_rest string`,
+    `${table} RENAME COLUMN amount TO amount_before`,
+    `${table} ADD COLUMN amount string`,
+  ];
   await cluster.whilePaused(() => spark(place, ...columns));
 
   const metadata = join(place, 'kafka/fields__rejects/metadata');
