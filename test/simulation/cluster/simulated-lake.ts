@@ -54,17 +54,15 @@ export class SimulatedLake {
     const own = initialColumns(mode);
     const fields = withOtherIds(mode === 'raw' ? own : [...own, { ...MIXED_COLUMN, id: MIXED_COLUMN_ID }]) as Field[];
     for (const name of topics) {
-      await this.tables
-        .direct()
-        .create(
-          { namespace: [WAREHOUSE.namespace], name },
-          {
-            schema: { type: 'struct', fields },
-            partitionFields: [],
-            properties: endsReplayed ? WITHOUT_REST : {},
-            location: undefined,
-          },
-        );
+      await this.tables.direct().create(
+        { namespace: [WAREHOUSE.namespace], name },
+        {
+          schema: { type: 'struct', fields },
+          partitionFields: [],
+          properties: endsReplayed ? WITHOUT_REST : {},
+          location: undefined,
+        },
+      );
     }
   }
 }
