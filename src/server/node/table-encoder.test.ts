@@ -4,6 +4,7 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
+import { NO_ORIGINS } from '../../iceberg/column-origins.ts';
 import { TableError } from '../../iceberg/table-error.ts';
 import type { TableSchema } from '../../iceberg/table-schema.ts';
 import { Codec } from '../../kafka-protocol/compression.ts';
@@ -22,6 +23,9 @@ const schema: TableSchema = {
   fields: [...initialColumns('json'), { id: 9, name: 'n', required: false, type: 'long' }],
 };
 
+/** Without `_kafka_rest`, values that do not fit are rejects. */
+const origins = { ...NO_ORIGINS, dropped: [{ id: 99, name: '_kafka_rest' }] };
+
 function taskOf(count: number, move = (bytes: Uint8Array) => bytes): EncodeTask {
   const records = Array.from({ length: count }, (_, index) => ({
     timestamp: index,
@@ -35,7 +39,14 @@ function taskOf(count: number, move = (bytes: Uint8Array) => bytes): EncodeTask 
   const slices = [{ partition: 2, from: 1, to: 2 * count - 1, batches }];
   const [key, value] = [Buffer.from('key 10'), Buffer.from('"no object"')];
   const reject = { partition: 2, offset: 10, timestampMs: 10, key, value, headers: Uint8Array.of(0) };
-  return { mode: 'json', schema, partitionSpec: 'day', slices, rejected: new Set([rejectFingerprint(reject)]) };
+  return {
+    mode: 'json',
+    schema,
+    origins,
+    partitionSpec: 'day',
+    slices,
+    rejected: new Set([rejectFingerprint(reject)]),
+  };
 }
 
 /** With a hash in the place of bytes, which may be views of any kind. */
