@@ -51,7 +51,7 @@ const KINDS: Record<string, ObjectStoreErrorKind> = {
 const FULL = ['ENOSPC', 'EDQUOT'];
 const NO_LINKS = ['EPERM', 'ENOSYS', 'ENOTSUP', 'EOPNOTSUPP', 'EMLINK', 'EXDEV'];
 
-/** After a timeout, I/O in progress continues, but not an object is published. */
+/** After a timeout, I/O in progress continues, but no object is published. */
 interface Call {
   expired: boolean;
 }
