@@ -5,6 +5,7 @@ export class Shutdown {
   readonly #tasks: Undo[] = [];
   readonly #deferred: Undo[] = [];
   #hasBegun = false;
+  #ended: Promise<void> | undefined;
 
   get hasBegun(): boolean {
     return this.#hasBegun;
@@ -20,8 +21,14 @@ export class Shutdown {
     this.#deferred.push(close);
   }
 
-  async run(): Promise<void> {
+  /** Further calls wait for the first. */
+  run(): Promise<void> {
     this.#hasBegun = true;
+    this.#ended ??= this.#undo();
+    return this.#ended;
+  }
+
+  async #undo(): Promise<void> {
     // A start that is still under way may register more.
     while (this.#tasks.length + this.#deferred.length > 0) {
       if (this.#tasks.length > 0) await Promise.all(this.#tasks.splice(0).map((stop) => stop()));
