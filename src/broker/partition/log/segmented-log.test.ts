@@ -69,6 +69,13 @@ async function filled(options: ConstructorParameters<typeof PartitionFixture>[0]
 }
 
 describe('SegmentedLog', () => {
+  it('does not hold a large, nearly empty page for each small segment while the disk lags', async () => {
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 8_000 }, tailBytesMax: 2 ** 22 });
+    await fixture.start();
+    for (let i = 0; i < 700; i++) fixture.apply(batchesCommand([testBatch({ records: 1, valueBytes: 1_000 })]));
+    expect(fixture.resources.tail.usedBytes).toBeLessThan(2 * 700 * 1_100);
+  });
+
   it('reads the right batches from every offset: from the tail, from files, at segment boundaries, after a restart', async () => {
     const { fixture, random, batches } = await filled(
       { settings: { segmentBytes: 6_000, indexIntervalBytes: 300 }, tailBytesMax: 16_384 },

@@ -407,6 +407,8 @@ export class SegmentedLog implements TailOwner {
   #chunkFor(segment: LogSegment, sizeBytes: number): TailChunk {
     const last = this.#chunks.at(-1);
     if (last !== undefined && last.segment === segment && last.freeBytes >= sizeBytes) return last;
+    // A new segment leaves the last page partly empty, so it is no reason for a larger page.
+    if (last !== undefined && last.segment !== segment) this.#previousPageBytes = last.usedBytes / 2;
     const chunk = this.#resources.tail.allocate(this, segment, sizeBytes, this.#previousPageBytes);
     this.#previousPageBytes = chunk.page.length;
     this.#chunks.push(chunk);
