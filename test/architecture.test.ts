@@ -23,6 +23,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   console: ['std', 'admin-api', 'kafka-protocol', 'client'],
   kafkajs: ['kafka-protocol'],
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'client'],
+  testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],
   bin: ['std', 'node', 'raft', 'broker', 'server', 'cli', 'console'],
 };
 /** Module → the modules that it may import. One that is not listed imports no other. */
@@ -57,6 +58,7 @@ const TOUCHES_THE_MACHINE = [
   /^src\/bin\/main\.ts$/,
   /^src\/console\/web\//,
   /^src\/kafkajs\//,
+  /^src\/testing\//,
 ];
 const MACHINE = [
   /\bDate\.now\b/,

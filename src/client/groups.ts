@@ -80,7 +80,7 @@ export async function deleteGroup(client: KafkaClient, group: string): Promise<v
 }
 
 /** An assignment is empty during a rebalance, and may be malformed because clients write it. */
-function assignedPartitions(assignment: Uint8Array): TopicPartition[] {
+export function assignedPartitions(assignment: Uint8Array): TopicPartition[] {
   try {
     return decodeVersioned(consumerProtocolAssignment, assignment)
       .assignedPartitions.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))

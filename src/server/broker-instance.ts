@@ -69,6 +69,10 @@ export class BrokerInstance {
   }
 
   /** For tests that watch several brokers. */
+  get assembly(): Assembly | undefined {
+    return this.#assembly;
+  }
+
   get driver(): RaftDriver | undefined {
     return this.#assembly?.driver;
   }

@@ -1,5 +1,6 @@
 import type { ProcessFacts } from '../broker/metrics/metric-sources.ts';
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
+import type { AnyHandler } from '../broker/network/dispatch.ts';
 import type { ReadKeySet } from '../broker/network/sasl-servers.ts';
 import type { DescriptorShares } from '../broker/replicas/descriptor-shares.ts';
 import type { PeerNetwork } from '../raft/peer-network.ts';
@@ -28,5 +29,15 @@ export interface BrokerMachine extends Environment {
   createModules(core: BrokerCore): readonly BrokerModule[];
   /** Lets the simulation see each replica's state machine before it is used. */
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;
+  /** Lets a test cluster watch and fail the requests of clients. */
+  wrapHandler?(handler: AnyHandler): AnyHandler;
   processFacts(): Omit<ProcessFacts, 'eventLoopDelayMs'>;
+}
+
+export interface ClosableMachine extends BrokerMachine {
+  /**
+   * Drops timers, sockets and files at once, as kill -9 would. When it resolves, another broker can take the ports and
+   * the data directory. Requests to buckets and catalogs that are under way may still arrive.
+   */
+  close(): Promise<void>;
 }

@@ -159,6 +159,7 @@ export class ClientFront {
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
     handlers.add(findCoordinatorHandler(coordinators));
     for (const handler of parts.flatMap((each) => each.handlers ?? [])) handlers.add(handler);
+    if (machine.wrapHandler !== undefined) handlers.wrap(machine.wrapHandler);
     return handlers;
   }
 

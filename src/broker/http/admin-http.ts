@@ -137,7 +137,7 @@ export class AdminHttp {
 }
 
 /** A readable name. A group that is missing from the metadata is about to be removed. */
-function groupName({ topics }: MetadataImage, groupId: GroupId): string {
+export function groupName({ topics }: MetadataImage, groupId: GroupId): string {
   if (groupId === METADATA_GROUP_ID) return 'The cluster metadata';
   for (const { name, partitions } of topics.values()) {
     const placement = partitions.find((each) => each.groupId === groupId);

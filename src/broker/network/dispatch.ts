@@ -94,6 +94,10 @@ export class HandlerTable {
     this.#handlers.set(handler.api.key, handler);
   }
 
+  wrap(wrapper: (handler: AnyHandler) => AnyHandler): void {
+    for (const [key, handler] of this.#handlers) this.#handlers.set(key, wrapper(handler));
+  }
+
   /** Returns undefined for an unsupported API or version. */
   find(apiKey: number, apiVersion: number): AnyHandler | undefined {
     const handler = this.#handlers.get(apiKey);

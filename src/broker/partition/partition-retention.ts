@@ -27,13 +27,14 @@ export class PartitionRetention {
     this.#options = options;
   }
 
-  /** If `nowMs` is undefined, time-based retention is skipped. */
-  maintain(nowMs: number | undefined): void {
+  /** If `nowMs` is undefined, time-based retention is skipped. `adjust` changes retention.ms for this round. */
+  maintain(nowMs: number | undefined, adjust = (retentionMs: number): number => retentionMs): void {
     const { log, machine, settings, confirmSettings } = this.#options;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
     const counted = this.#sized(this.#aged(parts));
-    const wanted = this.#heldStart(parts, retentionLogStart(counted, settings(), nowMs, machine.timeMs));
+    const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(settings().retentionMs) };
+    const wanted = this.#heldStart(parts, retentionLogStart(counted, limits, nowMs, machine.timeMs));
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;

@@ -97,11 +97,11 @@ export class Partition implements PartitionLog {
     bytesOut: 0,
     reads: 0,
   };
+  readonly retention: PartitionRetention;
   readonly tier: PartitionTier;
   readonly compaction: PartitionCompaction;
   readonly #records: TieredLog;
   readonly #reader: PartitionReader;
-  readonly #retention: PartitionRetention;
   readonly #producerLimits: ProducerLimits;
   readonly #machine: PartitionStateMachine;
   readonly #resources: PartitionResources;
@@ -141,7 +141,7 @@ export class Partition implements PartitionLog {
       isEndKnown: () => this.isReady && !this.#mayBeOfLostCluster(),
     });
     const { confirmSettings = (done) => done(true) } = options;
-    this.#retention = new PartitionRetention({
+    this.retention = new PartitionRetention({
       log: this,
       confirmSettings,
       machine: options.machine,
@@ -224,7 +224,7 @@ export class Partition implements PartitionLog {
     this.#noteLeadership();
     this.#machine.onDestroyed = () => {
       this.#isDestroyed = true;
-      this.#retention.release();
+      this.retention.release();
       const refusal = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted'] as const;
       this.#transactions.refuseWaiting(...refusal);
       this.#queue.refuseWaiting(...refusal);
@@ -509,7 +509,7 @@ export class Partition implements PartitionLog {
 
   /** The leader's housekeeping; call every few minutes. If `nowMs` is undefined, nothing expires by age. */
   maintain(nowMs: number | undefined): void {
-    this.#retention.maintain(nowMs);
+    this.retention.maintain(nowMs);
     if (!this.isReady) return;
     this.tier.maintain(nowMs);
     this.#producerLimits.maintain(nowMs);

@@ -20,6 +20,7 @@ import { resolveTopicSettings } from '../config/topic-config.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
+import type { AdjustLimits } from '../partition/compaction/partition-compaction.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
 import { Partition } from '../partition/partition.ts';
@@ -324,6 +325,15 @@ export class Partitions {
     this.#scrubber?.stop();
     this.#cleaner?.stop();
     this.#producerBudget?.stop();
+  }
+
+  /** Runs retention and compaction once with other age limits, for a test cluster that skips time. */
+  async maintainNow(
+    nowMs: number,
+    adjust: { retention(retentionMs: number): number; compaction: AdjustLimits },
+  ): Promise<void> {
+    for (const { retention } of this.#open) retention.maintain(nowMs, adjust.retention);
+    await this.#cleaner?.run(nowMs, adjust.compaction);
   }
 
   #maintain(time: DeletionTime): void {

@@ -159,6 +159,10 @@ export class GroupShard {
     );
   }
 
+  rebalance(groupId: string): void {
+    this.#find(groupId)?.rebalance();
+  }
+
   commit(request: CommitRequest, done: (errorCode: ErrorCode) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
@@ -311,8 +315,7 @@ export class GroupShard {
    * or from when the group became empty, whichever is later. In a stable consumer group, only offsets of unsubscribed
    * topics expire, counted from the commit.
    */
-  expireOffsets(): void {
-    const nowMs = this.#options.deletionTimeMs();
+  expireOffsets(nowMs = this.#options.deletionTimeMs()): void {
     if (nowMs === undefined || this.availability() !== ErrorCode.NONE) return;
     const expiredBeforeMs = nowMs - this.#options.config.offsetsRetentionMs;
     for (const { groupId, members, stateTimestampMs } of [...this.#state.groups()]) {

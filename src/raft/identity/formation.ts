@@ -44,6 +44,8 @@ export interface Presence {
 }
 
 export interface FormationNetwork {
+  /** No broker of an earlier cluster can be on this network, so an empty voter need not listen for one. */
+  readonly isPrivate?: boolean;
   /** Exchanges presences. Rejects if unreachable or refused. Must time out about a second after name resolution. */
   ask(voter: VoterAddress, presence: Presence): Promise<Presence>;
 }
@@ -217,10 +219,10 @@ export class ClusterFormation {
   }
 
   async #listen(listed: VoterAddress): Promise<void> {
-    const { address } = this.#options;
+    const { address, network } = this.#options;
     this.#mayBeCopy = address !== undefined && !isSamePlace(address, listed);
     this.#updateCandidate();
-    for (let i = 0; i < 2 && this.#isOpen; i++) {
+    for (let i = 0; i < 2 && this.#isOpen && !network.isPrivate; i++) {
       // A request to itself takes as long as another broker's would, even on an overloaded machine.
       await this.#ask(listed);
       this.#mayBeCopy = false;

@@ -9,18 +9,13 @@ import { descriptorsMax, nodeProcessFacts } from '../../node/node-process.ts';
 import { nodeRandom } from '../../node/node-random.ts';
 import { ClosableTimers, nodeClock } from '../../node/node-time.ts';
 import { GrpcPeerNetwork } from '../../raft/grpc/grpc-peer-network.ts';
-import type { BrokerMachine } from '../broker-machine.ts';
+import type { BrokerMachine, ClosableMachine } from '../broker-machine.ts';
 import { openModules } from './open-modules.ts';
 import { openPeerSecurity } from './open-peer-security.ts';
 
-export interface NodeMachine extends BrokerMachine {
+export interface NodeMachine extends ClosableMachine {
   /** Reads the certificates of all listeners again, if their files changed. */
   checkCertificates(): Promise<void>;
-  /**
-   * Drops timers, sockets and files at once, as kill -9 would. When it resolves, another broker can take the ports and
-   * the data directory. Requests to buckets and catalogs that are under way may still arrive.
-   */
-  close(): Promise<void>;
 }
 
 export type MachineOverrides = Pick<BrokerMachine, 'log'> &

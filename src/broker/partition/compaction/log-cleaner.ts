@@ -18,7 +18,7 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { otherBrokers } from '../scrub/partition-repair.ts';
 import { type CleaningCounters, type CleaningTask, cleanLog } from './clean-log.ts';
 import { type CleaningRoom, cleaningRoom } from './cleaning-room.ts';
-import type { CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
+import type { AdjustLimits, CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
 import { RecordPrice } from './record-price.ts';
 
 const SERVICE = 'partition.compacted';
@@ -92,6 +92,7 @@ export class LogCleaner {
   readonly #price: RecordPrice;
   readonly #shortages = new Map<GroupId, Shortage>();
   #timer: TimerHandle | undefined;
+  #lastRound = Promise.resolve();
   #isStopped = false;
   /** Since when there has continuously been a backlog. Undefined if there is none. */
   #behindSinceMs: number | undefined;
@@ -105,7 +106,7 @@ export class LogCleaner {
 
   start(): void {
     this.#timer = this.#options.environment.timers.after(this.#options.intervalMs, () => {
-      this.#round().then(
+      this.run(this.#options.nextTimeMs()).then(
         () => this.#isStopped || this.start(),
         (error: unknown) => this.#isStopped || this.#options.fail(error),
       );
@@ -126,11 +127,16 @@ export class LogCleaner {
     return [...this.#shortages.values()];
   }
 
-  async #round(): Promise<void> {
-    const nowMs = this.#options.nextTimeMs();
+  /** Runs one round, after the one that is running. */
+  run(nowMs: number | undefined, adjust?: AdjustLimits): Promise<void> {
+    this.#lastRound = this.#lastRound.then(() => this.#round(nowMs, adjust));
+    return this.#lastRound;
+  }
+
+  async #round(nowMs: number | undefined, adjust: AdjustLimits | undefined): Promise<void> {
     const silent = new Set<BrokerId>();
     for (const { group, compaction } of [...this.#options.partitions()]) {
-      await compaction.maintain(nowMs, () => this.#askOthers(group, silent));
+      await compaction.maintain(nowMs, () => this.#askOthers(group, silent), adjust);
     }
     const waiting = [...this.#options.replicas()].filter(([, replica]) => replica.compactionTask() !== undefined);
     if (waiting.length > 0) this.#behindSinceMs ??= this.#options.environment.clock.monotonicMs();

@@ -24,6 +24,9 @@ const RULES_WAIT_MS = 10 * 60_000;
 /** Resolves to the offset to which all other replicas are durably compacted, or undefined if one does not respond. */
 type AskOthers = () => Promise<number | undefined>;
 
+/** Changes a topic's limits for one round. */
+export type AdjustLimits = (limits: TopicSettings['compaction']) => TopicSettings['compaction'];
+
 export interface CompactedReplica {
   readonly log: SegmentedLog;
   readonly compaction: CompactionState;
@@ -57,7 +60,11 @@ export class PartitionCompaction {
   }
 
   /** Call every `log.cleaner.backoff.ms`. If `nowMs` is undefined, no record counts as old enough. */
-  async maintain(nowMs: number | undefined, askOthers: AskOthers): Promise<void> {
+  async maintain(
+    nowMs: number | undefined,
+    askOthers: AskOthers,
+    adjust: AdjustLimits = (same) => same,
+  ): Promise<void> {
     const { replica, settings, isReady, featureLevel, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
     if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < LEVEL.compaction) return;
@@ -79,9 +86,9 @@ export class PartitionCompaction {
     // The wait began by the leader's clock, which may be up to a minute behind the agreed time.
     const isDue =
       dropped !== undefined &&
-      Math.min(nowMs ?? -1, this.#options.nextTimeMs()) - dropped.timeMs >= compaction.deleteRetentionMs;
+      Math.min(nowMs ?? -1, this.#options.nextTimeMs()) - dropped.timeMs >= adjust(compaction).deleteRetentionMs;
     // Tombstones expire on an idle topic too, except under rules 1, where progress is tracked by `to` alone.
-    const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
+    const next = this.#nextOffset(nowMs, rules, adjust) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
     // The settings may have changed while the other replicas were asked.
     if (settings().cleanupPolicy !== cleanupPolicy || this.#isProposing) return;
@@ -107,9 +114,9 @@ export class PartitionCompaction {
   }
 
   /** The offset to compact to, or undefined if compaction is not worthwhile yet. */
-  #nextOffset(nowMs: number | undefined, rules: CompactionRules): number | undefined {
+  #nextOffset(nowMs: number | undefined, rules: CompactionRules, adjust: AdjustLimits): number | undefined {
     const { replica, settings } = this.#options;
-    const { dirtyShareMin, lagMinMs, lagMaxMs } = settings().compaction;
+    const { dirtyShareMin, lagMinMs, lagMaxMs } = adjust(settings().compaction);
     const { log, compaction } = replica;
     const isOldEnough = (index: number): boolean =>
       lagMinMs === 0 || (nowMs !== undefined && nowMs - writtenByMs(log.segments, index, replica.timeMs) >= lagMinMs);

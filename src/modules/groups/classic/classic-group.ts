@@ -407,7 +407,7 @@ export class ClassicGroup {
    */
   leave(identities: readonly MemberIdentity[]): { errorCode: ErrorCode; removedMemberId: string | undefined }[] {
     const results = identities.map((identity) => this.#leaveOne(identity));
-    if (results.some(({ removedMemberId }) => removedMemberId !== undefined)) this.#afterRemoval();
+    if (results.some(({ removedMemberId }) => removedMemberId !== undefined)) this.rebalance();
     return results;
   }
 
@@ -486,11 +486,12 @@ export class ClassicGroup {
 
   #shrunk(membersLeft: boolean): void {
     this.#replaceLostLeader();
-    if (membersLeft) this.#afterRemoval();
+    if (membersLeft) this.rebalance();
     else this.#completeJoinIfAllJoined();
   }
 
-  #afterRemoval(): void {
+  /** Starts a rebalance, or completes the running one if no member is missing. */
+  rebalance(): void {
     if (this.#state === 'Stable' || this.#state === 'CompletingRebalance') this.#prepareRebalance();
     else this.#completeJoinIfAllJoined();
   }

@@ -1,0 +1,73 @@
+import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
+import { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
+import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
+import { nodeClock, nodeTimers } from '../../node/node-time.ts';
+import type { Assembly } from '../../server/assemble.ts';
+import { sleep } from '../../std/sleep.ts';
+import type { SkippedTime } from './skipped-time.ts';
+import type { TestBrokers } from './test-brokers.ts';
+import { PATIENCE_MS } from './wait-until.ts';
+
+/** Separates the timestamps from before a skip from those after it. */
+const GAP_MS = 2;
+
+/** Skips time, and runs the brokers' own housekeeping until it finds nothing more to do. */
+export async function advanceTime(brokers: TestBrokers, skipped: SkippedTime, byMs: number): Promise<void> {
+  await brokers.settle();
+  // Retention and compaction take whole segments, so no segment may span the skip.
+  for (const { log } of replicasOn(brokers.majority())) log.sealBelow(log.endOffset);
+  await sleep(nodeTimers, GAP_MS);
+  const atMs = nodeClock.wallMs();
+  skipped.add(atMs, byMs);
+  await sleep(nodeTimers, GAP_MS);
+  await brokers.until(async () => {
+    const side = brokers.majority();
+    const before = progressOn(side);
+    await Promise.all(side.map((broker) => keepHouse(broker, skipped, atMs)));
+    // Deletions are proposed once the controller has confirmed the topics' configs.
+    await Promise.all(side.map(({ services }) => services.controller.refresh(PATIENCE_MS)));
+    await sleep(nodeTimers, GAP_MS);
+    await brokers.caughtUp();
+    const isCompacting = replicasOn(side.filter(({ driver }) => !driver.diskFull)).some(
+      ({ durablyCompactedTo, compaction }) => durablyCompactedTo < compaction.to,
+    );
+    return isCompacting || progressOn(side) !== before ? 'retention or compaction is still running' : undefined;
+  });
+}
+
+async function keepHouse({ partitions, coordinators }: Assembly, skipped: SkippedTime, atMs: number): Promise<void> {
+  const nowMs = nodeClock.wallMs();
+  const shorten = (limitMs: number): number => skipped.shorten(limitMs, nowMs);
+  const timeFor = (limitMs: number): number => nowMs + (limitMs - shorten(limitMs));
+  for (const each of coordinators) {
+    if (each instanceof GroupCoordinator) {
+      for (const shard of each.shards()) shard.expireOffsets(timeFor(each.config.offsetsRetentionMs));
+    } else if (each instanceof TransactionCoordinator) {
+      for (const shard of each.shards()) shard.expire(timeFor(each.config.idExpirationMs));
+    }
+  }
+  await partitions.maintainNow(nowMs, {
+    retention: shorten,
+    compaction: (limits) => ({
+      ...limits,
+      lagMinMs: shorten(limits.lagMinMs),
+      deleteRetentionMs: shorten(limits.deleteRetentionMs),
+      // Everything from before the skip is due, however little it is.
+      lagMaxMs: nowMs - atMs,
+    }),
+  });
+}
+
+function replicasOn(side: readonly Assembly[]): PartitionStateMachine[] {
+  return side.flatMap(({ partitions }) => Array.from(partitions.replicas(), ({ machine }) => machine));
+}
+
+function progressOn(side: readonly Assembly[]): string {
+  const states = replicasOn(side).map((each) => [
+    each.log.startOffset,
+    each.compaction,
+    each.durablyCompactedTo,
+    each.isCompacted,
+  ]);
+  return JSON.stringify(states);
+}

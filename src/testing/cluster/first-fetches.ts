@@ -1,0 +1,78 @@
+import { nameOf, type TopicPartition } from '../../client/topic-partition.ts';
+import type { Clock } from '../../std/environment.ts';
+
+/** After this long, any fetch with the member's client id counts, in case a connection was attributed wrongly. */
+const DOUBT_MS = 1_000;
+
+interface Assignment {
+  readonly group: string;
+  readonly clientId: string | null;
+  readonly sinceMs: number;
+  readonly unfetched: Set<string>;
+}
+
+interface Fetcher {
+  readonly clientId: string | null;
+  readonly connection: object;
+}
+
+/**
+ * Notes when each member first fetches its partitions. Only then has it chosen where to start, so that a record written
+ * next is certain to reach it.
+ *
+ * A Fetch names no group, and consumers of several groups often share a client id. So a connection that starts to fetch
+ * a partition is attributed to the group that has waited longest for that.
+ */
+export class FirstFetches {
+  readonly #clock: Clock;
+  /** By member id, oldest first. */
+  readonly #assignments = new Map<string, Assignment>();
+  /** The group by connection and partition. */
+  readonly #owners = new WeakMap<object, Map<string, string>>();
+  /** The offset by group and partition. */
+  readonly #starts = new Map<string, Map<string, number>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  assigned(group: string, memberId: string, clientId: string | null, partitions: readonly TopicPartition[]): void {
+    const unfetched = new Set(partitions.map(nameOf));
+    // The previous owner may have left without fetching.
+    for (const earlier of this.#assignments.values()) {
+      if (earlier.group === group) for (const name of unfetched) earlier.unfetched.delete(name);
+    }
+    this.#assignments.delete(memberId);
+    this.#assignments.set(memberId, { group, clientId, sinceMs: this.#clock.monotonicMs(), unfetched });
+  }
+
+  fetched({ clientId, connection }: Fetcher, partition: TopicPartition, offset: number): void {
+    const name = nameOf(partition);
+    const owners = this.#owners.get(connection) ?? new Map<string, string>();
+    for (const { group, sinceMs, unfetched, ...member } of this.#assignments.values()) {
+      if (member.clientId !== clientId || !unfetched.has(name)) continue;
+      const isOverdue = this.#clock.monotonicMs() - sinceMs > DOUBT_MS;
+      if (!isOverdue && !owners.has(name)) this.#owners.set(connection, owners.set(name, group));
+      if (!isOverdue && owners.get(name) !== group) continue;
+      unfetched.delete(name);
+      if ((owners.get(name) ?? group) !== group) continue;
+      this.#starts.set(group, (this.#starts.get(group) ?? new Map<string, number>()).set(name, offset));
+    }
+  }
+
+  /** Undefined if the member has not received an assignment. */
+  unfetched(memberId: string): string[] | undefined {
+    const assignment = this.#assignments.get(memberId);
+    return assignment && [...assignment.unfetched];
+  }
+
+  /** A member that joins again has to fetch again. */
+  rejoined(memberId: string): void {
+    this.#assignments.delete(memberId);
+  }
+
+  /** Where the group began to read a partition after its last assignment. */
+  startOf(group: string, partition: TopicPartition): number | undefined {
+    return this.#starts.get(group)?.get(nameOf(partition));
+  }
+}

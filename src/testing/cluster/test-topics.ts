@@ -1,0 +1,122 @@
+import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
+import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
+import { type OutgoingRecord, Producer } from '../../client/producer.ts';
+import { expectNone } from '../../client/request-error.ts';
+import { noSuchPartition } from '../../client/topic-partition.ts';
+import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
+import { counted } from '../../std/counted.ts';
+import type { ReadRecord } from '../messages.ts';
+import type { Topic } from '../testing.d.cts';
+import type { TestBrokers } from './test-brokers.ts';
+import { TopicReader } from './topic-reader.ts';
+import { type Obstacle, PATIENCE_MS, WAIT_MS } from './wait-until.ts';
+
+/** Creates, writes and reads the topics of a test cluster. */
+export class TestTopics {
+  readonly #brokers: TestBrokers;
+  readonly #client: KafkaClient;
+  /** Kept, because a partition limits the number of its producers. */
+  readonly #producers = new Map<string, { readonly shape: string; readonly producer: Producer }>();
+  /** Calls write in their order, even if the test does not await each one. */
+  #written: Promise<unknown> = Promise.resolve();
+
+  constructor(brokers: TestBrokers, client: KafkaClient) {
+    this.#brokers = brokers;
+    this.#client = client;
+  }
+
+  /** The internal topics are created too, so that no client's first request is told to try again. */
+  async createFirst(topics: Readonly<Record<string, Topic>>): Promise<void> {
+    const { coordinators } = this.#brokers.majority()[0]!;
+    const missing = Object.entries(topics).filter(([name]) => this.#find(name) === undefined);
+    await Promise.all(coordinators.map((coordinator) => coordinator.placeOf('')));
+    await this.create(missing);
+  }
+
+  async create(topics: readonly (readonly [string, Topic])[]): Promise<void> {
+    const requests = topics.map(([name, topic]) => {
+      const {
+        partitions = -1,
+        replicas = -1,
+        configs = {},
+      } = typeof topic === 'number' ? { partitions: topic } : topic;
+      return {
+        name,
+        partitionCount: partitions,
+        replicationFactor: replicas,
+        assignments: [],
+        configs: Object.entries(configs).map(([config, value]) => ({ name: config, value: `${value}` })),
+      };
+    });
+    const { controller } = this.#brokers.majority()[0]!.services;
+    const outcomes = await controller.createTopics(requests, { validateOnly: false, timeoutMs: PATIENCE_MS });
+    for (const [at, { errorCode, errorMessage }] of outcomes.entries())
+      expectNone(`Topic ${topics[at]![0]}`, errorCode, errorMessage);
+    await this.#brokers.settle();
+  }
+
+  produce(topic: string, records: readonly OutgoingRecord[]): Promise<void> {
+    const written = this.#written.then(async () => void (await (await this.#producerOf(topic)).send(records)));
+    this.#written = written.catch(() => this.#producers.delete(topic));
+    return written;
+  }
+
+  async records(topic: string, uncommitted: boolean): Promise<ReadRecord[]> {
+    const pieces: ReadRecord[][] = [];
+    for await (const piece of new TopicReader(this.#client, topic, uncommitted).read()) pieces.push(piece);
+    return inOrder(pieces);
+  }
+
+  /** `check` reads on, and says how many records are missing. The topic need not exist yet. */
+  follow(topic: string, count: number, uncommitted: boolean): { check(): Promise<Obstacle>; records(): ReadRecord[] } {
+    const reader = new TopicReader(this.#client, topic, uncommitted);
+    const pieces: ReadRecord[][] = [];
+    let found = 0;
+    return {
+      async check() {
+        for await (const piece of reader.read()) {
+          pieces.push(piece);
+          found += piece.length;
+        }
+        return found >= count ? undefined : `${found} of ${counted(count, 'record')} in ${topic}`;
+      },
+      records: () => inOrder(pieces),
+    };
+  }
+
+  async leader(topic: string, partition: number): Promise<number> {
+    const partitions = this.#find(topic)?.partitions;
+    if (partitions === undefined) throw new Error(`Topic ${topic} does not exist on any running broker`);
+    const placement = partitions[partition];
+    if (placement === undefined) throw noSuchPartition({ topic, partition }, partitions.length);
+    let leader: number | undefined;
+    await this.#brokers.until(() => {
+      leader = this.#brokers.leaderOf(placement.groupId)?.id;
+      return leader === undefined ? `${topic}-${partition} has no leader` : undefined;
+    }, WAIT_MS);
+    return leader!;
+  }
+
+  #find(topic: string): TopicImage | undefined {
+    return this.#brokers.mainSide().flatMap(({ stateMachine }) => stateMachine.image.topics.get(topic) ?? [])[0];
+  }
+
+  async #producerOf(topic: string): Promise<Producer> {
+    // As for any producer, this creates a missing topic if auto.create.topics.enable allows it.
+    const body = { topics: [{ name: topic }], allowAutoTopicCreation: true };
+    const lookUp = async (): Promise<Metadata['topics'][number]> =>
+      (await this.#client.ask({ api: metadataApi, body })).topics[0]!;
+    if (this.#find(topic) === undefined) await lookUp().then(() => this.#brokers.settle());
+    // A producer serves one topic id with one number of partitions.
+    const { topicId, partitions } = await lookUp();
+    const shape = `${topicId} ${partitions.length}`;
+    const known = this.#producers.get(topic);
+    const producer = known?.shape === shape ? known.producer : await Producer.open(this.#client, topic);
+    this.#producers.set(topic, { shape, producer });
+    return producer;
+  }
+}
+
+function inOrder(pieces: readonly ReadRecord[][]): ReadRecord[] {
+  return pieces.flat().sort((a, b) => a.partition - b.partition);
+}

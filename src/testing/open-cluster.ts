@@ -1,0 +1,104 @@
+import type { BrokerThread } from './broker-thread.ts';
+import type { FaultHandle, Method, ReadRecord } from './messages.ts';
+import type { Cluster, ClusterOptions, Fault, Read, StoredRecord, Wait } from './testing.d.cts';
+
+/** Node 20 defines the symbol only outside of sandboxes. */
+const DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
+
+/** Starts a cluster in the thread. Its methods need no `this`, so they can be destructured and passed to hooks. */
+export async function openCluster(
+  thread: BrokerThread,
+  method: 'startBroker' | 'startCluster',
+  { log, ...options }: ClusterOptions,
+): Promise<Cluster> {
+  if (log !== undefined && typeof log !== 'function') {
+    throw new Error(`${method}: options.log must be a function, such as console.log`);
+  }
+  const cluster = thread.addCluster(log);
+  try {
+    const brokers = await thread.call({ cluster, method, input: { options: { ...options, log: log !== undefined } } });
+    return clusterIn(thread, cluster, [...(brokers as string[])]);
+  } catch (error) {
+    thread.removeCluster(cluster);
+    throw error;
+  }
+}
+
+function clusterIn(thread: BrokerThread, cluster: number, brokers: string[]): Cluster {
+  let stopped: Promise<void> | undefined;
+
+  async function call<T>(method: Method, input: object, signal?: AbortSignal): Promise<T> {
+    if (stopped !== undefined) throw new Error(`${method}: The cluster was stopped`);
+    return (await thread.call({ cluster, method, input }, signal)) as T;
+  }
+
+  function wait<T>(method: Method, input: object, given: Wait = {}): Promise<T> {
+    const { signal, decode: _, ...options } = given as Wait & Read<unknown>;
+    return call(method, { ...input, options: typeof given === 'object' ? options : given }, signal);
+  }
+
+  async function read<V>(method: Method, input: object, options: Read<V> & Wait = {}): Promise<StoredRecord<V>[]> {
+    const { decode = (bytes) => bytes.toString() as V } = options;
+    return Array.from(await wait<ReadRecord[]>(method, input, options), (record) => storedRecord(record, decode));
+  }
+
+  async function inject(method: Method, input: object): Promise<Fault> {
+    const { fault, hits } = await call<FaultHandle>(method, input);
+    const end = async (): Promise<void> => (stopped === undefined ? call('endFault', { fault }) : undefined);
+    return {
+      get hits() {
+        return Atomics.load(hits, 0);
+      },
+      end,
+      [DISPOSE]: end,
+    };
+  }
+
+  function stop(): Promise<void> {
+    stopped ??= call<void>('stop', {}).finally(() => thread.removeCluster(cluster));
+    return stopped;
+  }
+
+  return {
+    brokers,
+    bootstrapServers: brokers.join(','),
+    createTopic: (name, topic) => call('createTopic', { name, topic }),
+    produce: (topic, records) => call('produce', { topic, records }),
+    records: (topic, options) => read('records', { topic }, options),
+    waitForRecords: (topic, count, options) => read('waitForRecords', { topic, count }, options),
+    waitForGroup: (group, options) => wait('waitForGroup', { group }, options),
+    waitForLag: (group, lag, options) => wait('waitForLag', { group, lag }, options),
+    leader: (topic, partition) => call('leader', { topic, partition }),
+    coordinator: (group) => call('coordinator', { group }),
+    kill: (broker) => call('kill', { broker }),
+    restart: (broker) => call('restart', { broker }),
+    pause: (broker) => inject('pause', { broker }),
+    partition: (...sides) => inject('partition', { sides }),
+    slowDisk: (broker, flush) => inject('slowDisk', { broker, flush }),
+    fullDisk: (broker) => inject('fullDisk', { broker }),
+    fail: (match, error) => inject('fail', { match, error }),
+    loseAnswer: (match) => inject('loseAnswer', { match }),
+    rebalance: (group) => call('rebalance', { group }),
+    expireSession: (group, clientId) => call('expireSession', { group, clientId }),
+    advanceTime: (by) => call('advanceTime', { by }),
+    openConsole: () => call('openConsole', {}),
+    stop,
+    [DISPOSE]: stop,
+  };
+}
+
+function storedRecord<V>(record: ReadRecord, decode: (bytes: Buffer) => V): StoredRecord<V> {
+  const { partition, offset, timestamp, key, value, headers } = record;
+  return {
+    partition,
+    offset,
+    timestamp,
+    key: textOf(key),
+    value: value && decode(Buffer.from(value)),
+    headers: Object.fromEntries(headers.map((header) => [header.key, textOf(header.value) ?? ''])),
+  };
+}
+
+function textOf(bytes: Uint8Array | null): string | null {
+  return bytes && Buffer.from(bytes).toString();
+}

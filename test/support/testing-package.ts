@@ -1,0 +1,48 @@
+/** `flotilla/testing` as it is built, and kafkajs clients that disconnect when their test ends. */
+import { execFileSync } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import kafkajs from 'kafkajs';
+import { onTestFinished } from 'vitest';
+import type * as Testing from '../../src/testing/testing.d.cts';
+
+// The script builds what is out of date.
+if (!process.env.NOBUILD)
+  execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help'], {
+    env: { ...process.env, FLOTILLA_NO_INSTALL: '1' },
+    stdio: 'pipe',
+  });
+
+export const TESTING_BUNDLE = fileURLToPath(new URL('../../dist/src/testing.cjs', import.meta.url));
+export const { startBroker, startCluster } = createRequire(import.meta.url)(TESTING_BUNDLE) as typeof Testing;
+
+export async function clusterForTest(options: Testing.ClusterOptions = {}) {
+  const cluster = await startCluster(options);
+  onTestFinished(cluster.stop);
+  return cluster;
+}
+
+export function kafkaOf({ brokers }: Testing.Cluster, config: Partial<kafkajs.KafkaConfig> = {}) {
+  const retry = { initialRetryTime: 20, maxRetryTime: 200, retries: 20 };
+  return new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING, retry, ...config });
+}
+
+export async function connected<C extends Pick<kafkajs.Admin, 'connect' | 'disconnect'>>(client: C) {
+  onTestFinished(() => client.disconnect());
+  await client.connect();
+  return client;
+}
+
+export async function consume(kafka: kafkajs.Kafka, groupId: string, topics: string[], fromBeginning = false) {
+  const consumer = await connected(kafka.consumer({ groupId, heartbeatInterval: 50 }));
+  const values: string[] = [];
+  const memberIds: string[] = [];
+  consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => void memberIds.push(payload.memberId));
+  await consumer.subscribe({ topics, fromBeginning });
+  await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) });
+  return { consumer, values, memberIds };
+}
+
+export async function valuesIn(cluster: Testing.Cluster, topic: string) {
+  return (await cluster.records(topic)).map(({ value }) => value);
+}
