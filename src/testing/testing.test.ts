@@ -7,9 +7,11 @@ import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   clusterForTest,
+  commitOffset,
   connected,
   consume,
   kafkaOf,
+  PATIENT,
   startBroker,
   startCluster,
   TESTING_BUNDLE,
@@ -18,7 +20,7 @@ import {
 
 describe('starting and stopping', () => {
   test.each([1, 2, 3, 5])('the first requests to %i brokers need no retry and log no error', async (brokers) => {
-    const cluster = await clusterForTest({ brokers, topics: { orders: 3 } });
+    const cluster = await clusterForTest({ brokers, topics: { orders: 3 }, properties: PATIENT });
     const errors: object[] = [];
     const logCreator = () => (entry: object) => errors.push(entry);
     const kafka = kafkaOf(cluster, { retry: { retries: 0 }, logLevel: kafkajs.logLevel.ERROR, logCreator });
@@ -101,7 +103,7 @@ describe('starting and stopping', () => {
 
   test('users log in with each mechanism, and ACLs bind them but not the methods of the cluster', async () => {
     const password = 'a "long" pass\\wörd;]';
-    const properties = { 'authorizer.class.name': AUTHORIZER, 'super.users': 'User:alice' };
+    const properties = { ...PATIENT, 'authorizer.class.name': AUTHORIZER, 'super.users': 'User:alice' };
     const cluster = await clusterForTest({ users: { alice: password, bob: 'b' }, properties, topics: { orders: 1 } });
     const send = async (mechanism: string, username: string, given: string) => {
       const sasl = { mechanism: mechanism as 'plain', username, password: given };
@@ -228,6 +230,16 @@ describe('records and groups', () => {
     }
   });
 
+  test('a kafkajs consumer waits neither for its fetch nor for idle fetchers', async () => {
+    const cluster = await clusterForTest({ topics: { orders: 1 } });
+    const consumer = await connected(kafkaOf(cluster).consumer({ groupId: 'billing', maxWaitTimeInMs: 3_600_000 }));
+    await consumer.subscribe({ topic: 'orders' });
+    await consumer.run({ eachMessage: async () => {} });
+    await cluster.waitForGroup('billing');
+    await consumer.disconnect();
+    await cluster.waitForGroup('billing', { members: 0 });
+  });
+
   test('markers and aborted records are neither records nor lag', async () => {
     const cluster = await clusterForTest({ brokers: 1, topics: { orders: 1 } });
     const producer = await connected(kafkaOf(cluster).producer({ transactionalId: 't' }));
@@ -236,8 +248,7 @@ describe('records and groups', () => {
       await transaction.send({ topic: 'orders', messages: [{ value }] });
       await transaction[value]();
     }
-    const admin = await connected(kafkaOf(cluster).admin());
-    await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '1' }] });
+    await commitOffset(cluster, 'billing', 'orders', 1);
     await cluster.waitForLag('billing');
     expect(await valuesIn(cluster, 'orders')).toEqual(['commit']);
     expect(await cluster.records('orders', { uncommitted: true })).toMatchObject([{ offset: 0 }, { offset: 2 }]);

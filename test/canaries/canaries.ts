@@ -795,12 +795,12 @@ export const CANARIES: readonly Canary[] = [
     replace: 'timestampMs',
   },
   {
-    name: 'layout-changes-under-exporter',
+    name: 'files-under-old-spec',
     bug: 'An exporter writes files for a new partition spec, and commits them under the old one',
     harness: 'lake',
-    file: 'src/modules/lake/export/lake.ts',
-    find: ' && layoutOf(current) === layoutOf(topic)',
-    replace: '',
+    file: 'src/iceberg/table-state.ts',
+    find: 'isSamePartitioning(spec.fields, fields)',
+    replace: 'spec.fields.length === fields.length',
   },
   {
     name: 'files-of-unknown-commit-deleted',

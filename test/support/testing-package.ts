@@ -4,6 +4,8 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { onTestFinished } from 'vitest';
+import { withClient } from '../../src/cli/connection-options.ts';
+import { commitOffsets } from '../../src/client/group-positions.ts';
 import type * as Testing from '../../src/testing/testing.d.cts';
 
 // The script builds what is out of date.
@@ -21,6 +23,9 @@ export async function clusterForTest(options: Testing.ClusterOptions = {}) {
   onTestFinished(cluster.stop);
   return cluster;
 }
+
+/** For clients without retries. After a stall longer than this timeout, a gateway closes its connections. */
+export const PATIENT = { 'raft.liveness.timeout.ms': 60_000 };
 
 export function kafkaOf({ brokers }: Testing.Cluster, config: Partial<kafkajs.KafkaConfig> = {}) {
   const retry = { initialRetryTime: 20, maxRetryTime: 200, retries: 20 };
@@ -45,4 +50,12 @@ export async function consume(kafka: kafkajs.Kafka, groupId: string, topics: str
 
 export async function valuesIn(cluster: Testing.Cluster, topic: string) {
   return (await cluster.records(topic)).map(({ value }) => value);
+}
+
+/** kafkajs's `setOffsets` sleeps for five seconds. */
+export function commitOffset({ brokers }: Testing.Cluster, group: string, topic: string, offset: number) {
+  const bootstrapServer = brokers.map((address) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) }));
+  return withClient({ bootstrapServer, timeout: 60, isQuiet: true }, (client) =>
+    commitOffsets(client, group, [{ topic, partition: 0, offset }]),
+  );
 }

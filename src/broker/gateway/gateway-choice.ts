@@ -97,7 +97,7 @@ function mix(value: number): number {
   return (second ^ (second >>> 16)) >>> 0;
 }
 
-function withLeader(response: MetadataResponse, leaderId: BrokerId): MetadataResponse {
+export function withLeader(response: MetadataResponse, leaderId: BrokerId): MetadataResponse {
   const topics = response.topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((partition) => ({ ...partition, errorCode: ErrorCode.NONE, leaderId })),

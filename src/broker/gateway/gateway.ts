@@ -88,6 +88,8 @@ export class Gateway {
     peers.start();
     raft.onLeadersChanged(() => this.#produces.wake());
     raft.onBrokerLivenessChanged((_, isLive) => isLive || this.#prompts.brokerLost());
+    // Noticed only at the next tick, the end of an isolation would close the connections that were opened since.
+    raft.onLeadersChanged(() => this.#pauses.review());
     this.#tick();
   }
 

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { clusterForTest, connected, consume, kafkaOf, valuesIn } from '../../../test/support/testing-package.ts';
+import {
+  clusterForTest,
+  commitOffset,
+  connected,
+  consume,
+  kafkaOf,
+  valuesIn,
+} from '../../../test/support/testing-package.ts';
 
 test('skips add up for the records that were stored before them, and a consumer notices nothing', async () => {
   const cluster = await clusterForTest({ topics: { orders: 1, kept: { configs: { 'retention.ms': -1 } } } });
@@ -47,7 +54,7 @@ test('the offsets of an empty group and an idle transactional id expire, also wi
   };
   await send();
   const admin = await connected(kafkaOf(cluster).admin());
-  await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '1' }] });
+  await commitOffset(cluster, 'billing', 'orders', 1);
   await cluster.advanceTime('6d');
   expect(await admin.fetchOffsets({ groupId: 'billing' })).toHaveLength(1);
   await cluster.advanceTime('2d');

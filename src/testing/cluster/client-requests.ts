@@ -4,11 +4,15 @@ import type { DecodedResponseOf, RequestOf } from '../../kafka-protocol/api.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
+import type { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
 import type { joinGroupApi } from '../../kafka-protocol/messages/join-group.ts';
+import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts';
 import type { syncGroupApi } from '../../kafka-protocol/messages/sync-group.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { FirstFetches } from './first-fetches.ts';
-import { RequestFaults, type TopicName } from './request-faults.ts';
+import { KafkajsMetadata } from './kafkajs-metadata.ts';
+import { RequestFaults } from './request-faults.ts';
+import type { TestBrokers } from './test-brokers.ts';
 import { CLIENT_LISTENER } from './test-properties.ts';
 
 /** kafkajs's `disconnect()` waits for its fetch, which by default waits five seconds for records. */
@@ -17,12 +21,13 @@ export const FETCH_WAIT_MS_MAX = 50;
 /** Stands between the code under test and the brokers' handlers. */
 export class ClientRequests {
   readonly fetches = new FirstFetches(nodeClock);
-  readonly faults: RequestFaults;
-  readonly #topicName: TopicName;
+  readonly faults = new RequestFaults((name, topicId) => this.#topicName(name, topicId));
+  readonly #metadata: KafkajsMetadata;
+  readonly #brokers: () => TestBrokers;
 
-  constructor(topicName: TopicName) {
-    this.#topicName = topicName;
-    this.faults = new RequestFaults(topicName);
+  constructor(brokers: () => TestBrokers) {
+    this.#brokers = brokers;
+    this.#metadata = new KafkajsMetadata(brokers);
   }
 
   readonly wrap = (handler: AnyHandler): AnyHandler => ({
@@ -35,14 +40,27 @@ export class ClientRequests {
     switch (handler.api.key) {
       case ApiKey.Fetch:
         return this.#fetch(handler, request as FetchRequest, context);
+      case ApiKey.Metadata:
+        return this.#metadata.handle(handler, request as MetadataRequest, context);
       case ApiKey.SyncGroup:
         return this.#sync(handler, request as RequestOf<typeof syncGroupApi>, context);
       case ApiKey.JoinGroup:
         this.fetches.rejoined((request as RequestOf<typeof joinGroupApi>).memberId);
         return handler.handle(request, context);
+      case ApiKey.FindCoordinator:
+        this.#metadata.keyTypes.add((request as RequestOf<typeof findCoordinatorApi>).keyType);
+        return handler.handle(request, context);
       default:
         return this.faults.handle(handler, request, context);
     }
+  }
+
+  #topicName(name: string | undefined, topicId = ''): string | undefined {
+    if (name) return name;
+    const images = this.#brokers()
+      .active()
+      .map(({ stateMachine }) => stateMachine.image);
+    return images.flatMap((image) => image.topicById(topicId) ?? [])[0]?.name;
   }
 
   #fetch(handler: AnyHandler, request: FetchRequest, context: RequestContext): unknown {

@@ -20,8 +20,8 @@ export class EmbeddedBroker {
   constructor(config: BrokerConfig, machine: Promise<ClosableMachine>, onFailure: (error: unknown) => void) {
     this.config = config;
     this.#machine = machine;
-    this.started = Promise.race([this.#start(onFailure), this.#killed]).catch(async (error: unknown) => {
-      await this.kill();
+    this.started = Promise.race([this.#start(onFailure), this.#killed]).catch((error: unknown) => {
+      void this.kill();
       throw error;
     });
   }

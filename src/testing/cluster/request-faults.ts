@@ -6,7 +6,7 @@ import type { Match } from '../testing.d.cts';
 import { type IsTarget, REQUEST_SHAPES, type RequestShape } from './request-shapes.ts';
 
 /** Newer requests name a topic by its id alone. */
-export type TopicName = (name: string | undefined, topicId: string | undefined) => string | undefined;
+type TopicName = (name: string | undefined, topicId: string | undefined) => string | undefined;
 
 interface RequestFault {
   readonly shape: RequestShape;

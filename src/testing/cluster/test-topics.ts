@@ -1,3 +1,4 @@
+import type { NewTopic } from '../../broker/cluster/change-requests.ts';
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { type OutgoingRecord, Producer } from '../../client/producer.ts';
@@ -25,33 +26,25 @@ export class TestTopics {
     this.#client = client;
   }
 
-  /** The internal topics are created too, so that no client's first request is told to try again. */
-  async createFirst(topics: Readonly<Record<string, Topic>>): Promise<void> {
+  /**
+   * The internal topics are created too, so that no client's first request is told to try again. They get the same
+   * leader, because kafkajs would run an idle fetcher for a second one.
+   */
+  createFirst(topics: Readonly<Record<string, Topic>>): Promise<void> {
     const { coordinators } = this.#brokers.majority()[0]!;
-    const missing = Object.entries(topics).filter(([name]) => this.#find(name) === undefined);
-    await Promise.all(coordinators.map((coordinator) => coordinator.placeOf('')));
-    await this.create(missing);
+    const internal = coordinators.map(({ definition: { topic, partitionCount }, replicationFactor }) => {
+      const brokerIds = this.#brokers.cluster.ids.slice(0, replicationFactor);
+      const assignments = Array.from({ length: partitionCount }, (_, partition) => ({ partition, brokerIds }));
+      return { ...newTopic(topic, {}), assignments };
+    });
+    const own = Object.entries(topics).map(([name, topic]) => newTopic(name, topic));
+    const isMissing = ({ name }: NewTopic): boolean => this.#find(name) === undefined;
+    const created = [this.#create(internal.filter(isMissing), true), this.#create(own.filter(isMissing), false)];
+    return Promise.all(created).then(() => this.#brokers.settle());
   }
 
-  async create(topics: readonly (readonly [string, Topic])[]): Promise<void> {
-    const requests = topics.map(([name, topic]) => {
-      const {
-        partitions = -1,
-        replicas = -1,
-        configs = {},
-      } = typeof topic === 'number' ? { partitions: topic } : topic;
-      return {
-        name,
-        partitionCount: partitions,
-        replicationFactor: replicas,
-        assignments: [],
-        configs: Object.entries(configs).map(([config, value]) => ({ name: config, value: `${value}` })),
-      };
-    });
-    const { controller } = this.#brokers.majority()[0]!.services;
-    const outcomes = await controller.createTopics(requests, { validateOnly: false, timeoutMs: PATIENCE_MS });
-    for (const [at, { errorCode, errorMessage }] of outcomes.entries())
-      expectNone(`Topic ${topics[at]![0]}`, errorCode, errorMessage);
+  async create(name: string, topic: Topic): Promise<void> {
+    await this.#create([newTopic(name, topic)], false);
     await this.#brokers.settle();
   }
 
@@ -97,6 +90,12 @@ export class TestTopics {
     return leader!;
   }
 
+  async #create(topics: readonly NewTopic[], internal: boolean): Promise<void> {
+    const { controller } = this.#brokers.majority()[0]!.services;
+    const outcomes = await controller.createTopics(topics, { validateOnly: false, timeoutMs: PATIENCE_MS, internal });
+    for (const { name, errorCode, errorMessage } of outcomes) expectNone(`Topic ${name}`, errorCode, errorMessage);
+  }
+
   #find(topic: string): TopicImage | undefined {
     return this.#brokers.mainSide().flatMap(({ stateMachine }) => stateMachine.image.topics.get(topic) ?? [])[0];
   }
@@ -115,6 +114,17 @@ export class TestTopics {
     this.#producers.set(topic, { shape, producer });
     return producer;
   }
+}
+
+function newTopic(name: string, topic: Topic): NewTopic {
+  const { partitions = -1, replicas = -1, configs = {} } = typeof topic === 'number' ? { partitions: topic } : topic;
+  return {
+    name,
+    partitionCount: partitions,
+    replicationFactor: replicas,
+    assignments: [],
+    configs: Object.entries(configs).map(([config, value]) => ({ name: config, value: `${value}` })),
+  };
 }
 
 function inOrder(pieces: readonly ReadRecord[][]): ReadRecord[] {

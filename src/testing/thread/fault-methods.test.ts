@@ -5,6 +5,7 @@ import {
   connected,
   consume,
   kafkaOf,
+  PATIENT,
   startCluster,
   valuesIn,
 } from '../../../test/support/testing-package.ts';
@@ -97,7 +98,7 @@ describe('faults of brokers', () => {
   });
 
   test('a lone broker with a full disk rejects records until it has space', async () => {
-    const cluster = await clusterForTest({ brokers: 1, topics: { orders: 1 } });
+    const cluster = await clusterForTest({ properties: PATIENT, brokers: 1, topics: { orders: 1 } });
     const producer = await connected(kafkaOf(cluster, ONCE).producer());
     const fault = await cluster.fullDisk(1);
     await expect(producer.send({ ...order('a'), timeout: 200 })).rejects.toThrow();
@@ -109,7 +110,7 @@ describe('faults of brokers', () => {
 
 describe('faults of requests', () => {
   test('a failed Produce is not executed, and other topics and the methods of the cluster are spared', async () => {
-    const cluster = await clusterForTest({ topics: { orders: 1, other: 1 } });
+    const cluster = await clusterForTest({ topics: { orders: 1, other: 1 }, properties: PATIENT });
     const producer = await connected(kafkaOf(cluster, ONCE).producer());
     const fault = await cluster.fail({ api: 'Produce', topic: 'orders', times: 2 }, 'MESSAGE_TOO_LARGE');
     await cluster.produce('orders', [{ value: 'own' }]);
@@ -137,7 +138,7 @@ describe('faults of requests', () => {
 
   test.each([
     ['Fetch', 'NOT_LEADER_OR_FOLLOWER', []],
-    ['OffsetCommit', 'COORDINATOR_LOAD_IN_PROGRESS', ['a']],
+    ['OffsetCommit', 'REBALANCE_IN_PROGRESS', ['a']],
   ] as const)('a consumer keeps its lag while each %s fails', async (api, error, consumed) => {
     const cluster = await clusterForTest({ brokers: 1, topics: { orders: 1 } });
     const { values } = await consume(kafkaOf(cluster), 'billing', ['orders'], true);

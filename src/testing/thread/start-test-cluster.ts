@@ -25,10 +25,7 @@ export async function startTestCluster(
   { options }: Input<'startCluster'>,
   log: (line: string) => void,
 ): Promise<StartedCluster> {
-  const requests = new ClientRequests(
-    (name, topicId = '') =>
-      name || brokers.active().flatMap(({ stateMachine }) => stateMachine.image.topicById(topicId)?.name ?? [])[0],
-  );
+  const requests = new ClientRequests(() => brokers);
   const brokers: TestBrokers = new TestBrokers({
     ...options,
     log: options.log ? log : undefined,
@@ -64,7 +61,7 @@ function methodsOf(
 
   return {
     ...faultMethods(brokers, control, requests.faults),
-    createTopic: ({ name, topic }) => topics.create([[name, topic]]),
+    createTopic: ({ name, topic }) => topics.create(name, topic),
     produce: ({ topic, records }) =>
       topics.produce(
         topic,
