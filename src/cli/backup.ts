@@ -59,6 +59,7 @@ export function addBackupCommands(program: Command): void {
 async function now(client: KafkaClient, options: Shown & { wait: number }): Promise<void> {
   const startedMs = nodeClock.monotonicMs();
   const endMs = startedMs + options.wait * 1000;
+  progress('Creating a recovery point');
   let answer = await onePoint(client, endMs);
   for (let round = 1; nodeClock.monotonicMs() < endMs; round++) {
     if (answer.behind.length > 0 ? round >= ROUNDS_MAX : answer.incomplete.length === 0) break;
@@ -129,11 +130,13 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
 
 async function verify(client: KafkaClient, options: Shown & { point?: number; deep: boolean }): Promise<void> {
   const number = options.point;
+  progress('Checking the backup');
   const names = await runCommand(client, BACKUP.verify, { number });
   const flaws = [...names.flaws];
   let readBytes = 0;
   // Verify checksums only if no object is missing.
   for (let next: number | undefined = options.deep && flaws.length === 0 ? 0 : undefined; next !== undefined; ) {
+    progress(`Verifying checksums: ${sizeText(readBytes)} read`);
     const part: VerifiedPoint = await runCommand(client, BACKUP.verify, { number: names.number, next });
     flaws.push(...part.flaws);
     readBytes += part.readBytes!;

@@ -1,8 +1,10 @@
 /** Completions for the last word of a command line, from the command definitions or from the cluster. */
+
 import { type Argument, Command, type Option } from 'commander';
 import { describeConfigs } from '../client/configs.ts';
 import { listGroups } from '../client/groups.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { ProfileStore } from '../node/profile-store.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 
 export interface Candidate {
@@ -56,6 +58,7 @@ async function candidatesAfter(program: Command, before: string[], current: stri
   }
   const placeholder = placeholderOf(slot);
   if (placeholder === 'FILE') return 'files';
+  if (placeholder === 'PROFILE') return new ProfileStore(process.env).names().map((word) => ({ word }));
   const choices = placeholder === 'POSITION' ? ['earliest', 'latest'] : slot.argChoices;
   return (choices ?? (await askCluster(placeholder, typed, before).catch(() => []))).map((word) => ({ word }));
 }
@@ -69,7 +72,8 @@ function follow(program: Command, words: readonly string[]): Typed {
       typed.values.set(placeholderOf(option), word);
       typed.option = undefined;
     } else if (word.startsWith('-')) {
-      typed.option = command.options.find(({ long, short, required }) => required && (word === long || word === short));
+      const { options } = command.commands.length > 0 ? addConnectionOptions(new Command()) : command;
+      typed.option = options.find(({ long, short, required }) => required && (word === long || word === short));
     } else if (subcommand !== undefined) typed.command = subcommand;
     else {
       typed.values.set(nextArgument(typed)?.name() ?? '', word);
@@ -94,6 +98,8 @@ async function askCluster(placeholder: string, typed: Typed, words: string[]): P
   const ask = FROM_CLUSTER[placeholder];
   if (ask === undefined) return [];
   const parser = addConnectionOptions(new Command()).helpOption(false).allowUnknownOption().allowExcessArguments();
+  // The hooks that read a profile or a client file run only before an action.
+  parser.action(() => {});
   const options = parser.exitOverride().parse(words, { from: 'user' }).opts<ConnectionOptions>();
   return (
     await withClient({ ...options, timeout: TIMEOUT_SECONDS, isQuiet: true }, (client) => ask(client, typed))

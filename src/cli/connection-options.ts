@@ -8,9 +8,10 @@ import { localClusterPorts } from '../node/local-cluster.ts';
 import { connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
+import { type Profile, ProfileStore } from '../node/profile-store.ts';
 import { type ClientSecurity, readBootstrapServers, readClientProperties } from './client-properties.ts';
 import { positiveNumber } from './option-values.ts';
-import { printableLines } from './terminal.ts';
+import { printError, progress } from './terminal.ts';
 import { unansweredNotices } from './unanswered-notices.ts';
 
 export interface ConnectionOptions {
@@ -18,9 +19,13 @@ export interface ConnectionOptions {
   readonly timeout: number;
   /** See `client-properties.ts`. Undefined means plaintext without authentication. */
   readonly commandConfig?: string | undefined;
+  /** The profile that the servers come from. */
+  readonly profile?: string | undefined;
   /** Suppresses the notices about unresponsive brokers on standard error. */
   readonly isQuiet?: boolean;
 }
+
+export const CONNECTION_HEADING = 'Connection:';
 
 const DEFAULT_PORT = 9092;
 const DEFAULT_SERVER = `127.0.0.1:${DEFAULT_PORT}`;
@@ -36,19 +41,53 @@ function findLocalBrokers(): readonly Endpoint[] {
 export function addConnectionOptions(command: Command): Command {
   localBrokers ??= findLocalBrokers();
   return command
+    .optionsGroup(CONNECTION_HEADING)
     .addOption(
-      new Option('--bootstrap-server <HOST:PORT,...>', 'brokers to connect to')
+      new Option('-b, --bootstrap-server <SERVERS>', 'brokers to connect to, as HOST:PORT,...')
         .env('FLOTILLA_BOOTSTRAP_SERVER')
         .argParser(parseEndpoints)
-        .default(localBrokers, localBrokers.map(addressOf).join()),
+        .default(localBrokers, localBrokers.map(addressOf).join(', ')),
     )
     .option(
       '--command-config <FILE>',
       'Kafka client properties with bootstrap, TLS and SASL settings (env: FLOTILLA_COMMAND_CONFIG)',
       process.env.FLOTILLA_COMMAND_CONFIG,
     )
+    .option('--profile <PROFILE>', 'a cluster that flotilla profiles has named (env: FLOTILLA_PROFILE)')
     .option('--timeout <SECONDS>', 'how long to wait for responses', positiveNumber, 15)
-    .hook('preAction', takeServersOfFile);
+    .optionsGroup('')
+    .hook('preAction', () => (takeProfile(command) ? undefined : takeServersOfFile(command)));
+}
+
+/** A profile is used whole or not at all, so that its credentials never go to another cluster. */
+function takeProfile(command: Command): boolean {
+  const { profile: flag, commandConfig } = command.opts<ConnectionOptions>();
+  const name = flag ?? (process.env.FLOTILLA_PROFILE || undefined);
+  if (name === undefined) return false;
+  const [servers, file] = ['bootstrapServer', 'commandConfig'].map((each) => command.getOptionValueSource(each));
+  if (flag === undefined) {
+    if (servers === 'cli' || (file === 'cli' && commandConfig && readBootstrapServers(commandConfig, String)))
+      return false;
+    if (servers === 'env' || commandConfig) {
+      const other = file === 'cli' ? 'a --command-config without servers' : 'another connection variable';
+      command.error(`error: FLOTILLA_PROFILE conflicts with ${other}. Unset it, or choose with --profile or -b`);
+    }
+  } else if (servers === 'cli' || file === 'cli') {
+    command.error('error: --profile cannot be combined with --bootstrap-server or --command-config');
+  }
+  const profile = new ProfileStore(process.env).read(name);
+  command
+    .setOptionValueWithSource('profile', name, 'config')
+    .setOptionValueWithSource('bootstrapServer', serversOfProfile(name, profile), 'config')
+    .setOptionValueWithSource('commandConfig', profile.commandConfig, 'config');
+  return true;
+}
+
+export function serversOfProfile(name: string, { bootstrapServer, commandConfig }: Profile): Endpoint[] {
+  if (bootstrapServer !== undefined) return parseEndpoints(bootstrapServer);
+  const servers = commandConfig && readBootstrapServers(commandConfig, parseEndpoints);
+  if (servers) return servers;
+  throw new Error(`Profile ${name} needs -b HOST:PORT, or a --command-config file with bootstrap.servers`);
 }
 
 /** Uses the file's servers, unless servers were given by flag, or both servers and file by environment variable. */
@@ -90,9 +129,7 @@ export function createClient(
 }
 
 export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) =>
-    process.stderr.write(printableLines(line)),
-  );
+  const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) => printError(line.trimEnd()));
   const client = createClient(options, undefined, options.isQuiet ? undefined : notices);
   try {
     return await use(client);
@@ -100,6 +137,7 @@ export async function withClient<T>(options: ConnectionOptions, use: (client: Ka
     if (options.commandConfig || !(error instanceof Error) || (error.cause ?? error) !== CLOSED) throw error;
     throw new Error(`${error.message}. If the listener requires TLS or SASL, pass --command-config FILE`);
   } finally {
+    progress('');
     client.close();
   }
 }

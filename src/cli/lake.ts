@@ -13,7 +13,7 @@ import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { timeOf } from './option-values.ts';
-import { type Column, print, printable, show, style, table } from './terminal.ts';
+import { type Column, print, printable, progress, show, style, table } from './terminal.ts';
 import { verifyLake } from './verify-lake.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
@@ -79,6 +79,7 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
+        progress(`Replaying the dead-letter records of ${topic}`);
         const result = await runCommand(client, LAKE.replay, {}, topic);
         const { replayed, rejects } = result;
         say(

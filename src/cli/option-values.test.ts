@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { commaList, positiveNumber, seedRange, timeOf, wholeNumber } from './option-values.ts';
+import {
+  commaList,
+  pointInTimeOrUtcDate,
+  positiveNumber,
+  seedRange,
+  separatorText,
+  timeOf,
+  wholeNumber,
+} from './option-values.ts';
 
 describe('option values', () => {
   it('accepts valid values', () => {
@@ -30,4 +38,17 @@ it('parses dates and ages, and rejects lookalikes', () => {
   expect(timeOf('2m', 500_000)).toBe(380_000);
   for (const text of ['12', '2030-02-30', '2030-13-01', '2030-01-01Tnoon', '5w'])
     expect(timeOf(text, 0)).toBeUndefined();
+});
+
+it.each([
+  '2030-01-31',
+  '2030-01-31 00:00:00 UTC',
+  '2030-01-31 01:00:00 +0100',
+  'Thu Jan 31 00:00:00 UTC 2030',
+  'Thu, 31 Jan 2030 00:00:00 GMT',
+  '1896048000000',
+])('reads %s as a time', (text) => expect(pointInTimeOrUtcDate(text)).toBe(Date.UTC(2030, 0, 31)));
+
+it('reads escapes in a separator', () => {
+  expect(['\\t', '\\x1f', '\\\\t', '\\', '::'].map(separatorText)).toEqual(['\t', '\x1f', '\\t', '\\', '::']);
 });

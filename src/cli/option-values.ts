@@ -1,7 +1,9 @@
 /** Parsers for option values. Commander adds the option's name to their errors. */
+
 import { InvalidArgumentError } from 'commander';
 import type { ConfigChange } from '../client/configs.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../kafka-protocol/sasl/scram-keys.ts';
+import { nodeClock } from '../node/node-time.ts';
 
 export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
@@ -52,6 +54,13 @@ export function someText(text: string): string {
   throw new InvalidArgumentError('The value must not be empty.');
 }
 
+/** A shell passes `\t` on as two characters, and a real tab is hard to type. */
+export function separatorText(text: string): string {
+  return someText(text).replace(/\\(t|\\(?=t)|x[0-7][\da-fA-F])/g, (_, code: string) =>
+    code.length === 1 ? code.replace('t', '\t') : String.fromCharCode(Number(`0${code}`)),
+  );
+}
+
 export function keyAndValue(text: string): readonly [key: string, value: string] {
   const at = text.indexOf('=');
   if (at < 1) throw new InvalidArgumentError(`"${text}" is not KEY=VALUE.`);
@@ -66,15 +75,35 @@ export function collectConfig(text: string, previous: readonly ConfigChange[] = 
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** A date in ISO form, local unless it names a zone, or an age such as `15m`. Undefined if it is neither. */
+/** Milliseconds since 1970 have 13 digits from 2001 to 2286. */
+export function isTimestamp(text: string): boolean {
+  return /^[1-9]\d{12}$/.test(text);
+}
+
+/** A date in ISO form, local unless it names a zone, a timestamp, or an age such as `15m`. Otherwise undefined. */
 export function timeOf(text: string, nowMs: number): number | undefined {
+  if (isTimestamp(text)) return Number(text);
   const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
   if (unit !== undefined) return nowMs - Number(amount) * UNIT_MS[unit]!;
   // Date.parse reads "12" as a month, 30 February as a day in March, and a date without a time as UTC.
   const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](.+))?$/.exec(text) ?? [];
-  const timeMs = Date.parse(`${date}T${time}`);
+  const timeMs = Date.parse(`${date}T${time.replace(/ ?(UTC|GMT)$/, 'Z').replace(/ (?=[+-])/, '')}`);
   if (date === undefined || Number.isNaN(timeMs)) return undefined;
   return new Date(date).toISOString().startsWith(date) ? timeMs : undefined;
+}
+
+export function pointInTime(text: string): number {
+  const timeMs = timeOf(text, nodeClock.wallMs());
+  if (timeMs !== undefined) return timeMs;
+  throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.');
+}
+
+/** Scripts rely on two more rules for some options: a date alone is in UTC, and the output of `date` is a time. */
+export function pointInTimeOrUtcDate(text: string): number {
+  const isSpelledOut = /^[A-Z][a-z]{2},? (\d\d? [A-Z][a-z]{2}|[A-Z][a-z]{2} +\d\d?)(?=.* \d{4}\b).* \d\d:\d\d/.test(
+    text,
+  );
+  return (isSpelledOut && Date.parse(text)) || pointInTime(text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'));
 }
 
 export function oneMechanism(text: string): ScramMechanism {

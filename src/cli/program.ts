@@ -1,7 +1,9 @@
 /** The `flotilla` command. Except for `check` and `broker`, it acts as an ordinary client of the cluster. */
-import { Command } from 'commander';
+
+import type { Command } from 'commander';
 import { VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
+import { addHelp } from './add-help.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
@@ -12,8 +14,10 @@ import { addDoctorCommand } from './doctor.ts';
 import { addGroupCommands } from './groups.ts';
 import { addLakeCommands } from './lake.ts';
 import { addProduceCommand } from './produce.ts';
+import { addProfileCommands } from './profiles.ts';
 import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
+import { RootCommand } from './root-command.ts';
 import { addTopicCommands } from './topics.ts';
 import { addTransactionCommands } from './transactions.ts';
 import { addUpgradeCommand } from './upgrade.ts';
@@ -21,10 +25,9 @@ import { addUserCommands } from './users.ts';
 
 /** `runBroker` gets the arguments of flotilla-broker. */
 export function createProgram(runBroker: (...args: readonly string[]) => void): Command {
-  const program = new Command('flotilla')
+  const program = new RootCommand('flotilla')
     .description('Manage Flotilla clusters and other clusters that speak the Kafka protocol.')
     .version(VERSION)
-    .showHelpAfterError('(flotilla help shows the commands)')
     .exitOverride();
   addTopicCommands(program);
   addProduceCommand(program);
@@ -42,6 +45,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addRecoverCommand(program);
   addRestoreCommand(program);
   addBackupCommands(program);
+  addProfileCommands(program);
   program
     .command('check')
     .description("validate a broker's properties file without starting it")
@@ -53,5 +57,6 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .argument('<FILE>')
     .action((file: string) => runBroker(file));
   addCompletionCommands(program);
+  addHelp(program);
   return program;
 }

@@ -32,3 +32,11 @@ it.each([
 ])('rejects %s', (line, message) => {
   expect(() => recordFromJson(Buffer.from(line), 0)).toThrow(message);
 });
+
+it.each([
+  ['kcat', '{"tstype":"create","ts":5,"broker":1,"headers":["h","1","h",null],"key":null,"payload":"b"}'],
+  ['kafkajs', '{"timestamp":"5","headers":{"h":["1",null]},"value":"b"}'],
+])('reads a record as %s has it', (_, line) => {
+  const headers = [Buffer.from('1'), null].map((value) => ({ key: 'h', value }));
+  expect(recordFromJson(Buffer.from(line), 0)).toEqual({ timestamp: 5, key: null, value: Buffer.from('b'), headers });
+});

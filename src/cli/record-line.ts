@@ -1,13 +1,14 @@
 /** Formats a record as one line for a terminal, with all control characters escaped. */
 import { bufferOf, textOf } from '../client/bytes-as-text.ts';
-import type { TopicPartition } from '../client/topic-partition.ts';
+import { nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { printable, style } from './terminal.ts';
 
 const BINARY_BYTES_SHOWN = 32;
 
-/** `placeWidth` is the width of the partition@offset column. */
-export function recordLine({ partition }: TopicPartition, record: LogRecord, placeWidth: number): string {
+/** `placeWidth` is the width of the partition@offset column, which `withTopic` starts with the topic. */
+export function recordLine(source: TopicPartition, record: LogRecord, placeWidth: number, withTopic = false): string {
+  const partition = withTopic ? nameOf(source) : source.partition;
   const { offset, timestamp, key, value, headers } = record;
   return [
     style('dim', `${localTime(timestamp)}  ${`${partition}@${offset}`.padEnd(placeWidth)}`),

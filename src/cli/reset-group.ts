@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import {
   applyReset,
@@ -9,10 +9,9 @@ import {
   type ResetTarget,
 } from '../client/reset-plan.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
-import { nodeClock } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { partitionList, positiveNumber, signedNumber, timeOf, wholeNumber } from './option-values.ts';
+import { partitionList, pointInTime, positiveNumber, signedNumber, wholeNumber } from './option-values.ts';
 import { type Column, hint, print, table } from './terminal.ts';
 
 interface ResetOptions extends ConnectionOptions {
@@ -33,11 +32,11 @@ export function addResetCommand(groups: Command): void {
     .description('reset the committed offsets of a group; a dry run without --execute')
     .argument('<GROUP>')
     .option('--topic <TOPIC>', 'only this topic (default: all with committed offsets)')
-    .option('--partition <N,...>', 'only these partitions of --topic', partitionList)
+    .option('-p, --partition <N,...>', 'only these partitions of --topic', partitionList)
     .addOption(
       new Option('--to <WHERE>', 'reset to the start or the end of each partition').choices(['earliest', 'latest']),
     )
-    .option('--to-datetime <TIME>', 'reset to a time (2030-01-31T12:00:00Z) or an age (15m)', parseTime)
+    .option('--to-datetime <TIME>', 'reset to a time (2030-01-31T12:00:00Z) or an age (15m)', pointInTime)
     .option('--to-offset <OFFSET>', 'reset to this offset, which is consumed next', wholeNumber(0))
     .option('--shift-by <N>', 'shift by N offsets: 1 skips one record, -100 reads 100 again', signedNumber)
     .addOption(new Option('--dry-run', 'only show what would change (the default)').conflicts('execute'))
@@ -47,12 +46,6 @@ export function addResetCommand(groups: Command): void {
   addConnectionOptions(command).action((group: string, options: ResetOptions) =>
     withClient(options, (client) => reset(client, group, options)),
   );
-}
-
-function parseTime(text: string): number {
-  const timeMs = timeOf(text, nodeClock.wallMs());
-  if (timeMs !== undefined) return timeMs;
-  throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.');
 }
 
 function targetOf({ to, toDatetime, toOffset, shiftBy }: ResetOptions): ResetTarget {

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type { FoundCluster } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -8,7 +8,7 @@ import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { wholeNumber } from './option-values.ts';
+import { pointInTimeOrUtcDate, wholeNumber } from './option-values.ts';
 import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
@@ -43,7 +43,11 @@ export function addRestoreCommand(program: Command): void {
     .option('--as <NAME>', 'with --topic: restore under this name')
     .option('--groups', 'with --topic: also restore committed offsets', false)
     .option('--cluster <ID>', 'id of the source cluster, if the location has several backups')
-    .option('--as-of <TIME>', 'use the newest recovery point before this time, such as 2026-01-31T12:00:00Z', parseTime)
+    .option(
+      '--as-of <TIME>',
+      'use the newest recovery point before a time (2030-01-31T12:00Z) or an age (2h)',
+      pointInTimeOrUtcDate,
+    )
     .addOption(
       new Option('--point <NUMBER>', 'use exactly this recovery point, even if it is partial')
         .argParser(wholeNumber(1))
@@ -143,10 +147,4 @@ function say(found: FoundCluster): void {
       style('yellow', `${users}. Their credentials in the backup are different or missing, so change or delete them`),
     );
   }
-}
-
-function parseTime(text: string): number {
-  const timeMs = Date.parse(text);
-  if (Number.isNaN(timeMs)) throw new InvalidArgumentError('Expected a time such as 2026-01-31T12:00:00Z.');
-  return timeMs;
 }

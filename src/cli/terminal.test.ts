@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { print, printError } from './terminal.ts';
+import { print, printError, progress } from './terminal.ts';
 
 function written(stream: NodeJS.WriteStream, action: () => void): string {
   const write = vi.spyOn(stream, 'write').mockReturnValue(true);
@@ -19,4 +19,17 @@ it('escapes JSON without changing its value', () => {
   const line = written(process.stdout, () => print(JSON.stringify({ name })));
   expect(line.trimEnd()).not.toMatch(/\p{Cc}/u);
   expect(JSON.parse(line)).toEqual({ name });
+});
+
+it('shows progress only if standard error is a terminal, within one line, and clears it before printing', () => {
+  const { isTTY, columns } = process.stderr;
+  onTestFinished(() => void Object.assign(process.stderr, { isTTY, columns }));
+  const shown = written(process.stderr, () => {
+    for (const isTTY of [false, true]) {
+      Object.assign(process.stderr, { isTTY, columns: 5 });
+      progress('Working');
+      printError('Done');
+    }
+  });
+  expect(shown).toBe('Done\n\r\u001b[2KWork\r\u001b[2KDone\n');
 });

@@ -27,16 +27,30 @@ export function printableLines(text: string): string {
 }
 
 export function print(text = ''): void {
+  progress('');
   process.stdout.write(`${printableLines(text)}\n`);
 }
 
 export function printError(text: string): void {
+  progress('');
   process.stderr.write(`${printableLines(text)}\n`);
 }
 
-/** Overwrites the current line, on a terminal only. An empty text clears it. */
+/** Reports a failure that does not stop the command, but makes it exit with 1. */
+export function printProblem(text: string): void {
+  printError(`flotilla: ${text}`);
+  process.exitCode = 1;
+}
+
+let showsProgress = false;
+
+/** Overwrites the current line of standard error, on a terminal only. An empty text, or any printing, clears it. */
 export function progress(text: string): void {
-  if (isTerminal) process.stdout.write(`\r\u001b[2K${style('dim', printable(text))}`);
+  if ((text === '' && !showsProgress) || !process.stderr.isTTY) return;
+  showsProgress = text !== '';
+  // A line that wraps cannot be overwritten.
+  const line = printable(text).slice(0, (process.stderr.columns || 80) - 1);
+  process.stderr.write(`\r\u001b[2K${style('dim', line)}`);
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
@@ -106,9 +120,14 @@ export function brokers(ids: readonly number[]): string {
 export async function confirm(question: string): Promise<boolean> {
   if (!isTerminal || process.stdin.isTTY !== true) return true;
   const { createInterface } = await import('node:readline/promises');
+  progress('');
   const lines = createInterface({ input: process.stdin, output: process.stdout });
   try {
     return /^y(es)?$/i.test((await lines.question(`${printableLines(question)} [y/N] `)).trim());
+  } catch {
+    // Ctrl-C or Ctrl-D.
+    print();
+    return false;
   } finally {
     lines.close();
   }

@@ -43,7 +43,7 @@ export function addTransactionCommands(program: Command): void {
     );
   command('producers', 'list the producers of each partition, and where their open transactions begin')
     .argument('<TOPIC>')
-    .option('--partition <N,...>', 'only these partitions', partitionList)
+    .option('-p, --partition <N,...>', 'only these partitions', partitionList)
     .action((topic: string, options: Options & { partition?: readonly number[] }) =>
       withClient(options, async (client) => {
         const producers: KnownProducer[] = [];

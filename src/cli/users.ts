@@ -125,7 +125,7 @@ async function askPassword(name: string): Promise<string> {
 }
 
 function readPassword(path: string): string {
-  const [password = ''] = readTextFile(path).split(/\r?\n/, 1);
+  const [password = ''] = readTextFile(path).split(/[\r\n]/, 1);
   if (password === '') throw new Error(`The first line of ${path} has no password`);
   return password;
 }

@@ -4,7 +4,7 @@ import { LAKE } from '../admin-api/lake.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
 import { counted } from '../std/counted.ts';
-import { type Column, print, printable, table } from './terminal.ts';
+import { type Column, print, printable, progress, table } from './terminal.ts';
 
 const VERIFIED: readonly Column<VerifiedPartition>[] = [
   ...(['partition', 'first', 'next', 'rows', 'rejects', 'lost', 'empty', 'deleted', 'earlier'] as const).map(
@@ -34,6 +34,7 @@ export async function verifyLake(
   topic: string,
   options: { readonly json: boolean; readonly unique?: string },
 ): Promise<void> {
+  progress(`Comparing ${topic} with its table`);
   const field = options.unique;
   const unique =
     field === undefined ? undefined : { field, ...(await runCommand(client, LAKE.duplicates, { field }, topic)) };

@@ -1,11 +1,9 @@
-/** Reads and sets the committed offsets of groups, and computes their lag. */
+/** Reads and sets the committed offsets of groups. */
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { offsetCommitApi } from '../kafka-protocol/messages/offset-commit.ts';
 import { offsetFetchApi } from '../kafka-protocol/messages/offset-fetch.ts';
 import type { KafkaClient } from './kafka-client.ts';
-import { attemptMs } from './leaders.ts';
-import { listOffsets } from './list-offsets.ts';
 import { expectNone } from './request-error.ts';
 import { byName, nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
 
@@ -13,13 +11,6 @@ export interface CommittedOffset extends TopicPartition {
   readonly offset: number;
   readonly leaderEpoch?: number;
   readonly metadata?: string;
-}
-
-export interface Position extends TopicPartition {
-  readonly committed: number;
-  /** Null if the partition was deleted or its leader did not respond. */
-  readonly end: number | null;
-  readonly lag: number | null;
 }
 
 export class GroupHasMembersError extends Error {
@@ -30,8 +21,8 @@ export class GroupHasMembersError extends Error {
   }
 }
 
-/** The errors for a commit from a non-member while the group has members. */
-const HAS_MEMBERS: ReadonlySet<number> = new Set([
+/** The errors for a request that does not come from a member of the group's current generation. */
+export const NOT_IN_GENERATION: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_MEMBER_ID,
   ErrorCode.ILLEGAL_GENERATION,
   ErrorCode.REBALANCE_IN_PROGRESS,
@@ -61,20 +52,12 @@ export async function committedOffsetsAt(
   return new Map(answered.map(({ groupId, topics }) => [groupId, offsetsIn(topics)]));
 }
 
-export async function groupPositions(client: KafkaClient, group: string): Promise<Position[]> {
-  const offsets = await committedOffsets(client, group);
-  const ends = await listOffsets(client, offsets, 'latest', { timeoutMs: attemptMs(client) });
-  return offsets.map(({ topic, partition, offset }, index) => {
-    const end = ends[index] ?? null;
-    return { topic, partition, committed: offset, end, lag: end === null ? null : Math.max(0, end - offset) };
-  });
-}
-
-/** Throws {@link GroupHasMembersError}. */
+/** Without `member`, throws {@link GroupHasMembersError} unless the group is empty. */
 export async function commitOffsets(
   client: KafkaClient,
   group: string,
   offsets: readonly CommittedOffset[],
+  member?: { readonly memberId: string; readonly generationId: number },
 ): Promise<void> {
   if (offsets.length === 0) return;
   const topics = perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = null }) => ({
@@ -85,12 +68,17 @@ export async function commitOffsets(
   }));
   const answer = await client.askCoordinator(group, {
     api: offsetCommitApi,
-    body: { groupId: group, memberId: '', topics },
+    body: {
+      groupId: group,
+      memberId: member?.memberId ?? '',
+      generationIdOrMemberEpoch: member?.generationId ?? -1,
+      topics,
+    },
     codeOf: (response) => response.topics[0]?.partitions[0]?.errorCode,
   });
   for (const { name: topic, partitions } of answer.topics) {
     for (const { partitionIndex: partition, errorCode } of partitions) {
-      if (HAS_MEMBERS.has(errorCode)) throw new GroupHasMembersError(group);
+      if (member === undefined && NOT_IN_GENERATION.has(errorCode)) throw new GroupHasMembersError(group);
       expectNone(`Committed offset of ${group} in ${nameOf({ topic, partition })}`, errorCode);
     }
   }

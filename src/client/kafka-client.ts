@@ -54,6 +54,8 @@ export interface ClientRequest<A extends AnyApi> {
   readonly api: A;
   readonly body: EncodableRequestOf<A>;
   readonly maxVersion?: number;
+  /** How long the broker may hold the request, in addition to the timeout. */
+  readonly waitMs?: number;
   readonly codeOf?: (response: DecodedResponseOf<A>) => number | undefined;
 }
 
@@ -84,6 +86,10 @@ export class KafkaClient {
 
   get clock(): Clock {
     return this.#options.clock;
+  }
+
+  get timers(): Timers {
+    return this.#options.timers;
   }
 
   /** A client with separate connections, for slow requests: a broker responds in order, so they would block others. */
@@ -167,7 +173,7 @@ export class KafkaClient {
   /** A single attempt, for callers with their own retry logic. */
   async askOnce<A extends AnyApi>(
     endpoint: Endpoint,
-    { api, body, maxVersion = Number.POSITIVE_INFINITY }: ClientRequest<A>,
+    { api, body, maxVersion = Number.POSITIVE_INFINITY, waitMs = 0 }: ClientRequest<A>,
     timeoutMs: number,
   ): Promise<DecodedResponseOf<A>> {
     const { connection, versions } = await this.#connect(endpoint, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
@@ -178,7 +184,7 @@ export class KafkaClient {
         `The broker at ${addressOf(endpoint)} does not support a compatible version of ${api.name}`,
       );
     }
-    return connection.request(api, version, body, timeoutMs);
+    return connection.request(api, version, body, timeoutMs + waitMs);
   }
 
   /** Rejects in-flight requests. */

@@ -2,11 +2,14 @@
  * An idempotent producer for one topic. Each partition has one batch in flight, which is retried byte for byte until a
  * leader responds, so records are stored once and in order.
  */
+
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../kafka-protocol/messages/produce.ts';
+import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { encodeRecordBatch, type NewRecord } from '../kafka-protocol/records.ts';
+import type { Compressor } from './compressor.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf, type Leader } from './leaders.ts';
 import { partitionForKey } from './partition-for-key.ts';
@@ -43,21 +46,29 @@ export class Producer {
   readonly #client: KafkaClient;
   readonly #topic: string;
   readonly #identity: Identity;
+  readonly #compression: Compressor;
   /** The next sequence number of each partition. */
   readonly #sequences: number[];
   #keylessPartition: number;
   #batchBytes = BATCH_BYTES;
   #last: Promise<unknown> = Promise.resolve();
 
-  private constructor(client: KafkaClient, topic: string, partitions: number, identity: Identity) {
+  private constructor(
+    client: KafkaClient,
+    topic: string,
+    partitions: number,
+    identity: Identity,
+    compression: Compressor,
+  ) {
     this.#client = client;
     this.#topic = topic;
     this.#identity = identity;
+    this.#compression = compression;
     this.#sequences = new Array<number>(partitions).fill(0);
     this.#keylessPartition = identity.producerId % partitions;
   }
 
-  static async open(client: KafkaClient, topic: string): Promise<Producer> {
+  static async open(client: KafkaClient, topic: string, compression?: Compressor): Promise<Producer> {
     const partitions = await partitionsOf(client, topic);
     const { errorCode, producerId, producerEpoch } = await client.ask({
       api: initProducerIdApi,
@@ -65,7 +76,13 @@ export class Producer {
       codeOf: (response) => response.errorCode,
     });
     expectNone(`A producer of topic ${topic}`, errorCode);
-    return new Producer(client, topic, partitions.length, { producerId, producerEpoch });
+    return new Producer(client, topic, partitions.length, { producerId, producerEpoch }, compression);
+  }
+
+  /** Whether a batch of this record alone has at most `bytesMax` bytes. */
+  fits(record: OutgoingRecord, bytesMax: number): boolean {
+    if (RECORD_BATCH_HEADER_BYTES + sizeOf(record) <= bytesMax / 2) return true;
+    return encodeRecordBatch([record], { compression: this.#compression }).length <= bytesMax;
   }
 
   /** Resolves when all records are acknowledged. After a failure any of them may be stored, and later calls fail. */
@@ -120,7 +137,11 @@ export class Producer {
       indexes.push(index);
     }
     const taken = indexes.map((index) => records[index]!);
-    const bytes = encodeRecordBatch(taken, { ...this.#identity, baseSequence: this.#sequences[partition] });
+    const bytes = encodeRecordBatch(taken, {
+      ...this.#identity,
+      baseSequence: this.#sequences[partition],
+      compression: this.#compression,
+    });
     return { topic: this.#topic, partition, indexes, bytes };
   }
 

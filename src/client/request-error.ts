@@ -15,3 +15,8 @@ export class RequestError extends Error {
 export function expectNone(subject: string, code: number, message?: string | null): void {
   if (code !== ErrorCode.NONE) throw new RequestError(subject, code, message);
 }
+
+/** A `catch` handler for optional details, which a user may lack the permission to see. */
+export function unlessRejected(error: unknown): undefined {
+  if (!(error instanceof RequestError)) throw error;
+}

@@ -1,10 +1,15 @@
 /** `flotilla produce`, `consume`, `groups reset`, `configs` and completion, checked with kafkajs. */
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import kafkajs, { Kafka, logLevel, Partitioners, type ProducerConfig } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { completeWords } from '../../src/cli/complete-words.ts';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { createProgram } from '../../src/cli/program.ts';
+import { RecordPrinter } from '../../src/cli/record-printer.ts';
 import { textOf } from '../../src/client/bytes-as-text.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/group-positions.ts';
 import { describeGroup } from '../../src/client/groups.ts';
@@ -87,6 +92,11 @@ test('aborted and open transactions are left out unless asked for', async () => 
   }
   expect(await lines('consume money')).toEqual(['commit']);
   expect(await lines('consume money --isolation read_uncommitted')).toEqual(['abort', 'commit', 'abort', 'open']);
+  // Offset 2 is the committed record, and 6 the open one.
+  for (const offset of [0, 3, 7])
+    await commitOffsets(client, `money-${offset}`, [{ topic: 'money', partition: 0, offset }]);
+  expect(await flotilla('groups list')).toMatch(/^money-0 .* 5\nmoney-3 .* 1\nmoney-7 .* 0$/m);
+  expect(await flotilla('groups describe money-3')).toMatch(/^money +0 +3 +7 +1$/m);
 });
 
 test('a topic is copied through JSON, byte for byte', async () => {
@@ -109,6 +119,100 @@ test("batches shrink to the topic's size limit, and a failure reports how much i
   expect(await lines('consume small')).toEqual(numbers(501));
 });
 
+test('a file is checked completely before any of it is written', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-produce-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const produceFile = (content: string, ...options: string[]) => {
+    writeFileSync(join(directory, 'file'), content);
+    return runFlotilla(
+      cluster,
+      'produce',
+      'saved',
+      join(directory, 'file'),
+      '--input=csv',
+      '--key-column=k',
+      ...options,
+    );
+  };
+  const created = await flotilla(
+    'topics create saved --config max.message.bytes=2000 --config cleanup.policy=compact --json',
+  );
+  expect(JSON.parse(created)).toEqual({ topic: 'saved', isCreated: true, partitions: 1, replicationFactor: 3 });
+  const large = 'x'.repeat(3000);
+  for (const [row, problem] of [
+    ['b', '1 cell'],
+    [',2', 'no key'],
+    [`b,${large}`, 'too large'],
+  ])
+    await expect(produceFile(`k,v\na,1\n${row}`)).rejects.toThrow(
+      new RegExp(`^Line 3: .*${problem}.*Nothing was written$`),
+    );
+  await produceFile(`k,v\nb,${large}`, '--compression=gzip');
+  expect(await lines('consume saved --key-separator \\t')).toEqual([`b\t{"k":"b","v":"${large}"}`]);
+  await expect(flotilla('topics trim saved --all --dry-run')).rejects.toThrow('cleanup.policy=compact');
+});
+
+test('a topic is trimmed by offset, by time and completely', async () => {
+  await flotilla('topics create logs --partitions 2');
+  const startMs = Date.now();
+  const records = [0, 1, 2, 3].map((value) => JSON.stringify({ value, timestamp: startMs + value })).join('\n');
+  for (const partition of [0, 1]) await produce(`logs --input json -p ${partition}`, records);
+  expect(await lines(`consume logs --from ${startMs + 3}`)).toEqual(['3', '3']);
+  expect(await flotilla('topics trim logs --all --dry-run')).toContain('8 records of logs would be deleted');
+  await expect(flotilla('topics trim logs')).rejects.toThrow('specify --all');
+  await expect(flotilla('topics trim logs --before-offset 1')).rejects.toThrow('requires --partition');
+  await expect(flotilla('topics trim logs --before-offset 5 -p 1')).rejects.toThrow('ends at offset 4');
+  expect(await flotilla('topics trim logs --before-offset 3 -p 1')).toContain('Deleted 3 records');
+  expect(await flotilla(`topics trim logs --before ${startMs + 2}`)).toContain('Deleted 2 records');
+  expect(await flotilla('topics describe logs')).toMatch(/START +END\n.* 2 +4\n.* 3 +4\n$/);
+  expect(JSON.parse(await flotilla('topics trim logs --all --json'))).toMatchObject({ records: 3, isDone: true });
+  expect(await lines('consume logs')).toEqual([]);
+});
+
+test('a group commits only what standard output has taken, and resumes there', async () => {
+  for (const topic of ['left', 'right']) await flotilla(`topics create ${topic} --partitions 1`);
+  await produce('left', 'a\nb\nc');
+  await produce('right', 'd');
+  expect(await lines('consume left --group shell --limit 2')).toEqual(['a', 'b']);
+  const closed = flotilla('consume left right --group shell');
+  vi.mocked(process.stdout.write).mockImplementation((_text, done?: unknown) => {
+    (done as (error: Error) => void)(new Error('EPIPE'));
+    return true;
+  });
+  await closed;
+  expect((await lines('consume left right --group shell')).sort()).toEqual(['c', 'd']);
+  expect(await lines('consume left right --group shell')).toEqual([]);
+  expect((await describeGroup(client, 'shell')).state).toBe('Empty');
+  expect(await lines('consume left --group late --from latest')).toEqual([]);
+  await produce('left', 'e');
+  expect(await lines('consume left --group late')).toEqual(['e']);
+  await commitOffsets(client, 'late', [{ topic: 'left', partition: 0, offset: 99 }]);
+  expect(await runFlotilla(cluster, 'consume', 'left', '--group', 'late')).toEqual({ output: '', code: 1 });
+});
+
+test('a member shares its partitions with kafkajs, and takes them back', async () => {
+  await flotilla('topics create shared --partitions 2');
+  const producer = await Producer.open(client, 'shared');
+  const send = (round: string) =>
+    producer.send(
+      [0, 1].map((partition) => ({ partition, value: Buffer.from(round + partition), timestamp: Date.now() })),
+    );
+  const untilCommitted = (offset: number) =>
+    until(async () => (await committedOffsets(client, 'mixed')).filter((each) => each.offset === offset).length === 2);
+  await send('a');
+  const ours = lines('consume shared --group mixed --follow --limit 5');
+  const theirs: string[] = [];
+  const consumer = kafka.consumer({ groupId: 'mixed', maxWaitTimeInMs: 50 });
+  await consumer.subscribe({ topic: 'shared', fromBeginning: true });
+  await untilCommitted(1);
+  await consumer.run({ eachMessage: async ({ message }) => void theirs.push(`${message.value}`) });
+  await send('b');
+  await untilCommitted(2);
+  await consumer.disconnect();
+  await send('c');
+  expect([...(await ours), ...theirs].sort()).toEqual(['a0', 'a1', 'b0', 'b1', 'c0', 'c1']);
+});
+
 test('a reader reports deleted offsets, and stops at the end of the partition', async () => {
   await flotilla('topics create trimmed --partitions 1');
   await produce('trimmed', 'a\nb\nc\n');
@@ -121,6 +225,15 @@ test('a reader reports deleted offsets, and stops at the end of the partition', 
     pieces.push(piece);
   }
   expect(pieces).toMatchObject([{ problem: 'Offsets 0 to 1 of trimmed-0 were deleted' }, { records: [{ offset: 2 }] }]);
+
+  // A group does not commit past offsets that it could not print.
+  onTestFinished(() => {
+    process.exitCode = undefined;
+  });
+  const printer = new RecordPrinter(client, { topics: ['trimmed'], isolation: 'read_committed' });
+  const tracker = { revoked: new AbortController().signal, advance: vi.fn() };
+  expect(await printer.print([{ topic: 'trimmed', partition: 0, from: 0, to: 3 }], tracker)).toBe(false);
+  expect([process.exitCode, tracker.advance.mock.lastCall]).toMatchObject([1, [{ offset: 0 }]]);
 });
 
 test('a reset is a dry run by default, waits for members to leave, and rejects an outdated plan', async () => {

@@ -21,6 +21,10 @@ test('topics are created, described, altered, listed and deleted', async () => {
   await expect(flotilla(...create)).rejects.toThrow(/^Topic orders: TOPIC_ALREADY_EXISTS/);
   expect(await flotilla(...create, '--if-not-exists')).toBe('Topic orders already exists\n');
   await flotilla('topics', 'alter', 'orders', 'retention.ms=', 'segment.ms=5000', '--partitions', '3');
+  await expect(flotilla('topics', 'alter', 'orders', 'segment.ms=6000', '--partitions', '2')).rejects.toThrow(
+    'Nothing was changed',
+  );
+  expect(await json(...create, '--if-not-exists')).toEqual({ topic: 'orders', isCreated: false });
   const [topic] = await json('topics', 'describe', 'orders');
   expect(topic.configs).toEqual({ 'segment.ms': '5000' });
   expect(topic.partitions).toHaveLength(3);
@@ -31,6 +35,7 @@ test('topics are created, described, altered, listed and deleted', async () => {
   expect((await json('cluster', 'status')).brokers).toHaveLength(3);
   expect(await flotilla('cluster', 'raise')).toMatch(/^The feature level is \d+, the highest/);
   await expect(flotilla('cluster', 'unregister', '3')).rejects.toThrow(/^Broker 3: /);
+  await expect(flotilla('topics', 'delete', 'orders', 'misspelt')).rejects.toThrow(/misspelt.*Nothing was deleted/);
   expect(await flotilla('topics', 'delete', 'orders')).toBe('Deleted orders\n');
   await expect(flotilla('topics', 'describe', 'orders')).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION');
 });
@@ -75,7 +80,10 @@ test('groups are listed, described with their lag, reset while empty, and delete
   let read = 0;
   await consumer.run({ eachMessage: () => Promise.resolve(void read++) });
   await until(() => read === 3);
-  expect(await json('groups', 'list')).toEqual([{ group: 'billing', state: 'Stable', protocol: 'consumer' }]);
+  await until(async () => (await json('groups', 'list'))[0].lag === 0);
+  expect(await json('groups', 'list')).toEqual([{ group: 'billing', state: 'Stable', protocol: 'consumer', lag: 0 }]);
+  expect(await flotilla('groups', 'describe', 'billing')).toMatch(/^invoices +0 +3 +3 +0 +kafkajs-/m);
+  await expect(flotilla('groups', 'delete', 'billing')).rejects.toThrow(/NON_EMPTY_GROUP.*Nothing was deleted/);
   const reset = ['groups', 'reset-offsets', 'billing', '--topic', 'invoices'];
   await expect(flotilla(...reset, '--to', 'earliest')).rejects.toThrow('has members: stop them first');
   await consumer.disconnect();
@@ -87,6 +95,7 @@ test('groups are listed, described with their lag, reset while empty, and delete
   expect((await json('groups', 'describe', 'billing')).positions).toMatchObject([{ committed: 0, lag: 6 }]);
   await flotilla(...reset, '--to-datetime', '2100-01-01T00:00:00Z');
   expect((await json('groups', 'describe', 'billing')).positions).toMatchObject([{ committed: 6, lag: 0 }]);
+  await expect(flotilla('groups', 'delete', 'billing', 'misspelt')).rejects.toThrow(/misspelt.*Nothing was deleted/);
   expect(await flotilla('groups', 'delete', 'billing')).toBe('Deleted billing\n');
   await expect(flotilla('groups', 'describe', 'billing')).rejects.toThrow('billing');
   await producer.disconnect();

@@ -1,5 +1,5 @@
 /** Runs the terminal sessions in the manual's user pages as written. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -34,7 +34,9 @@ afterAll(async () => {
 async function flotilla(command: string, input = ''): Promise<string> {
   const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([Buffer.from(`${input}\n`)]) as never);
   try {
-    const words = [...command.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
+    const words = [...command.matchAll(/'([^']*)'|\S+/g)].map(
+      ([word, quoted]) => quoted ?? (word.endsWith('.csv') ? join(folder, word) : word),
+    );
     return (await runFlotilla(cluster, ...words)).output;
   } finally {
     stdin.mockRestore();
@@ -67,10 +69,17 @@ test('command-line.md', async () => {
   await commit('orders', 12);
   expect(await next()).toMatch(/^orders +0 +12 +15 +3$/m);
   expect(await next()).toBe('Wrote 1 record to orders: partition 5, offset 0\n');
+  await flotilla('topics create customers');
+  writeFileSync(join(folder, 'customers.csv'), 'id;name\n007;Ada\n');
+  expect(await next()).toBe('Wrote 1 record to customers: partition 0, offset 0\n');
+  expect(await next()).toBe('007:{"id":"007","name":"Ada"}\n');
   expect(await next()).toContain('{"id":9223372036854775807}');
   expect(await next()).toContain('"key":"ada","value":{"id":9223372036854775807},"headers":[]}');
+  expect((await next()).trim().split('\n')).toHaveLength(17);
+  expect(await next()).toMatch(/^audit +Empty +consumer +0\nbilling +Empty +- +3$/m);
   expect(await next()).toMatch(/orders +0 +12 +13 +2 +skips 1\n\nDry run: billing would skip 1 record/);
-  await flotilla('topics delete orders');
+  expect(await next()).toMatch(/0 +0 +10 +10 +5\n\nDry run: 10 records of orders would be deleted/);
+  await flotilla('topics delete orders customers');
 });
 
 test('compaction.md', async () => {

@@ -7,8 +7,9 @@ export async function runFlotilla(
   ...args: readonly string[]
 ): Promise<{ readonly output: string; readonly code: number }> {
   let output = '';
-  const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
+  const write = vi.spyOn(process.stdout, 'write').mockImplementation((text, done?: unknown) => {
     output += String(text);
+    if (typeof done === 'function') done();
     return true;
   });
   try {

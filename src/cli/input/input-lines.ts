@@ -1,4 +1,4 @@
-import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;

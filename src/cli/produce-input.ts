@@ -1,0 +1,113 @@
+/** Writes a file or a stream to a topic. A file is checked first, and every failure reports what was written. */
+
+import { type CompressionName, compressorOf } from '../client/compressor.ts';
+import { describeConfigs } from '../client/configs.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { Producer } from '../client/producer.ts';
+import { unlessRejected } from '../client/request-error.ts';
+import { partitionsOf } from '../client/topic-partition.ts';
+import { type Input, openInput } from '../node/open-input.ts';
+import { counted } from '../std/counted.ts';
+import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
+import { sizeText } from '../std/size-text.ts';
+import { failWith } from './fail-with.ts';
+import { ENCODING_ADVICE, type InputFormat, type InputRecord, inputRecords } from './input/input-records.ts';
+import { mapLines } from './input/map-lines.ts';
+import { onInterrupt } from './on-interrupt.ts';
+import { ProduceTally } from './produce-tally.ts';
+import { progressMeter } from './progress-meter.ts';
+import { hint, printError } from './terminal.ts';
+
+export interface Production extends InputFormat {
+  readonly topic: string;
+  /** `-` is standard input. */
+  readonly file: string;
+  readonly compression: CompressionName;
+}
+
+interface Job {
+  readonly client: KafkaClient;
+  readonly producer: Producer;
+  readonly input: Input;
+  readonly options: Production;
+}
+
+export async function produceInput(client: KafkaClient, options: Production): Promise<ProduceTally> {
+  const { topic, file, partition } = options;
+  const tally = new ProduceTally();
+  const outcome = (): string => tally.describeFailure({ isWhole: options.input === 'whole' });
+  // Exits at once: Ctrl-C also ends the program that feeds a pipe, and its last line may be cut off.
+  const removeHandler = onInterrupt(() => {
+    printError(`flotilla: Interrupted. ${outcome()}`);
+    process.exit(1);
+  });
+  let input: Input | undefined;
+  try {
+    const compression = compressorOf(options.compression);
+    input = await openInput(file);
+    if (partition !== undefined) await partitionsOf(client, topic, [partition]);
+    const job = { client, producer: await Producer.open(client, topic, compression), input, options };
+    if (input.bytes !== undefined) await check(job);
+    await write(job, tally);
+    return tally;
+  } catch (error) {
+    return failWith(outcome())(error);
+  } finally {
+    removeHandler();
+    await input?.close();
+  }
+}
+
+async function check({ client, producer, input, options }: Job): Promise<void> {
+  const { topic, file } = options;
+  // A producer may lack the permission to describe configs.
+  const configs = await describeConfigs(client, { kind: 'topic', name: topic }).catch(unlessRejected);
+  const config = new Map(configs?.map(({ name, value }) => [name, value]));
+  const bytesMax = Number(config.get('max.message.bytes') ?? BATCH_BYTES_MAX);
+  const needsKey = config.get('cleanup.policy')?.includes('compact');
+  const meter = progressMeter(client.clock);
+  const chunks = metered(input, (bytes) => meter(`Checking ${file}`, bytes, input.bytes));
+  const checkRecord = (record: InputRecord): void => {
+    if (needsKey && !record.key) throw new Error(`The record has no key, which the compacted topic ${topic} requires`);
+    if (!producer.fits(record, bytesMax))
+      throw new Error(`The record is too large for ${topic}, which has max.message.bytes=${bytesMax}`);
+  };
+  for await (const _ of mapLines(inputRecords(chunks, options, { nowMs: () => 0, onBlank() {} }), checkRecord));
+}
+
+async function write({ client, producer, input, options }: Job, tally: ProduceTally): Promise<void> {
+  const { topic, file } = options;
+  const isTyped = file === '-' && process.stdin.isTTY;
+  if (isTyped) hint(`Writing to ${topic}; press Ctrl-D to finish`);
+  const meter = progressMeter(client.clock);
+  const chunks = metered(input, (bytes) => {
+    if (isTyped) return;
+    meter(`Writing to ${topic}: ${counted(tally.records, 'record')}, ${sizeText(bytes)}`, bytes, input.bytes);
+  });
+  let blankLines = 0;
+  let binaryLines = 0;
+  const batches = inputRecords(chunks, options, {
+    nowMs: () => Math.floor(client.clock.wallMs()),
+    onBlank: () => blankLines++,
+    onBinary(line) {
+      if (binaryLines++ > 0) return;
+      const advice = `${ENCODING_ADVICE}, or confirm with --encoding binary`;
+      printError(`flotilla: Line ${line} is not UTF-8 text, and is written unchanged. ${advice}`);
+    },
+  });
+  for await (const records of batches) {
+    if (records.length === 0) continue;
+    tally.sending(records);
+    tally.acknowledged(await producer.send(records));
+  }
+  if (blankLines > 0) printError(`Skipped ${counted(blankLines, 'blank line')}`);
+}
+
+async function* metered(input: Input, report: (bytes: number) => void): AsyncGenerator<Buffer> {
+  let bytes = 0;
+  for await (const chunk of input.chunks()) {
+    yield chunk;
+    bytes += chunk.length;
+    report(bytes);
+  }
+}
