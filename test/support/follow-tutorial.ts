@@ -19,10 +19,10 @@ export async function followTutorial(
     .toEqual(expect.arrayContaining(report.shown.split('\n')));
   await consumer.interrupt();
 
-  await expect.poll(page.next('topics describe').run, PATIENTLY).toMatch(/^ +\d +3 +\S+ +1,2,3$/m);
+  await expect.poll(page.next('topics describe').run, PATIENTLY).toMatch(/^ +\d +3 +\S+ +1,2,3 +0 +\d+$/m);
   await page.next('kill 3').runAsShown();
   await page.next('produce').runAsShown();
-  await expect.poll(page.next('topics describe').run, PATIENTLY).toMatch(/( +\d +[12] +\S+ +1,2\n){3}/);
+  await expect.poll(page.next('topics describe').run, PATIENTLY).toMatch(/( +\d +[12] +\S+ +1,2 +0 +\d+\n){3}/);
   expect(await page.next('doctor').run(1)).toContain('Broker 3');
 
   await page.next('kill 2').runAsShown();
