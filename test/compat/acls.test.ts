@@ -5,15 +5,16 @@ import { KafkaClient } from '../../src/client/kafka-client.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
 import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } = kafkajs;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, {
+  cluster = await InspectedCluster.start(3, {
     'listener.security.protocol.map': 'EXTERNAL:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'PLAIN',
     'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_alice="a" user_bob="b";`,

@@ -6,18 +6,19 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
+import { until } from '../support/until.ts';
 import { contentOf } from '../support/write-backup.ts';
-import { TestCluster, until } from './test-cluster.ts';
 
 const PARTITIONS = 4;
 const place = mkdtempSync(join(tmpdir(), 'flotilla-drill-'));
 const PROPERTIES = { 'remote.storage.url': `file://${place}`, 'backup.interval.ms': 1000 };
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, PROPERTIES);
+  cluster = await InspectedCluster.start(3, PROPERTIES);
 });
 afterAll(async () => {
   await cluster.close();
@@ -75,7 +76,7 @@ test('a restored cluster has every record, and groups resume from their committe
   await flotilla('backup', 'now');
   await cluster.close();
 
-  cluster = await TestCluster.start(3, PROPERTIES);
+  cluster = await InspectedCluster.start(3, PROPERTIES);
   expect(await flotilla('restore', '--from', `file://${place}`)).toMatchObject({ isRestored: true, incomplete: 0 });
   expect(await stored()).toEqual(before);
   await send(240, 40);

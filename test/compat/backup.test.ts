@@ -11,19 +11,20 @@ import { readRecords } from '../../src/kafka-protocol/records.ts';
 import { BackupFolder, clustersIn } from '../../src/modules/remote/backup/backup-folder.ts';
 import { type Point, restoredExtents } from '../../src/modules/remote/backup/point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { splitBatches } from '../support/partition-fixture.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 let producer: Producer;
 const place = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, { 'remote.storage.url': `file://${place}`, 'backup.interval.ms': 1000 });
+  cluster = await InspectedCluster.start(3, { 'remote.storage.url': `file://${place}`, 'backup.interval.ms': 1000 });
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
   admin = kafka.admin();
   producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
@@ -45,7 +46,7 @@ function flotilla(...args: readonly string[]): Promise<Answer> {
   return run(cluster, 'backup', ...args);
 }
 
-async function run(asked: TestCluster, ...args: readonly string[]): Promise<Answer> {
+async function run(asked: InspectedCluster, ...args: readonly string[]): Promise<Answer> {
   const { output, code } = await runFlotilla(asked, ...args, '--json');
   return { code, result: JSON.parse(output) };
 }
@@ -104,7 +105,7 @@ test('a recovery point has every record acknowledged before it was requested, wh
 
 test('a new cluster is restored from the backup while the old one is running', async () => {
   const { result } = await flotilla('now');
-  const other = await TestCluster.start(1);
+  const other = await InspectedCluster.start(1);
   const { bootstrap } = other;
   const client = new Kafka({ brokers: bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
   const [reader, copied] = [client.consumer({ groupId: 'audit' }), client.admin()];

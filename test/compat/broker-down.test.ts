@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import type { Metadata } from '../../src/client/kafka-client.ts';
 import { ROOT, ScriptCluster } from '../support/script-cluster.ts';
-import { until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 let cluster: ScriptCluster;
 

@@ -1,14 +1,15 @@
 /** `/events` of a broker while another one stops and comes back. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ClusterEvent } from '../../src/admin-api/cluster-event.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const TOKEN = 'the-token-of-this-test-cluster-0123456789';
 const headers = { authorization: `Bearer ${TOKEN}` };
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, { 'http.token': TOKEN, 'auto.leader.rebalance.enable': false });
+  cluster = await InspectedCluster.start(3, { 'http.token': TOKEN, 'auto.leader.rebalance.enable': false });
 });
 afterAll(() => cluster.close());
 

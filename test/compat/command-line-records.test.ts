@@ -19,23 +19,26 @@ import { type Piece, readPartitions } from '../../src/client/read-partitions.ts'
 import { applyReset, planReset } from '../../src/client/reset-plan.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import '../support/kafkajs-codecs.ts';
+import type { Cluster } from '../../src/testing/testing.d.cts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { startCluster } from '../support/testing-package.ts';
+import { until } from '../support/until.ts';
 
-let cluster: TestCluster;
+let cluster: Cluster;
 let client: KafkaClient;
 let kafka: Kafka;
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
-  client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrap[0]!), timeout: 60 });
-  kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
+  cluster = await startCluster();
+  client = createClient({ bootstrapServer: parseEndpoints(cluster.brokers[0]!), timeout: 60 });
+  kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING });
 });
 afterAll(async () => {
   client.close();
-  await cluster.close();
+  await cluster.stop();
 });
 
-const flotilla = async (line: string) => (await runFlotilla(cluster, ...line.split(' '), '--timeout', '60')).output;
+const flotilla = async (line: string) =>
+  (await runFlotilla({ bootstrap: cluster.brokers }, ...line.split(' '), '--timeout', '60')).output;
 const lines = async (line: string) => (await flotilla(line)).split('\n').slice(0, -1);
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => `${index}`);
 
@@ -125,7 +128,7 @@ test('a file is checked completely before any of it is written', async () => {
   const produceFile = (content: string, ...options: string[]) => {
     writeFileSync(join(directory, 'file'), content);
     return runFlotilla(
-      cluster,
+      { bootstrap: cluster.brokers },
       'produce',
       'saved',
       join(directory, 'file'),
@@ -187,7 +190,10 @@ test('a group commits only what standard output has taken, and resumes there', a
   await produce('left', 'e');
   expect(await lines('consume left --group late')).toEqual(['e']);
   await commitOffsets(client, 'late', [{ topic: 'left', partition: 0, offset: 99 }]);
-  expect(await runFlotilla(cluster, 'consume', 'left', '--group', 'late')).toEqual({ output: '', code: 1 });
+  expect(await runFlotilla({ bootstrap: cluster.brokers }, 'consume', 'left', '--group', 'late')).toEqual({
+    output: '',
+    code: 1,
+  });
 });
 
 test('a member shares its partitions with kafkajs, and takes them back', async () => {
@@ -280,7 +286,7 @@ test('configs are validated in a dry run, set and reset', async () => {
 test('commands, options, choices and the names in a cluster are completed', async () => {
   await flotilla('topics create zebra --partitions 1');
   const complete = async (line: string) => {
-    const words = line.replace('HERE', `--bootstrap-server=${cluster.bootstrap[0]}`).split(' ');
+    const words = line.replace('HERE', `--bootstrap-server=${cluster.brokers[0]}`).split(' ');
     const found = await completeWords(
       createProgram(() => {}),
       words,
@@ -320,11 +326,10 @@ test('records arrive once and in order while responses are lost and each broker 
     const value = Buffer.from(`${sent++}`);
     return producer.send(ranges.map(({ partition }) => ({ partition, value, timestamp: Date.now() })));
   };
-  for (const id of cluster.ids) {
-    await Promise.all([send(), send(), cluster.stopBroker(id)]);
+  for (const id of [1, 2, 3]) {
+    await Promise.all([send(), send(), cluster.kill(id)]);
     await send();
-    await cluster.startBroker(id);
-    await cluster.untilReady(id);
+    await cluster.restart(id);
   }
   await until(() => read.every((values) => values.length >= sent));
   stop.abort();

@@ -1,12 +1,13 @@
 /** The `flotilla` command against three brokers and a kafkajs consumer group. */
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
+  cluster = await InspectedCluster.start(3);
 });
 afterAll(() => cluster.close());
 

@@ -1,7 +1,8 @@
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const KEYS = 40;
 const TOPIC = 'profiles';
@@ -34,7 +35,10 @@ async function readAll(kafka: kafkajs.Kafka): Promise<{ records: number; values:
 }
 
 test('keeps the last value of every key, removes deleted keys, and rejects records without a key', async () => {
-  const cluster = await TestCluster.start(3, { 'log.cleaner.backoff.ms': 100, 'log.retention.check.interval.ms': 100 });
+  const cluster = await InspectedCluster.start(3, {
+    'log.cleaner.backoff.ms': 100,
+    'log.retention.check.interval.ms': 100,
+  });
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();
@@ -86,7 +90,7 @@ test('keeps the last value of every key, removes deleted keys, and rejects recor
 test('the compaction rate can be raised at run time', async () => {
   const rate = 'log.cleaner.io.max.bytes.per.second';
   // At this initial rate, compaction would take an hour.
-  const cluster = await TestCluster.start(1, { 'log.cleaner.backoff.ms': 100, [rate]: 1024 });
+  const cluster = await InspectedCluster.start(1, { 'log.cleaner.backoff.ms': 100, [rate]: 1024 });
   const flotilla = (line: string) => runFlotilla(cluster, ...line.split(' '));
   await flotilla(`configs set --cluster ${rate}=100000000`);
   expect((await flotilla(`configs describe --broker 1 ${rate}`)).output).toContain('100000000');
@@ -103,7 +107,7 @@ test('the compaction rate can be raised at run time', async () => {
   expect(cluster.failures).toEqual([]);
 }, 60_000);
 
-function sizeOn(cluster: TestCluster, id: number): number {
+function sizeOn(cluster: InspectedCluster, id: number): number {
   let sum = 0;
   for (const { stateMachine } of cluster.driver(id).all()) sum = Math.max(sum, stateMachine.storedBytes?.() ?? 0);
   return sum;

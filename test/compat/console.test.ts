@@ -14,12 +14,12 @@ import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
 import type { Timers } from '../../src/std/environment.ts';
-import { TestCluster } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let client: KafkaClient;
 beforeAll(async () => {
-  cluster = await TestCluster.start(1);
+  cluster = await InspectedCluster.start(1);
   client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrap[0]!), timeout: 60 });
 });
 afterAll(async () => {

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 test('flotilla doctor reports offline brokers and the consequences', async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await InspectedCluster.start(3);
   const doctor = (...args: string[]) => runFlotilla(cluster, 'doctor', '--timeout', '3', ...args);
   const codes = async (): Promise<string[]> =>
     JSON.parse((await doctor('--json')).output).problems.map(({ code }: { code: string }) => code);

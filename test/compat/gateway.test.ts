@@ -9,17 +9,18 @@ import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-produc
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const PARTITIONS = 10;
 const MIB = 2 ** 20;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let topics = 0;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(5, { 'wal.max.bytes': 256 * MIB });
+  cluster = await InspectedCluster.start(5, { 'wal.max.bytes': 256 * MIB });
 });
 afterAll(async () => {
   await cluster.close();

@@ -15,7 +15,8 @@ import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit
 import { offsetFetchApi } from '../../src/kafka-protocol/messages/offset-fetch.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const TOPIC = 'shared';
 const LIMITS = {
@@ -25,12 +26,12 @@ const LIMITS = {
   'connection.max.buffered.response.bytes': 200_000,
 };
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let producer: Producer;
 const sockets: Socket[] = [];
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(1, LIMITS);
+  cluster = await InspectedCluster.start(1, LIMITS);
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   await producer.connect();

@@ -4,11 +4,12 @@ import kafkajs, { type Admin, type Consumer, type IHeaders, type KafkaMessage, t
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { truePartitions } from '../support/true-partitions.ts';
 import '../support/kafkajs-codecs.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { CompressionTypes, Kafka, logLevel, Partitioners } = kafkajs;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 const clients: { disconnect(): Promise<void> }[] = [];
 let topicNumber = 0;
@@ -24,7 +25,7 @@ const kafka = (retries = 8) =>
   });
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
+  cluster = await InspectedCluster.start(3);
   admin = kafka().admin();
   await admin.connect();
 });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
-import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
-import { until } from './test-cluster.ts';
+import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
 const IDS = [1, 2, 3];

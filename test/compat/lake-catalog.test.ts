@@ -4,7 +4,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { TableMetadata } from '../../src/iceberg/table-metadata.ts';
 import { FakeRestCatalog } from '../fakes/fake-rest-catalog.ts';
 import { FAKE_BUCKET, FAKE_KEYS, FakeS3 } from '../fakes/fake-s3.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, ConfigResourceTypes } = kafkajs;
 const CLIENT_SECRET = 'the-secret-of-the-client';
@@ -15,7 +16,7 @@ const configEntries = [
 
 let bucket: FakeS3;
 let server: FakeRestCatalog;
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 let producer: Producer;
 
@@ -30,7 +31,7 @@ afterEach(async () => {
 });
 
 async function start(properties: Record<string, string>): Promise<void> {
-  cluster = await TestCluster.start(1, { 's3.endpoint': bucket.endpoint, ...properties });
+  cluster = await InspectedCluster.start(1, { 's3.endpoint': bucket.endpoint, ...properties });
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
   admin = kafka.admin();
   producer = kafka.producer();

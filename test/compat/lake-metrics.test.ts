@@ -3,11 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 test('the exporting broker has metrics for a table from the first record', async () => {
   const warehouse = mkdtempSync(join(tmpdir(), 'flotilla-lake-'));
-  const cluster = await TestCluster.start(1, { 'iceberg.warehouse': warehouse, 'iceberg.retention.hold.bytes': 5_000 });
+  const cluster = await InspectedCluster.start(1, {
+    'iceberg.warehouse': warehouse,
+    'iceberg.retention.hold.bytes': 5_000,
+  });
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const [admin, producer] = [kafka.admin(), kafka.producer()];
   try {

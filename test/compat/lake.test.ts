@@ -9,22 +9,23 @@ import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock } from '../../src/node/node-time.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { ownFiles } from '../support/own-files.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { truePartitions } from '../support/true-partitions.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { ConfigResourceTypes, Kafka, logLevel, Partitioners } = kafkajs;
 /** Enough partitions that the responses to `flotilla lake` exceed the length limit of an error message. */
 const PARTITIONS = 20;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 let producer: Producer;
 const warehouse = mkdtempSync(join(tmpdir(), 'flotilla-lake-'));
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, { 'iceberg.warehouse': warehouse, 'default.replication.factor': 1 });
+  cluster = await InspectedCluster.start(3, { 'iceberg.warehouse': warehouse, 'default.replication.factor': 1 });
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
   admin = kafka.admin();
   producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
@@ -125,7 +126,7 @@ test('a table keeps the mode that it was created with', async () => {
 });
 
 test('the export cannot be enabled without a warehouse', async () => {
-  const other = await TestCluster.start(1);
+  const other = await InspectedCluster.start(1);
   try {
     const otherAdmin = new Kafka({ brokers: other.bootstrap, logLevel: logLevel.NOTHING }).admin();
     await otherAdmin.connect();

@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { labelsOfMetrics, METRIC_LABELS, namesMissingIn, RELEASED } from '../interfaces/interfaces.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const TOPIC = 'measured';
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let kafka: InstanceType<typeof kafkajs.Kafka>;
 const FETCHED = ['count', 'sum', 'bucket'].map((part) => `fetch_duration_seconds_${part}`);
 const seen = new Set<string>();
@@ -16,7 +17,7 @@ const seen = new Set<string>();
 let textAlone: string;
 
 beforeAll(async () => {
-  cluster = await TestCluster.create(3, { 'fetch.max.bytes': 1_000_000 });
+  cluster = await InspectedCluster.create(3, { 'fetch.max.bytes': 1_000_000 });
   const first = cluster.startBroker(1);
   await until(async () => {
     textAlone = await cluster.http(1, '/metrics').then(

@@ -12,10 +12,10 @@ import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
 import { readKeySet } from '../../src/node/http/read-key-set.ts';
-import { TestCluster } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 
 let directory: string;
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let provider: Server;
 let keys: Awaited<ReturnType<typeof generateKeyPair>>;
 
@@ -36,7 +36,7 @@ beforeAll(async () => {
   await once(provider.listen(0, '127.0.0.1'), 'listening');
   const trustStore = join(directory, 'ca.pem');
   writeFileSync(trustStore, issuer.certificate);
-  cluster = await TestCluster.start(1, {
+  cluster = await InspectedCluster.start(1, {
     'listener.security.protocol.map': 'EXTERNAL:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
     'sasl.oauthbearer.jwks.endpoint.url': `https://127.0.0.1:${(provider.address() as AddressInfo).port}/keys`,

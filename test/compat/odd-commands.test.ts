@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openConnection } from '../../scripts/bench/raw-client.ts';
 import { backupApi, placementApi, recoveryApi, restoreApi } from '../../src/kafka-protocol/command-api.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster } from './test-cluster.ts';
 
 const FIELDS = [
   'broker',
@@ -29,10 +29,10 @@ const OPTIONS = [
 ];
 
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-commands-'));
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(1, { 'remote.storage.url': `file://${folder}` });
+  cluster = await InspectedCluster.start(1, { 'remote.storage.url': `file://${folder}` });
   await runFlotilla(cluster, 'topics', 'create', 'orders');
   await runFlotilla(cluster, 'backup', 'now');
 });

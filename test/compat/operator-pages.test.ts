@@ -6,8 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { commitOffsets } from '../../src/client/group-positions.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const ALERTS = readdirSync(join(DOCS, 'alerts')).filter((name) => name.startsWith('Flotilla'));
@@ -33,7 +34,7 @@ function commandsOfPages(): string[] {
 
 test('each command in the pages for operators does what they say', async () => {
   const bucket = mkdtempSync(join(tmpdir(), 'flotilla-pages-'));
-  const cluster = await TestCluster.start(4, {
+  const cluster = await InspectedCluster.start(4, {
     'remote.storage.url': `file://${bucket}`,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',

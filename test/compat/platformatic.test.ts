@@ -9,26 +9,27 @@ import {
   stringSerializers,
 } from '@platformatic/kafka';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { TestCluster, until } from './test-cluster.ts';
+import type { Cluster } from '../../src/testing/testing.d.cts';
+import { startCluster } from '../support/testing-package.ts';
+import { until } from '../support/until.ts';
 
-let cluster: TestCluster;
+let cluster: Cluster;
 let admin: Admin;
 const clients: { close(force?: boolean): Promise<void> }[] = [];
 let number = 0;
 
-const base = () => ({ clientId: 'compat', bootstrapBrokers: cluster.bootstrap, retries: 20, retryDelay: 100 });
+const base = () => ({ clientId: 'compat', bootstrapBrokers: cluster.brokers, retries: 20, retryDelay: 100 });
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
+  cluster = await startCluster();
   admin = new Admin(base());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close(true)));
-  expect(cluster.failures).toEqual([]);
 });
 afterAll(async () => {
   await admin.close();
-  await cluster.close();
+  await cluster.stop();
 });
 
 async function newTopic(partitions = 1): Promise<string> {
@@ -153,11 +154,10 @@ describe('@platformatic/kafka', () => {
     await producer.send({ messages: [{ topic, value: '0' }] });
     const { topics } = await admin.metadata({ topics: [topic], forceUpdate: true });
     const leader = topics.get(topic)!.partitions[0]!.leader;
-    await cluster.stopBroker(leader);
+    await cluster.kill(leader);
     // This client keeps retrying the stopped broker; a new instance tries the others.
     await newProducer({ idempotent: true, acks: ProduceAcks.ALL }).send({ messages: [{ topic, value: '1' }] });
-    await cluster.startBroker(leader);
-    await cluster.untilReady(leader);
+    await cluster.restart(leader);
     await producer.send({ messages: [{ topic, value: '2' }] });
     expect((await consume([topic], 3)).map(({ value }) => value)).toEqual(['0', '1', '2']);
   });

@@ -20,7 +20,7 @@ import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makePrivate } from '../../src/node/disk/private-files.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
-import { until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/bin/main.ts', import.meta.url));
 

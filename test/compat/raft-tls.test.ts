@@ -8,7 +8,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import { checkKeys } from '../../src/server/node/check-keys.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const DAY_MS = 86_400_000;
 const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
@@ -19,7 +20,7 @@ test('every produce succeeds while brokers are restarted one by one: accept, dia
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
   writeFileSync(join(directory, 'ca.pem'), ca.certificate);
-  const cluster = await TestCluster.start(3, {
+  const cluster = await InspectedCluster.start(3, {
     'listener.name.raft.ssl.keystore.location': join(directory, 'broker.pem'),
     'listener.name.raft.ssl.truststore.location': join(directory, 'ca.pem'),
   });
@@ -80,7 +81,7 @@ test.each([
   const listOf = (issuer: Issued, revoked: Issued[]) =>
     issueRevocationList(issuer, revoked, { updatedMs: span.validFromMs, expiresMs: span.validToMs });
   const [trustStore, lists] = [ca.certificate + otherCa.certificate, listOf(ca, []) + listOf(otherCa, [])];
-  const cluster = await TestCluster.create(3, { 'raft.tls.mode': 'required' });
+  const cluster = await InspectedCluster.create(3, { 'raft.tls.mode': 'required' });
   onTestFinished(() => cluster.close());
   const keys = cluster.ids.map((id) =>
     issueCertificate({
@@ -122,7 +123,7 @@ test('brokers link with a trust store that has only their intermediate CA', asyn
   const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer, ...span });
   writeFileSync(join(directory, 'broker.pem'), key + certificate);
   writeFileSync(join(directory, 'ca.pem'), issuer.certificate);
-  const cluster = await TestCluster.start(3, {
+  const cluster = await InspectedCluster.start(3, {
     'raft.tls.mode': 'required',
     'listener.name.raft.ssl.keystore.location': join(directory, 'broker.pem'),
     'listener.name.raft.ssl.truststore.location': join(directory, 'ca.pem'),

@@ -12,17 +12,17 @@ import { decodeResponse } from '../../src/kafka-protocol/headers.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { type RequestVocabulary, randomRequest } from '../fakes/random-request.ts';
 import { servedApis } from '../fakes/served-apis.ts';
-import { TestCluster } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 
 const REQUESTS_PER_VERSION = 12;
 /** Some requests block for a long time, such as a join that never completes or a fetch without records. */
 const RESPONSE_TIMEOUT_MS = 400;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let words: RequestVocabulary;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(1, { 'offsets.topic.num.partitions': 2 });
+  cluster = await InspectedCluster.start(1, { 'offsets.topic.num.partitions': 2 });
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();

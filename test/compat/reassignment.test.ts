@@ -2,15 +2,16 @@
 
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { truePartitions } from '../support/true-partitions.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const TOPIC = 'orders';
 
 test('reassigns partitions under load, changes their replica count, replaces an unreachable target, and decommissions a broker', async () => {
-  const cluster = await TestCluster.start(4);
+  const cluster = await InspectedCluster.start(4);
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();

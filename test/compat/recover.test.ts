@@ -9,15 +9,16 @@ import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock } from '../../src/node/node-time.ts';
 import type { RaftGroup } from '../../src/raft/raft-group.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { ownFiles } from '../support/own-files.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
 const topic = 'orders';
 
 async function startCluster(properties: Record<string, string | number>) {
-  const cluster = await TestCluster.start(3, { 'transaction.state.log.num.partitions': 1, ...properties });
+  const cluster = await InspectedCluster.start(3, { 'transaction.state.log.num.partitions': 1, ...properties });
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -28,10 +29,10 @@ function folder() {
   return path;
 }
 
-const kafkaOf = ({ bootstrap }: TestCluster) =>
+const kafkaOf = ({ bootstrap }: InspectedCluster) =>
   new Kafka({ brokers: bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 10 } });
 
-async function producerOf(cluster: TestCluster, options = {}) {
+async function producerOf(cluster: InspectedCluster, options = {}) {
   const producer = kafkaOf(cluster).producer({ createPartitioner: Partitioners.DefaultPartitioner, ...options });
   await producer.connect();
   onTestFinished(() => producer.disconnect());
@@ -40,16 +41,16 @@ async function producerOf(cluster: TestCluster, options = {}) {
 
 const send = (producer: Pick<Producer, 'send'>, ...values: string[]) =>
   producer.send({ topic, messages: values.map((value) => ({ value })) });
-const read = async (cluster: TestCluster, name = topic) =>
+const read = async (cluster: InspectedCluster, name = topic) =>
   (await runFlotilla(cluster, 'consume', name)).output.split('\n').slice(0, -1);
 
 /** Broker 1 has applied everything that the others have. */
-function untilReplicated(cluster: TestCluster) {
+function untilReplicated(cluster: InspectedCluster) {
   const has = ({ groupId, lastIndex }: RaftGroup) => (cluster.driver(1).get(groupId)?.appliedIndex ?? 0) >= lastIndex;
   return until(() => cluster.ids.every((id) => [...cluster.driver(id).all()].every(has)));
 }
 
-async function loseDisk(cluster: TestCluster, id: number) {
+async function loseDisk(cluster: InspectedCluster, id: number) {
   await cluster.stopBroker(id);
   rmSync(cluster.dataDirectory(id), { recursive: true });
 }

@@ -13,20 +13,20 @@ import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
 import { encodePoint } from '../../src/modules/remote/backup/point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { writeBackup } from '../support/write-backup.ts';
-import { TestCluster } from './test-cluster.ts';
 
-async function start(): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1);
+async function start(): Promise<InspectedCluster> {
+  const cluster = await InspectedCluster.start(1);
   onTestFinished(() => cluster.close());
   return cluster;
 }
 
-const imageOf = (cluster: TestCluster) =>
+const imageOf = (cluster: InspectedCluster) =>
   (cluster.driver(1).get(METADATA_GROUP_ID)!.stateMachine as MetadataStateMachine).image;
 
-async function backUp(cluster: TestCluster) {
+async function backUp(cluster: InspectedCluster) {
   const path = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
   onTestFinished(() => rmSync(path, { recursive: true, force: true }));
   const store = await FolderObjectStore.open(path);
@@ -34,7 +34,7 @@ async function backUp(cluster: TestCluster) {
   return { path, from: `file://${path}`, folder: new BackupFolder(store, '', imageOf(cluster).clusterId) };
 }
 
-async function producerOf({ bootstrap }: TestCluster): Promise<(value: string) => Promise<number>> {
+async function producerOf({ bootstrap }: InspectedCluster): Promise<(value: string) => Promise<number>> {
   const producer = new Producer({
     clientId: 'shop',
     bootstrapBrokers: bootstrap,

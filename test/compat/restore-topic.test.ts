@@ -15,13 +15,14 @@ import type { Hole } from '../../src/modules/restore/repair-point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
+import { until } from '../support/until.ts';
 import { contentOf } from '../support/write-backup.ts';
-import { TestCluster, until } from './test-cluster.ts';
 
 const PARTITIONS = 2;
 const place = mkdtempSync(join(tmpdir(), 'flotilla-topic-'));
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 let producer: Producer;
 
@@ -30,7 +31,7 @@ const image = () => (cluster.driver(1).get(METADATA_GROUP_ID)!.stateMachine as M
 
 beforeAll(async () => {
   const properties = { 'remote.storage.url': `file://${place}`, 'log.retention.check.interval.ms': 300 };
-  cluster = await TestCluster.start(3, { ...properties, 'backup.interval.ms': 60_000 });
+  cluster = await InspectedCluster.start(3, { ...properties, 'backup.interval.ms': 60_000 });
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
   admin = kafka.admin();
   producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });

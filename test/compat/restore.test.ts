@@ -9,16 +9,17 @@ import { encodeMoveLogStart } from '../../src/broker/partition/partition-command
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
+import { until } from '../support/until.ts';
 import { contentOf, writeBackup } from '../support/write-backup.ts';
-import { TestCluster, until } from './test-cluster.ts';
 
 const PARTITIONS = 3;
 /** How old the backup is: more than retention.ms. */
 const AGE_MS = 7 * 86_400_000;
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 /** Batches of each partition of `orders`, as they were stored. */
 const stored: Uint8Array[] = [];
 let clusterId: string;
@@ -59,7 +60,7 @@ async function send(from: number, count: number, ageMs = 0): Promise<void> {
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => `${from + i}`);
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(1);
+  cluster = await InspectedCluster.start(1);
   const admin = client().admin();
   await admin.connect();
   const configEntries = [{ name: 'retention.ms', value: '60000' }];
@@ -85,7 +86,7 @@ beforeAll(async () => {
   const store = await FolderObjectStore.open(folder);
   await writeBackup(cluster.driver(1), { store, startedMs: Date.now() - AGE_MS });
   await cluster.close();
-  cluster = await TestCluster.start(3, { 'log.retention.check.interval.ms': 300 });
+  cluster = await InspectedCluster.start(3, { 'log.retention.check.interval.ms': 300 });
 });
 afterAll(async () => {
   await cluster.close();

@@ -18,19 +18,20 @@ import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
 import { Secret } from '../../src/std/secret.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel } = kafkajs;
 const PASSWORD = 's3cret, = " ø';
 const SESSION_MS = 2_000;
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-sasl-'));
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, {
+  cluster = await InspectedCluster.start(3, {
     'listener.security.protocol.map': 'EXTERNAL:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': MECHANISMS.join(),
     'connections.max.reauth.ms': SESSION_MS,

@@ -4,19 +4,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const place = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
 const BACKUP = { 'remote.storage.url': `file://${place}`, 'backup.interval.ms': 1000 };
-let old: TestCluster;
-let heir: TestCluster;
+let old: InspectedCluster;
+let heir: InspectedCluster;
 
-const clientOf = ({ bootstrap: brokers }: TestCluster): Kafka =>
+const clientOf = ({ bootstrap: brokers }: InspectedCluster): Kafka =>
   new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
 
-async function send(cluster: TestCluster, ...values: readonly string[]): Promise<void> {
+async function send(cluster: InspectedCluster, ...values: readonly string[]): Promise<void> {
   const producer = clientOf(cluster).producer({
     idempotent: true,
     createPartitioner: Partitioners.DefaultPartitioner,
@@ -27,7 +28,7 @@ async function send(cluster: TestCluster, ...values: readonly string[]): Promise
     .finally(() => producer.disconnect());
 }
 
-async function valuesIn(cluster: TestCluster, count: number): Promise<string[]> {
+async function valuesIn(cluster: InspectedCluster, count: number): Promise<string[]> {
   const consumer = clientOf(cluster).consumer({ groupId: 'audit' });
   const values: string[] = [];
   await consumer.connect();
@@ -39,11 +40,11 @@ async function valuesIn(cluster: TestCluster, count: number): Promise<string[]> 
 }
 
 beforeAll(async () => {
-  old = await TestCluster.start(1, BACKUP);
+  old = await InspectedCluster.start(1, BACKUP);
   await send(old, 'one', 'two');
   await runFlotilla(old, 'backup', 'now');
   await old.stopBroker(1);
-  heir = await TestCluster.start(1, { ...BACKUP, 'restore.expected': true });
+  heir = await InspectedCluster.start(1, { ...BACKUP, 'restore.expected': true });
 });
 afterAll(async () => {
   await Promise.all([old.close(), heir.close()]);

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
+import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { truePartitions } from '../support/true-partitions.ts';
-import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
-import { until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const TOPIC = 'orders';
 const IDS = [1, 2, 3];

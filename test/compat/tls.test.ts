@@ -9,7 +9,7 @@ import { Consumer, MessagesStreamModes, ProduceAcks, Producer } from '@platforma
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
-import { TestCluster } from './test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 
 const DAY_MS = 86_400_000;
 const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
@@ -19,13 +19,13 @@ const alice = issueCertificate({ subject: [['CN', 'alice']], issuer: ca, ...span
 const tls = { ca: ca.certificate, key: alice.key, cert: alice.certificate };
 
 let directory: string;
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
   writeFileSync(join(directory, 'ca.pem'), ca.certificate);
-  cluster = await TestCluster.create(1, {
+  cluster = await InspectedCluster.create(1, {
     'listener.security.protocol.map': 'EXTERNAL:SSL',
     'listener.name.external.ssl.keystore.location': join(directory, 'broker.pem'),
     'listener.name.external.ssl.truststore.location': join(directory, 'ca.pem'),

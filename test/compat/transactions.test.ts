@@ -17,13 +17,14 @@ import { describeTransactionsApi } from '../../src/kafka-protocol/messages/descr
 import { listTransactionsApi } from '../../src/kafka-protocol/messages/list-transactions.ts';
 import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let admin: Admin;
 const clients: { disconnect(): Promise<void> }[] = [];
 let errors: string[] = [];
@@ -39,7 +40,7 @@ const kafka = () =>
   });
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
+  cluster = await InspectedCluster.start(3);
   admin = kafka().admin();
   await admin.connect();
 });

@@ -7,18 +7,19 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { commitOffsets } from '../../src/client/group-positions.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
-import { TestCluster, until } from './test-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** They need a second cluster or a login: restore.test.ts, take-over.test.ts and sasl.test.ts run them. */
 const RUN_ELSEWHERE = /^(restore --from|backup take-over|users) ?/;
 
 let folder: string;
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-pages-'));
-  cluster = await TestCluster.start(3, {
+  cluster = await InspectedCluster.start(3, {
     'remote.storage.url': `file://${folder}/bucket`,
     'iceberg.warehouse': `${folder}/lake`,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

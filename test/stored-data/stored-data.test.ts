@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
-import { TestCluster } from '../compat/test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
@@ -24,7 +24,7 @@ const SECURED = {
   'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
 };
 const logLevel = kafkajs.logLevel.NOTHING;
-const clientOf = ({ bootstrap }: TestCluster) => new kafkajs.Kafka({ brokers: bootstrap, logLevel });
+const clientOf = ({ bootstrap }: InspectedCluster) => new kafkajs.Kafka({ brokers: bootstrap, logLevel });
 
 /** Ignores the offsets taken by ending open transactions, which differ if a restore ended them. */
 function comparable({ topics: { transactions, ...topics }, ...rest }: KnownData) {
@@ -32,7 +32,7 @@ function comparable({ topics: { transactions, ...topics }, ...rest }: KnownData)
 }
 
 /** The level cannot be raised while brokers that were lost for good are registered. */
-async function removeLostBrokers(cluster: TestCluster): Promise<void> {
+async function removeLostBrokers(cluster: InspectedCluster): Promise<void> {
   const admin = clientOf(cluster).admin();
   await admin.connect();
   const partitionAssignment = [{ partition: 0, replicas: [1] }];
@@ -66,7 +66,7 @@ describe.each(levels)('version %i', (level) => {
       ...(hasBucket && { 'remote.storage.url': bucket, 'remote.log.manager.task.interval.ms': 100 }),
       ...(security && SECURED),
     };
-    const cluster = await TestCluster.start(1, properties, prepare);
+    const cluster = await InspectedCluster.start(1, properties, prepare);
     onTestFinished(async () => {
       await cluster.close();
       rmSync(folder, { recursive: true });
@@ -74,7 +74,7 @@ describe.each(levels)('version %i', (level) => {
     return { cluster, bucket };
   }
 
-  async function expectEverything(cluster: TestCluster): Promise<void> {
+  async function expectEverything(cluster: InspectedCluster): Promise<void> {
     expect(comparable(await readData(clientOf(cluster)))).toEqual(comparable(data));
     expect(cluster.failures).toEqual([]);
     // Without its digest, the retry of a kafkajs batch would be stored again.

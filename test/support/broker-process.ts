@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { until } from '../compat/test-cluster.ts';
+import { until } from './until.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/bin/main.ts', import.meta.url));
 

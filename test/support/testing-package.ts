@@ -39,7 +39,7 @@ export async function connected<C extends Pick<kafkajs.Admin, 'connect' | 'disco
 }
 
 export async function consume(kafka: kafkajs.Kafka, groupId: string, topics: string[], fromBeginning = false) {
-  const consumer = await connected(kafka.consumer({ groupId, heartbeatInterval: 50 }));
+  const consumer = await connected(kafka.consumer({ groupId, heartbeatInterval: 50, maxWaitTimeInMs: 100 }));
   const values: string[] = [];
   const memberIds: string[] = [];
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => void memberIds.push(payload.memberId));

@@ -13,12 +13,12 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { OPTIONAL_PACKAGES } from '../../src/node/cloud/optional-package.ts';
 import { openObjectStore } from '../../src/node/open-object-store.ts';
 import type { ObjectStore } from '../../src/std/object-store.ts';
-import { until } from '../compat/test-cluster.ts';
 import { itKeepsTheObjectStoreContract } from '../contracts/object-store-contract.ts';
 import { FakeCloudBucket } from '../fakes/fake-cloud-bucket.ts';
 import { FakeRestCatalog } from '../fakes/fake-rest-catalog.ts';
 import { BROKER_TLS } from '../fixtures/peer-certificates.ts';
 import { ROOT } from '../support/script-cluster.ts';
+import { until } from '../support/until.ts';
 import { EMULATOR_SECRET, type Emulator, startAzurite, startFakeGcs } from './clouds/emulators.ts';
 import { InstalledCluster } from './clouds/installed-cluster.ts';
 

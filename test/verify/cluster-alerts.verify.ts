@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
 import { compileShim, shimEnvironment } from '../chaos/faults/compile.ts';
 import { ShimControl } from '../chaos/faults/shim-control.ts';
-import { claimPorts } from '../compat/claim-ports.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 import { PrivateDisk } from './private-disk.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';
 import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';

@@ -15,8 +15,8 @@ import { fill } from '../../scripts/bench/fill.ts';
 import { takeSnapshot, usageBetween } from '../../scripts/bench/machine.ts';
 import { produceLatency } from '../../scripts/bench/produce-latency.ts';
 import { createTopic } from '../../scripts/bench/raw-client.ts';
-import { claimPorts } from '../compat/claim-ports.ts';
-import { until } from '../compat/test-cluster.ts';
+import { claimPorts } from '../support/claim-ports.ts';
+import { until } from '../support/until.ts';
 import type { ScanOrder } from './cold-scanner.ts';
 import { startVersitygw, VERSITYGW_KEYS } from './versitygw.ts';
 

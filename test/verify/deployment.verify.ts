@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { until } from '../compat/test-cluster.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { kubernetesProperties } from '../support/kubernetes-properties.ts';
+import { until } from '../support/until.ts';
 import { Kubernetes } from './kubernetes.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));

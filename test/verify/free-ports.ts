@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { claimPorts } from '../compat/claim-ports.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 
 /** The ports are released when the test ends. */
 export async function freePorts(count: number): Promise<readonly number[]> {

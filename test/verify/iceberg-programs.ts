@@ -2,7 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { claimPorts } from '../compat/claim-ports.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 
 export interface ReferenceCatalog {
   readonly uri: string;

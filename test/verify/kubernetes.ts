@@ -3,8 +3,8 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ClaimedPorts, claimPorts } from '../compat/claim-ports.ts';
-import { until } from '../compat/test-cluster.ts';
+import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { until } from '../support/until.ts';
 
 const TOKEN = 'administrator';
 

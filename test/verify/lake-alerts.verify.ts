@@ -19,7 +19,7 @@ import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
-import { claimPorts } from '../compat/claim-ports.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 import { BreakableBucket, BUCKET } from './breakable-bucket.ts';
 import { startReferenceCatalog } from './iceberg-programs.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';

@@ -12,7 +12,7 @@ import { TableMaintainer } from '../../src/modules/lake/export/table-maintainer.
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
-import { claimPorts } from '../compat/claim-ports.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 import { BreakableBucket, BUCKET } from './breakable-bucket.ts';
 import { countRows, ExportingCluster, pause } from './exporting-cluster.ts';
 import { type ReferenceCatalog, startReferenceCatalog } from './iceberg-programs.ts';

@@ -14,9 +14,9 @@ import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-produc
 import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { claimPorts } from '../compat/claim-ports.ts';
 import { servedApis } from '../fakes/served-apis.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 import { KNOWN, largestRequests } from './largest-request.ts';
 
 const PARTITIONS = 100;

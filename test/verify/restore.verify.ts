@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
-import { TestCluster } from '../compat/test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { contentOf } from '../support/write-backup.ts';
 import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';
@@ -16,7 +16,7 @@ const VALUE_BYTES = 50_000;
 const VALUES = 20;
 
 let server: Versitygw;
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 let properties: Record<string, string | number>;
 
 beforeAll(async () => {
@@ -31,7 +31,7 @@ beforeAll(async () => {
     'wal.max.bytes': 2 ** 28,
     'wal.segment.bytes': 2 ** 25,
   };
-  cluster = await TestCluster.start(3, properties);
+  cluster = await InspectedCluster.start(3, properties);
 });
 afterAll(async () => {
   await cluster.close();
@@ -70,7 +70,7 @@ test('restores every byte although brokers stop midway', async () => {
   await flotilla('backup', 'now');
   await cluster.close();
 
-  cluster = await TestCluster.start(3, properties);
+  cluster = await InspectedCluster.start(3, properties);
   const restored = flotilla('restore', '--from', 's3://backups/drill', '--timeout', '60');
   for (const id of [2, 3]) {
     await new Promise((resolve) => setTimeout(resolve, 500));

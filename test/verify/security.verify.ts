@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
-import { TestCluster } from '../compat/test-cluster.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { DrivenClient } from './clients/driven-client.ts';
 
 const DAY_MS = 86_400_000;
@@ -16,14 +16,14 @@ const directory = mkdtempSync(join(tmpdir(), 'flotilla-security-'));
 const caFile = join(directory, 'ca.pem');
 const run = promisify(execFile);
 
-let cluster: TestCluster;
+let cluster: InspectedCluster;
 beforeAll(async () => {
   const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + DAY_MS };
   const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
   const broker = issueCertificate({ subject: [['CN', 'broker']], hosts: ['localhost'], issuer: ca, ...span });
   writeFileSync(caFile, ca.certificate);
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
-  cluster = await TestCluster.start(3, {
+  cluster = await InspectedCluster.start(3, {
     'listener.security.protocol.map': 'EXTERNAL:SASL_SSL',
     'listener.name.external.ssl.keystore.location': join(directory, 'broker.pem'),
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

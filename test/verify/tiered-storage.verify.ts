@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readAll } from '../../scripts/bench/consume-throughput.ts';
 import { fill } from '../../scripts/bench/fill.ts';
 import { createTopic, type TopicLeaders } from '../../scripts/bench/raw-client.ts';
-import { type ClaimedPorts, claimPorts } from '../compat/claim-ports.ts';
-import { until } from '../compat/test-cluster.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
+import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { until } from '../support/until.ts';
 import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';
 
 const MEGABYTES = Number(process.env.TIER_MB ?? 300);

@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { claimPorts } from '../compat/claim-ports.ts';
 import { BROKER_TLS } from '../fixtures/peer-certificates.ts';
 import { accepts } from '../support/accepts.ts';
+import { claimPorts } from '../support/claim-ports.ts';
 
 export const VERSITYGW_KEYS = { accessKeyId: 'test', secretAccessKey: 'test-secret' };
 

@@ -1,10 +1,11 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestCluster, until } from '../../../test/compat/test-cluster.ts';
+import { InspectedCluster } from '../../../test/support/inspected-cluster.ts';
+import { until } from '../../../test/support/until.ts';
 
 test('brokers whose machines close under load release their files and ports, and restart with every record', async () => {
-  const cluster = await TestCluster.start(3, { 'num.partitions': 1 });
+  const cluster = await InspectedCluster.start(3, { 'num.partitions': 1 });
   onTestFinished(() => cluster.close());
   const retry = { retries: 200, initialRetryTime: 50, maxRetryTime: 200 };
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING, retry });

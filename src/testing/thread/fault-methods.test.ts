@@ -62,14 +62,15 @@ describe('faults of brokers', () => {
     const cluster = await clusterForTest({ topics: { orders: 1 } });
     const producer = await connected(kafkaOf(cluster).producer({ idempotent: true }));
     const { values } = await consume(kafkaOf(cluster), 'billing', ['orders'], true);
+    await cluster.waitForGroup('billing');
     const coordinator = await cluster.coordinator('billing');
     await cluster.kill(coordinator);
     expect(await cluster.coordinator('billing')).not.toBe(coordinator);
     for (const [at, broker] of [coordinator, 1, 2, 3].entries()) {
       await producer.send(order(`${at}`));
+      await cluster.waitForLag('billing', 0, { timeout: '90s' });
       await cluster.restart(broker);
     }
-    await cluster.waitForLag('billing', 0, { timeout: '90s' });
     expect([await valuesIn(cluster, 'orders'), [...new Set(values)]]).toEqual([[...'0123'], [...'0123']]);
   });
 

@@ -2,9 +2,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { ContainerClient, ContainerSASPermissions, StorageSharedKeyCredential } from '@azure/storage-blob';
-import { claimPorts } from '../../compat/claim-ports.ts';
-import { until } from '../../compat/test-cluster.ts';
 import { accepts } from '../../support/accepts.ts';
+import { claimPorts } from '../../support/claim-ports.ts';
+import { until } from '../../support/until.ts';
 
 type Settings = Readonly<Record<string, string>>;
 

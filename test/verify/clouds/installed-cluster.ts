@@ -4,7 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFailed, onTestFinished } from 'vitest';
-import { until } from '../../compat/test-cluster.ts';
+import { until } from '../../support/until.ts';
 import { freePorts } from '../free-ports.ts';
 import { pairsOf } from '../running-program.ts';
 
