@@ -36,9 +36,9 @@ beforeAll(async () => {
     'sasl.enabled.mechanisms': MECHANISMS.join(),
     'connections.max.reauth.ms': SESSION_MS,
     'listener.name.external.plain.sasl.jaas.config':
-      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="s3cret, = \\\\" \\u00f8";',
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="s3cret, = \\" ø";',
     'sasl.bootstrap.credentials': MECHANISMS.slice(1)
-      .map((mechanism) => `${mechanism}=[name=alice,password="s3cret, = \\\\" \\u00f8"]`)
+      .map((mechanism) => `${mechanism}=[name=alice,password="s3cret, = \\" ø"]`)
       .join(),
   });
 });
