@@ -38,10 +38,12 @@ export class CompiledProgram {
     return this.#script.cachedDataRejected === false;
   }
 
-  run(): void {
+  /** Returns the program's exports. */
+  run(): object {
     const module = { exports: {} };
     const execute = this.#script.runInThisContext() as ModuleFunction;
     execute(module.exports, createRequire(this.#path), module, this.#path, dirname(this.#path));
+    return module.exports;
   }
 
   /** Saves the bytecode of everything that has run so far. */

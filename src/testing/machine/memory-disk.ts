@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 import { assert } from '../../std/assert.ts';
+import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 
 const BLOCK_BYTES = 4096;
 const CAPACITY_BYTES = 2 ** 36;
@@ -133,8 +133,8 @@ function fileOf(path: string, content: Content, blockBytes: number): DiskFile {
     size: async () => content.size,
     async sync() {},
     async close() {
- isClosed = true;
-},
+      isClosed = true;
+    },
   };
 }
 

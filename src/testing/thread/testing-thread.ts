@@ -1,60 +1,20 @@
-/** The entry point of the thread in which the brokers of `flotilla/testing` run. */
-import { parentPort } from 'node:worker_threads';
-import { nodeTimers } from '../../node/node-time.ts';
-import type { TimerHandle } from '../../std/environment.ts';
-import { messageOf } from '../../std/message-of.ts';
-import type { Call, Method, ToBrokers, ToCaller } from '../messages.ts';
-import { type Methods, parseInput } from './inputs.ts';
-import { startTestCluster } from './start-test-cluster.ts';
+/**
+ * The entry point of the thread in which the brokers of `flotilla/testing` run. Compiling them takes most of a first
+ * start, and test runners start a process for each file. So the first run saves V8's bytecode beside the bundle.
+ */
+import { fileURLToPath } from 'node:url';
+import { CompiledProgram } from '../../node/tuning/compiled-program.ts';
+import type { serveClusters } from './serve-clusters.ts';
 
-/** jest loads the package again for each test file, so a thread that stayed for good would leak once per file. */
-const IDLE_MS = 3_000;
+const program = new CompiledProgram(fileURLToPath(new URL('testing-brokers.cjs', import.meta.url)));
+let needsSaving = !program.isPrecompiled;
 
-const clusters = new Map<number, Methods>();
-const calls = new Map<number, { readonly cluster: number; readonly cancelled: AbortController }>();
-let idleTimer: TimerHandle | undefined;
-
-parentPort!.on('message', (message: ToBrokers) => {
-  if (message.kind === 'cancel') calls.get(message.id)?.cancelled.abort();
-  else void answer(message.id, message);
-});
-
-function post(message: ToCaller): void {
-  parentPort!.postMessage(message);
-}
-
-async function answer(id: number, call: Call): Promise<void> {
-  const cancelled = new AbortController();
-  const { signal } = cancelled;
-  const cancellation = new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
-  const result = run(call, signal);
-  calls.set(id, { cluster: call.cluster, cancelled });
+(program.run() as { serveClusters: typeof serveClusters }).serveClusters(() => {
+  if (!needsSaving) return;
+  needsSaving = false;
   try {
-    post({ kind: 'resolved', id, result: await Promise.race([result, cancellation]) });
-  } catch (error) {
-    post({ kind: 'rejected', id, message: messageOf(error) });
+    program.writeBytecode();
+  } catch {
+    // The package may be read-only, or another process may be saving the same file. Starts are then only slower.
   }
-  calls.delete(id);
-  idleTimer?.cancel();
-  if (clusters.size === 0) idleTimer = nodeTimers.after(IDLE_MS, () => post({ kind: 'idle' }));
-}
-
-async function run({ cluster, method, input }: Call, signal: AbortSignal): Promise<unknown> {
-  if (method === 'startBroker' || method === 'startCluster') {
-    const started = await startTestCluster(parseInput(method, input), (line) => post({ kind: 'log', cluster, line }));
-    clusters.set(cluster, started.methods);
-    return started.addresses;
-  }
-  const methods = clusters.get(cluster)!;
-  if (method === 'stop') {
-    clusters.delete(cluster);
-    for (const call of calls.values()) {
-      if (call.cluster === cluster) call.cancelled.abort(new Error('The cluster was stopped'));
-    }
-  }
-  return invoke(methods, method, input, signal);
-}
-
-function invoke<M extends Method>(methods: Methods, method: M, input: object, signal: AbortSignal): Promise<unknown> {
-  return methods[method](parseInput(method, input), signal);
-}
+});

@@ -7,7 +7,7 @@ const FILES_MAX = 100;
 const ROWS_MAX = 100_000;
 const REASONS_MAX = 20;
 /** Groups reasons that differ only in quoted values and positions. */
-const PARTICULARS = /".*"|-?\b\d[\d.e+-]*…?/gis;
+const PARTICULARS = /".*"|-?\b\d[\d.e+-]*\u2026?/gis;
 
 export async function summarizeRejects(files: AsyncIterable<Pick<LiveFile, 'rows'>>): Promise<RejectsSummary> {
   const reasons = new Map<string, RejectReason>();
