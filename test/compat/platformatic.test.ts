@@ -162,3 +162,11 @@ describe('@platformatic/kafka', () => {
     expect((await consume([topic], 3)).map(({ value }) => value)).toEqual(['0', '1', '2']);
   });
 });
+
+test('retries a fetch by topic id that a test fails', async () => {
+  const topic = await newTopic();
+  await cluster.produce(topic, [{ key: 'k', value: 'a' }]);
+  const fault = await cluster.fail({ api: 'Fetch', topic }, 'NOT_LEADER_OR_FOLLOWER');
+  await consume([topic], 1);
+  expect(fault.hits).toBe(1);
+});

@@ -56,10 +56,10 @@ export class NodeNetwork implements Network {
     await Promise.all(Array.from(this.#listeners.values(), (acceptor) => acceptor?.files.check()));
   }
 
-  /** Closes all listeners and drops their connections. */
+  /** Closes all listeners and resets their connections, as the kernel does for a killed process with unread input. */
   close(): void {
     for (const listener of this.#listeners.keys()) void listener.close();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets) socket.reset();
   }
 }
 

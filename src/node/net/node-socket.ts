@@ -80,6 +80,12 @@ export class NodeSocket implements Socket {
     this.#socket.destroy();
   }
 
+  /** Closes with a TCP reset, which Node cannot do under TLS. */
+  reset(): void {
+    if (this.secure === undefined && this.#socket.writable) this.#socket.resetAndDestroy();
+    else this.destroy();
+  }
+
   #onread(): OnReadOpts {
     return {
       buffer: () => this.handlers.space ?? SHARED_SPACE,

@@ -11,6 +11,7 @@ import {
 import type { BrokerId } from '../../std/brands.ts';
 
 const RETRY_MS = 100;
+const NO_HANDLERS: TransportHandlers = { linkUp() {}, linkDown() {}, message() {} };
 
 /** What the transports of one cluster share. */
 export interface Switchboard {
@@ -23,19 +24,19 @@ export interface Switchboard {
 /** One direction of a link. */
 interface Link {
   readonly to: MemoryTransport;
-  /** The owner has got `linkUp`. Before that, it may still be sending for the previous link. */
-  isAnnounced: boolean;
   readonly queuedBytes: Record<Channel, number>;
 }
 
 /** Links between brokers in one thread. Their events reach a broker in order, because all use its `timers.soon`. */
 export class MemoryTransport implements Transport {
-  handlers: TransportHandlers = { linkUp() {}, linkDown() {}, message() {} };
+  handlers = NO_HANDLERS;
   onWritable: Transport['onWritable'] = () => {};
   readonly #board: Switchboard;
   readonly #options: PeerTransportOptions;
   readonly #id: BrokerId;
   readonly #links = new Map<BrokerId, Link>();
+  /** The links as the handlers know them. What they send for a previous link must not travel on the next. */
+  readonly #announced = new Map<BrokerId, Link>();
   readonly #reported = new Map<BrokerId, LinkDownReason>();
   #peers: readonly BrokerId[] = [];
   #isRetrying = false;
@@ -57,12 +58,12 @@ export class MemoryTransport implements Transport {
   }
 
   isUp(peer: BrokerId): boolean {
-    return this.#links.get(peer)?.isAnnounced === true;
+    return this.#announced.has(peer);
   }
 
   send(peer: BrokerId, channel: Channel, pieces: MessagePieces): boolean {
     const link = this.#links.get(peer);
-    if (link?.isAnnounced !== true) return false;
+    if (link === undefined || link !== this.#announced.get(peer)) return false;
     const { to, queuedBytes } = link;
     const isFull = (): boolean => queuedBytes[channel] >= MESSAGE_BYTES_MAX;
     if (isFull()) return false;
@@ -88,6 +89,7 @@ export class MemoryTransport implements Transport {
 
   async close(): Promise<void> {
     if (this.#board.transports.get(this.#id) !== this) return;
+    this.handlers = NO_HANDLERS;
     this.#board.transports.delete(this.#id);
     this.#board.rewire();
   }
@@ -121,11 +123,11 @@ export class MemoryTransport implements Transport {
   }
 
   #linkTo(to: MemoryTransport): void {
-    const link: Link = { to, isAnnounced: false, queuedBytes: [0, 0, 0, 0] };
+    const link: Link = { to, queuedBytes: [0, 0, 0, 0] };
     this.#links.set(to.#id, link);
     this.#reported.delete(to.#id);
     this.#options.timers.soon(() => {
-      link.isAnnounced = true;
+      this.#announced.set(to.#id, link);
       this.handlers.linkUp({ ...to.#options.local, canForward: true });
     });
   }
@@ -141,7 +143,10 @@ export class MemoryTransport implements Transport {
   #reportDown(peer: BrokerId, reason: LinkDownReason): void {
     if (this.#reported.get(peer) === reason) return;
     this.#reported.set(peer, reason);
-    this.#options.timers.soon(() => this.handlers.linkDown(peer, reason));
+    this.#options.timers.soon(() => {
+      this.#announced.delete(peer);
+      this.handlers.linkDown(peer, reason);
+    });
   }
 
   #retryLater(): void {
