@@ -11,6 +11,8 @@ export function decodeProperties(bytes: Uint8Array): string {
 export interface PropertyLines {
   /** The last value of each name. */
   readonly values: ReadonlyMap<string, string>;
+  /** The same values as they are written in the file, with their escapes. */
+  readonly written: ReadonlyMap<string, string>;
   /** Names that are set to several different values. */
   readonly ambiguous: ReadonlySet<string>;
   /** Numbers of the skipped lines. */
@@ -20,6 +22,7 @@ export interface PropertyLines {
 /** Parses as Java does, but skips lines whose name fails `isName`. */
 export function readProperties(text: string, isName: (name: string) => boolean = () => true): PropertyLines {
   const values = new Map<string, string>();
+  const written = new Map<string, string>();
   const ambiguous = new Set<string>();
   const strayLines: number[] = [];
   const plain = text.replace(/^\uFEFF/, '');
@@ -32,6 +35,7 @@ export function readProperties(text: string, isName: (name: string) => boolean =
     }
     if (values.has(name) && values.get(name) !== value) ambiguous.add(name);
     values.set(name, value);
+    written.set(name, plain.slice(range[2], range[3]));
   }
-  return { values, ambiguous, strayLines };
+  return { values, written, ambiguous, strayLines };
 }

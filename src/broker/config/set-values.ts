@@ -3,6 +3,7 @@
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
 import { closestName } from './closest-name.ts';
+import { likelySlips } from './likely-slips.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
 import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -17,7 +18,7 @@ export interface SetValues {
 
 /** Throws {@link BrokerConfigError}. */
 export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedValues | undefined): SetValues {
-  const { values, ambiguous, strayLines } = readLines(file);
+  const { values, written, ambiguous, strayLines } = readLines(file);
   const warnings = Array.from(ambiguous, (name) => {
     const value = shown(name, ': ', values.get(name)!);
     return `Property ${name} is set more than once; using the last value${value}`;
@@ -39,6 +40,7 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
   const references = new Map<string, string>();
   for (const [name, value] of values) {
     if (definitionOf(name) === undefined) continue;
+    warnings.push(...likelySlips(name, written.get(name)!));
     try {
       const text = textOf(name, value, elsewhere);
       if (text !== value) references.set(name, value);
