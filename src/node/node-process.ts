@@ -41,6 +41,8 @@ function openDescriptors(): number | undefined {
 
 /** The soft limit on descriptors, which Node has already raised as far as it can. */
 export function descriptorsMax(): number {
+  // Windows has no such setting.
+  if (process.platform === 'win32') return Number.POSITIVE_INFINITY;
   let limits = '';
   try {
     limits = readFileSync('/proc/self/limits', 'utf8');

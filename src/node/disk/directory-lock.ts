@@ -2,7 +2,7 @@
  * Ensures that only one process uses a data directory, with a file lock that also works across containers.
  *
  * Brokers up to 0.1 use only a socket: on Linux an abstract name built from the directory's device and inode, elsewhere
- * a file. It is acquired too, so that old and new versions exclude each other.
+ * a file. It is acquired too, so that old and new versions exclude each other. Those brokers never ran on Windows.
  */
 import { closeSync, mkdirSync, statSync, unlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
@@ -11,6 +11,8 @@ import { tryLockFile } from './file-lock.ts';
 
 /** A data directory that contains this file still counts as empty. */
 const LOCK_FILE = 'broker.lock';
+/** The limit of macOS. Node cuts or rejects a longer path. */
+const SOCKET_PATH_BYTES_MAX = 103;
 
 export class DirectoryLockedError extends Error {
   override name = 'DirectoryLockedError';
@@ -24,18 +26,18 @@ export class DirectoryLock {
   /** Set if the file lock is unavailable, so that other containers and machines are not excluded. */
   readonly warning: string | undefined;
   readonly #fd: number | undefined;
-  readonly #server: Server;
+  readonly #server: Server | undefined;
 
-  private constructor(server: Server, fd: number | undefined, warning: string | undefined) {
+  private constructor(server: Server | undefined, fd: number | undefined, warning: string | undefined) {
     this.#server = server;
     this.#fd = fd;
     this.warning = warning;
   }
 
   /** Creates the directory if needed. Rejects with {@link DirectoryLockedError} if it is locked. */
-  static async acquire(path: string): Promise<DirectoryLock> {
+  static async acquire(path: string, platform: NodeJS.Platform = process.platform): Promise<DirectoryLock> {
     mkdirSync(path, { recursive: true });
-    const lock = tryLockFile(join(path, LOCK_FILE));
+    const lock = tryLockFile(join(path, LOCK_FILE), { platform });
     if (lock.kind === 'held') throw new DirectoryLockedError(path, lock.holder);
     const fd = lock.kind === 'locked' ? lock.fd : undefined;
     const warning =
@@ -43,7 +45,7 @@ export class DirectoryLock {
         ? `The data directory ${path} (log.dirs) cannot be locked against other containers and machines: ${lock.reason}. Make sure that no other broker uses it`
         : undefined;
     try {
-      return new DirectoryLock(await listenAlone(path), fd, warning);
+      return new DirectoryLock(platform === 'win32' ? undefined : await listenAlone(path, platform), fd, warning);
     } catch (error) {
       if (fd !== undefined) closeSync(fd);
       throw error;
@@ -51,15 +53,19 @@ export class DirectoryLock {
   }
 
   async release(): Promise<void> {
-    await new Promise((resolve) => this.#server.close(resolve));
+    const server = this.#server;
+    if (server !== undefined) await new Promise((resolve) => server.close(resolve));
     if (this.#fd !== undefined) closeSync(this.#fd);
   }
 }
 
-async function listenAlone(path: string): Promise<Server> {
+async function listenAlone(path: string, platform: NodeJS.Platform): Promise<Server> {
   const { dev, ino } = statSync(path);
-  const isLinux = process.platform === 'linux';
-  const name = isLinux ? `\0flotilla-${dev}-${ino}` : join(path, '.lock');
+  const isLinux = platform === 'linux';
+  const inside = join(path, '.lock');
+  // Not TMPDIR, on which two processes may disagree.
+  const file = Buffer.byteLength(inside) <= SOCKET_PATH_BYTES_MAX ? inside : `/tmp/flotilla-${dev}-${ino}.lock`;
+  const name = isLinux ? `\0flotilla-${dev}-${ino}` : file;
   try {
     return await listen(name);
   } catch (error) {

@@ -10,7 +10,12 @@ export interface ExposedFile {
 }
 
 /** Skips missing files, which are reported where they are used. */
-export async function exposedFiles(paths: Iterable<string>): Promise<ExposedFile[]> {
+export async function exposedFiles(
+  paths: Iterable<string>,
+  platform: NodeJS.Platform = process.platform,
+): Promise<ExposedFile[]> {
+  // Windows reports every file as open to everyone, whatever its ACL says.
+  if (platform === 'win32') return [];
   const found: ExposedFile[] = [];
   for (const path of new Set(paths)) {
     const mode = await stat(path).then(

@@ -9,5 +9,5 @@ test.runIf(process.platform === 'linux')('a process limit is not mistaken for a 
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const error = Object.assign(new Error('spawnSync flock EAGAIN'), { code: 'EAGAIN' });
   const spawn = () => ({ status: null, signal: null, stderr: null, error });
-  expect(() => tryLockFile(join(directory, 'broker.lock'), spawn as never)).toThrow('did not start');
+  expect(() => tryLockFile(join(directory, 'broker.lock'), { spawn: spawn as never })).toThrow('did not start');
 });

@@ -8,6 +8,8 @@ import { hostname } from 'node:os';
 
 /** BSD and macOS can lock on open. Node has no constant for the flag. */
 const O_EXLOCK = 0x20;
+/** Windows can open a file without sharing it. This is libuv's flag for that. */
+const UV_FS_O_EXLOCK = 0x1000_0000;
 const OWNER_ONLY = 0o600;
 
 export type FileLockOutcome =
@@ -18,8 +20,11 @@ export type FileLockOutcome =
   | { readonly kind: 'unavailable'; readonly reason: string };
 
 /** Creates the file if needed, and locks it until the descriptor is closed. */
-export function tryLockFile(path: string, spawn = spawnSync): FileLockOutcome {
-  const outcome = process.platform === 'linux' ? lockOpened(path, spawn) : openLocked(path);
+export function tryLockFile(
+  path: string,
+  { platform = process.platform, spawn = spawnSync, open = openSync } = {},
+): FileLockOutcome {
+  const outcome = platform === 'linux' ? lockOpened(path, spawn) : openLocked(path, platform, open);
   if (outcome.kind === 'locked') recordHolder(outcome.fd);
   return outcome;
 }
@@ -52,13 +57,13 @@ function isShortage(error: NodeJS.ErrnoException | undefined): boolean {
   return ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE'].includes(error?.code ?? '');
 }
 
-function openLocked(path: string): FileLockOutcome {
-  const flags = constants.O_RDWR | constants.O_CREAT;
+function openLocked(path: string, platform: NodeJS.Platform, open: typeof openSync): FileLockOutcome {
+  const locking = platform === 'win32' ? UV_FS_O_EXLOCK : constants.O_NONBLOCK | O_EXLOCK;
   try {
-    return { kind: 'locked', fd: openSync(path, flags | constants.O_NONBLOCK | O_EXLOCK, OWNER_ONLY) };
+    return { kind: 'locked', fd: open(path, constants.O_RDWR | constants.O_CREAT | locking, OWNER_ONLY) };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'EAGAIN') return { kind: 'held', holder: holderIn(path) };
+    if (code === 'EAGAIN' || code === 'EBUSY') return { kind: 'held', holder: holderIn(path) };
     if (code === 'ENOTSUP' || code === 'ENOLCK') return { kind: 'unavailable', reason: message };
     throw error;
   }

@@ -24,6 +24,7 @@ import {
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
 import { makeFolders } from './make-folders.ts';
+import { syncDirectory } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
 /** The directory for temporary files. */
@@ -328,12 +329,14 @@ async function linkOnce(temporary: string, path: string): Promise<'created' | 'e
 /** Fsyncs each directory from `folder` up to `top`. */
 async function syncFolders(folder: string, top: string): Promise<void> {
   for (let at = folder; ; at = dirname(at)) {
-    const handle = await open(at, 'r').catch(unless('ENOENT'));
-    try {
-      await handle?.sync();
-    } finally {
-      await handle?.close();
-    }
+    await syncDirectory(async (flags) => {
+      const handle = await open(at, flags).catch(unless('ENOENT'));
+      try {
+        await handle?.sync();
+      } finally {
+        await handle?.close();
+      }
+    });
     if (at === top || at === dirname(at)) return;
   }
 }

@@ -14,9 +14,10 @@ import type { Operation } from './node-file.ts';
 import { NodeFile } from './node-file.ts';
 import { OpenDescriptors } from './open-descriptors.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
+import { syncDirectory } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
-const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
+const { O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Linux only; elsewhere direct files are ordinary ones. */
 const O_DIRECT = fs.constants.O_DIRECT ?? 0;
 
@@ -130,9 +131,13 @@ export class NodeDisk implements Disk {
     );
   }
 
-  async syncDirectory(path: string): Promise<void> {
+  syncDirectory(path: string): Promise<void> {
+    return syncDirectory((flags) => this.#openAndSync(path, flags));
+  }
+
+  async #openAndSync(path: string, flags: number): Promise<void> {
     const fd = await this.#descriptors.add(
-      this.run<number>('bulk', 'syncDirectory', path, (callback) => fs.open(this.#absolute(path), O_RDONLY, callback)),
+      this.run<number>('bulk', 'syncDirectory', path, (callback) => fs.open(this.#absolute(path), flags, callback)),
     );
     try {
       await this.run('bulk', 'syncDirectory', path, (callback) => fs.fsync(fd, callback));

@@ -12,8 +12,9 @@ const NOT_OURS = /^\.|^lost\+found$|(?<!^broker)\.lock$/;
  * Removes group and other permissions, which an older release or a restored copy may have left. Returns the paths where
  * that failed, such as a volume root with another owner, or a file system without modes.
  */
-export async function makePrivate(directory: string): Promise<string[]> {
-  if (!isOpen(await lstat(directory))) return [];
+export async function makePrivate(directory: string, platform: NodeJS.Platform = process.platform): Promise<string[]> {
+  // Windows has ACLs instead of modes, and a directory inherits them.
+  if (platform === 'win32' || !isOpen(await lstat(directory))) return [];
   const left: string[] = [];
   await closeTree(directory, left, (name) => !NOT_OURS.test(name));
   return left;
