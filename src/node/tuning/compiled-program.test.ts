@@ -22,9 +22,10 @@ function write(result: string): void {
 }
 
 /** Uses a child process, because V8 caches what this one has compiled. */
-function run(): { result: string; isPrecompiled: boolean } {
+function run(platform: NodeJS.Platform = process.platform): { result: string; isPrecompiled: boolean } {
   const code = `
     import { CompiledProgram } from ${JSON.stringify(MODULE)};
+    Object.defineProperty(process, 'platform', { value: '${platform}' });
     const program = new CompiledProgram(${JSON.stringify(path)});
     program.run();
     const { isPrecompiled } = program;
@@ -45,6 +46,12 @@ describe('CompiledProgram', () => {
     expect(run()).toEqual({ result, isPrecompiled: false });
     expect(run()).toEqual({ result, isPrecompiled: true });
     expect(statSync(bytecodePath(path)).mode & 0o777, 'other users run it too').toBe(0o644);
+  });
+
+  test('does not use the bytecode of another platform, on which V8 would crash', () => {
+    write('one');
+    run('linux');
+    expect(run('win32').isPrecompiled).toBe(false);
   });
 
   test('compiles from source if the bytecode is truncated, corrupt or from another program', () => {

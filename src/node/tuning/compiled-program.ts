@@ -75,6 +75,8 @@ function readBytecode(path: string, source: Buffer): Buffer | undefined {
 
 function checksumOf(source: Buffer, bytecode: Buffer): Buffer {
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
-  checksum.writeUInt32LE(crc32(bytecode, crc32(source)));
+  // V8 accepts the bytecode of another platform, and then crashes. A folder can be shared with a container or WSL.
+  const platform = crc32(`${process.platform} ${process.arch}`);
+  checksum.writeUInt32LE(crc32(bytecode, crc32(source, platform)));
   return checksum;
 }
