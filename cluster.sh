@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a Flotilla cluster on this machine; see ./cluster.sh help. Installs dependencies and builds first if needed.
+# `flotilla local` for a clone: installs dependencies and builds first if needed. See ./cluster.sh help.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -23,7 +23,7 @@ build() {
   # Take the timestamp before the build, so that files changed during it trigger another build.
   mkdir -p "$root/dist"
   touch "$built.next"
-  (cd "$root" && node_modules/.bin/tsc -p tsconfig.build.json >&2 && node dist/scripts/bundle.js >&2 && node dist/scripts/precompile.js >&2) || fail "The build failed"
+  (cd "$root" && node --import tsx scripts/bundle.ts >&2 && node --import tsx scripts/precompile.ts >&2) || fail "The build failed"
   mv "$built.next" "$built"
 }
 
@@ -59,8 +59,8 @@ prepare() {
   up_to_date || build
 }
 
-# A package from the registry has no sources: it is prebuilt, and npm has installed its dependencies.
-if [ -d "$root/src" ]; then
+# An installed package is already built.
+if [[ -d $root/src && $root != */node_modules/* ]]; then
   if needs_install || ! up_to_date; then with_lock prepare; fi
 fi
 

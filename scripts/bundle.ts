@@ -1,20 +1,17 @@
 /**
- * The second step of the build bundles each program into one file, which cuts a broker's load time from 0.4 to 0.1 s of
- * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts). Native modules stay external,
- * because each loads a binary from its own directory.
+ * The first step of the build bundles each program into one file, which cuts a broker's load time from 0.4 to 0.1 s of
+ * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts).
  */
-import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite } from 'vite';
-import { commandHeader } from '../src/node/tuning/allocator-environment.ts';
-import { bytecodePath } from '../src/node/tuning/compiled-program.ts';
+import { builtProgram, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
+import { bundledLicenses } from './bundled-licenses.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const program = 'dist/src/main.cjs';
-const { version, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
   version: string;
+  dependencies: Record<string, string>;
   peerDependencies: Record<string, string>;
 };
 
@@ -30,64 +27,72 @@ const options: BuildOptions = {
   minifyWhitespace: true,
   legalComments: 'inline',
   logLevel: 'warning',
-  // grpc-js needs proto-loader (0.3 MB) only for channelz and load reports, which are off. AWS's SDK is loaded only
-  // without static keys. Kerberos is an unused option of the proxy agents.
-  external: [
-    '@node-rs/crc32',
-    '@cloudpss/zstd',
-    '@grpc/proto-loader',
-    '@aws-sdk/*',
-    '@smithy/*',
-    'kerberos',
-    ...Object.keys(peerDependencies),
-  ],
+  // Libraries in devDependencies are bundled. grpc-js needs proto-loader only for channelz and load reports, which are
+  // off. Kerberos is an unused option of the proxy agents.
+  external: [...Object.keys({ ...dependencies, ...peerDependencies }), '@grpc/proto-loader', 'kerberos'],
   // A program that is compiled ahead cannot call import().
   supported: { 'dynamic-import': false },
   // CommonJS has no import.meta.
   define: { 'import.meta.url': 'importMetaUrl', FLOTILLA_VERSION: JSON.stringify(version) },
   banner: { js: banner },
 };
-const commandOptions: BuildOptions = { ...options, banner: { js: `${commandHeader()}\n${banner}` } };
+const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };
+const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
+/** CommonJS serves both import and require. No banner: applications may bundle it again. */
+const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: false };
 
-// The bytecode belongs to the previous bundle.
-rmSync(bytecodePath(join(root, program)), { force: true });
-await build({ ...options, entryPoints: ['src/bin/main.ts'], outfile: program });
-// table-encoder.ts expects it beside the bundle.
-await build({ ...options, entryPoints: ['src/server/node/encoder-thread.ts'], outfile: 'dist/src/encoder-thread.cjs' });
-for (const [source, command] of [
-  ['src/bin/flotilla-broker.ts', 'dist/src/flotilla-broker.cjs'],
-  ['src/bin/flotilla.ts', 'dist/src/flotilla.cjs'],
-] as const) {
-  await build({ ...commandOptions, entryPoints: [source], outfile: command });
-  chmodSync(join(root, command), 0o755);
+interface Bundle {
+  readonly source: string;
+  readonly kind?: BuildOptions;
+  /** The declarations of an export. */
+  readonly types?: string;
 }
-// Released paths that start a broker: service files may still name them.
-await build({
-  ...options,
-  format: 'esm',
-  banner: {},
-  define: {},
-  entryPoints: ['src/bin/flotilla-broker.ts'],
-  outfile: 'dist/src/flotilla-broker.js',
-});
-writeFileSync(join(root, 'dist/src/main.js'), "import './bin/main.js';\n");
-// Loaded by `flotilla console` alone, which finds its pages beside it.
-await build({ ...options, entryPoints: ['src/bin/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
-// `flotilla/kafkajs`. CommonJS serves both import and require. No banner: applications may bundle it again.
-await build({
-  ...options,
-  banner: {},
-  minifyWhitespace: false,
-  entryPoints: ['src/kafkajs/socket-factory.ts'],
-  outfile: 'dist/src/kafkajs.cjs',
-});
-copyFileSync(join(root, 'src/kafkajs/kafkajs.d.cts'), join(root, 'dist/src/kafkajs.d.cts'));
+
+/** By name in dist/src, where the bundles find each other. */
+const BUNDLES: Readonly<Record<string, Bundle>> = {
+  'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: COMMAND },
+  'flotilla-broker.cjs': { source: 'src/bin/flotilla-broker.ts', kind: COMMAND },
+  'flotilla-broker.js': { source: 'src/bin/flotilla-broker.ts', kind: ES_MODULE },
+  'main.cjs': { source: 'src/bin/main.ts' },
+  'encoder-thread.cjs': { source: 'src/server/node/encoder-thread.ts' },
+  'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
+  'local.cjs': { source: 'src/bin/local.ts' },
+  'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
+  'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
+  'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
+};
+
+/** Released paths of programs, which scripts and service files may name. */
+const FORWARDERS: Readonly<Record<string, string>> = {
+  'dist/src/main.js': "import './main.cjs';",
+  'dist/src/bin/main.js': "import '../main.cjs';",
+  'dist/scripts/cluster.js':
+    "import { createRequire } from 'node:module';\ncreateRequire(import.meta.url)('../src/local.cjs').runClusterSh();",
+  'dist/scripts/demo/demo.js': "import '../../src/local-demo.js';",
+};
+
+const inputs: string[] = [];
+for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
+  const outfile = builtProgram(name);
+  const { metafile } = await build({ ...options, ...kind, entryPoints: [source], outfile, metafile: true });
+  inputs.push(...Object.keys(metafile.inputs));
+  if (kind === COMMAND) chmodSync(outfile, 0o755);
+  if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
+}
+for (const [path, code] of Object.entries(FORWARDERS)) {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), `${code}\n`);
+}
+writeFileSync(builtProgram('licenses.md'), bundledLicenses(root, inputs));
+
 // Tests set NODE_ENV=test, with which Vite builds larger pages.
 process.env.NODE_ENV = 'production';
 await buildSite({
   configFile: false,
   root: join(root, 'src/console/web'),
   logLevel: 'warn',
+  // Bun builds inside node_modules, where Vite ignores tsconfig.json.
+  oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
     outDir: join(root, 'dist/src/console-site'),
     emptyOutDir: true,

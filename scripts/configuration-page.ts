@@ -73,9 +73,10 @@ ${topicRows.join('\n')}
 
 ## Environment
 
-\`flotilla-broker\`, \`flotilla\` and \`cluster.sh\` set these glibc variables unless they are already set. Without them, a
-broker retains much of the memory used by [large requests](performance.md#memory). Set them yourself if you run \`node\`
-directly, for example in a container without a shell.
+Without these glibc variables, a broker on Linux retains much of the memory used by
+[large requests](performance.md#memory). \`flotilla local\` and the systemd unit set them. From Node 22.15,
+\`flotilla-broker\` and \`flotilla broker\` set the missing ones by restarting Node under the same pid, unless they have an
+IPC channel to a supervisor such as pm2. Otherwise set them yourself; the broker logs a warning if one is missing.
 
 | variable | value |
 |---|---|

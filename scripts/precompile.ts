@@ -1,5 +1,5 @@
 /**
- * The third step of the build saves V8's bytecode for everything that a broker runs up to its first record. To collect
+ * The second step of the build saves V8's bytecode for everything that a broker runs up to its first record. To collect
  * it, one broker of a temporary cluster runs in this process. Without matching bytecode, a broker only starts more
  * slowly.
  */
@@ -7,17 +7,17 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { CompiledProgram } from '../src/node/tuning/compiled-program.ts';
+import { ClusterFiles } from '../src/local/cluster-files.ts';
+import { findFreePort } from '../src/local/free-port.ts';
+import { builtProgram } from '../src/node/built-program.ts';
+import { bytecodePath, CompiledProgram } from '../src/node/tuning/compiled-program.ts';
 import { untilFirstRecord } from './bench/first-record.ts';
 import { parseEndpoints } from './bench/raw-client.ts';
-import { ClusterFiles } from './cluster/cluster-files.ts';
-import { findFreePort } from './cluster/free-port.ts';
 
 const NODES = 3;
 const LIMIT_MS = 30_000;
-const PROGRAM = fileURLToPath(new URL('../src/main.cjs', import.meta.url));
-const COMMAND = fileURLToPath(new URL('../src/flotilla-broker.cjs', import.meta.url));
+const PROGRAM = builtProgram('main.cjs');
+const COMMAND = builtProgram('flotilla-broker.cjs');
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-precompile-'));
 const others: ChildProcess[] = [];
@@ -42,6 +42,7 @@ cluster.write();
 const [first, ...rest] = cluster.ids.map((id) => cluster.propertiesFile(id));
 for (const file of rest) others.push(spawn(process.execPath, [COMMAND, file], { stdio: 'ignore' }));
 process.argv = [process.argv[0]!, COMMAND, first!];
+rmSync(bytecodePath(PROGRAM), { force: true });
 const program = new CompiledProgram(PROGRAM);
 try {
   program.run();

@@ -24,7 +24,8 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   kafkajs: ['kafka-protocol'],
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'client'],
   testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],
-  bin: ['std', 'node', 'raft', 'broker', 'server', 'cli', 'console'],
+  local: ['std', 'admin-api', 'node', 'kafka-protocol', 'raft', 'broker', 'client', 'cli'],
+  bin: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'server', 'cli', 'console', 'local'],
 };
 /** Module → the modules that it may import. One that is not listed imports no other. */
 const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
@@ -54,6 +55,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
 /** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */
 const TOUCHES_THE_MACHINE = [
   /^src\/node\//,
+  /^src\/local\//,
   /^src\/raft\/grpc\//,
   /^src\/bin\/main\.ts$/,
   /^src\/console\/web\//,
@@ -179,7 +181,9 @@ describe('source tree', () => {
   it('lets the command line write only through terminal.ts, which escapes control characters', () => {
     const writing = files.filter(
       (file) =>
-        /^src\/(cli\/|bin\/flotilla\.ts)/.test(file.path) && !isTest(file) && file.path !== 'src/cli/terminal.ts',
+        /^src\/(cli\/|bin\/(flotilla|run-program)\.ts)/.test(file.path) &&
+        !isTest(file) &&
+        file.path !== 'src/cli/terminal.ts',
     );
     const raw = /.*(process\.std(out|err)\.write|console\.(log|error))\((?!.*printableLines).*/g;
     expect(writing.flatMap(({ path, text }) => text.match(raw)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);

@@ -1,6 +1,18 @@
 /** Tests the packed tarball as a project that installs it would use it. */
-import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFile, spawnSync } from 'node:child_process';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
@@ -9,31 +21,126 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ROOT, ScriptCluster } from './support/script-cluster.ts';
 
 const run = promisify(execFile);
+const { scripts, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
+/** The package itself, whose path is empty, and what is installed with it. */
+const PRODUCTION = Object.keys(packages).filter((path) => !packages[path].dev);
 let project: string;
 let installed: string;
+let tarball: string;
 let cluster: ScriptCluster;
+/** Has no PATH, so neither a shell nor any other program can be found. */
+let env: NodeJS.ProcessEnv;
+
+const read = (file: string): string => readFileSync(join(installed, file), 'utf8');
+const flotilla = (...args: string[]) =>
+  run(process.execPath, [join(installed, manifest.bin.flotilla), ...args], { env, cwd: project });
+
+function filesIn(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(folder, join(entry.parentPath, entry.name)));
+}
 
 beforeAll(async () => {
   cluster = await ScriptCluster.create();
-  await cluster.command('start', '--no-console', '--nodes', '1');
-  project = mkdtempSync(join(tmpdir(), 'flotilla-user-'));
+  await cluster.command('help');
+  project = mkdtempSync(join(tmpdir(), 'flotilla user-'));
   installed = join(project, 'node_modules', 'flotilla');
   // cluster.sh has built the package. A second build would replace files that other tests are running.
   const source = join(project, 'source');
   mkdirSync(source);
-  const { scripts: _, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
-  await run('cp', ['-R', 'dist', 'deploy', 'monitoring', 'cluster.sh', 'README.md', 'LICENSE', source], { cwd: ROOT });
-  const { stdout } = await run('npm', ['pack', '--silent'], { cwd: source });
+  const shipped = new Set<string>(manifest.files.flatMap((pattern: string) => /^[^!/]+/.exec(pattern) ?? []));
+  await run('cp', ['-R', ...shipped, 'README.md', 'LICENSE', source], { cwd: ROOT });
+  tarball = join(source, (await run('npm', ['pack', '--silent'], { cwd: source })).stdout.trim());
   mkdirSync(installed, { recursive: true });
-  await run('tar', ['-xzf', join(source, stdout.trim()), '-C', installed, '--strip-components=1']);
+  await run('tar', ['-xzf', tarball, '-C', installed, '--strip-components=1']);
   for (const name of ['kafkajs', '@types']) {
     symlinkSync(join(ROOT, 'node_modules', name), join(project, 'node_modules', name));
   }
+  env = { PATH: project, XDG_DATA_HOME: join(project, 'home'), FLOTILLA_PORT: `${cluster.port}` };
+  await flotilla('local', 'start', '--no-console', '--nodes', '1');
 });
 afterAll(async () => {
+  await flotilla('local', 'wipe');
   await cluster.close();
   rmSync(project, { recursive: true, force: true });
+});
+
+describe('the contents of the package', () => {
+  it('fit 3 MB packed and 25 MB installed, without benchmarks or source maps', () => {
+    expect(statSync(tarball).size).toBeLessThanOrEqual(3e6);
+    const folders = PRODUCTION.map((path) => (path === '' ? installed : join(ROOT, path))).filter(existsSync);
+    const sizes = folders.flatMap((folder) => filesIn(folder).map((file) => statSync(join(folder, file)).size));
+    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(25e6);
+    expect(filesIn(installed).filter((file) => /\.map$|\/(bench|soak)\//.test(file))).toEqual([]);
+  });
+
+  it('have no install script, and neither has any dependency', () => {
+    expect(Object.keys(scripts).filter((name) => name.endsWith('install'))).toEqual([]);
+    expect(PRODUCTION.filter((path) => packages[path].hasInstallScript)).toEqual([]);
+  });
+
+  it('have commands for which a package manager can write a Windows shim', () => {
+    for (const file of Object.values<string>(manifest.bin))
+      expect(read(file).split('\n', 1)).toEqual(['#!/usr/bin/env node']);
+  });
+
+  it('include the manual, and every file that it links to', () => {
+    const pages = ['README.md', 'CONTRIBUTING.md', ...filesIn(join(ROOT, 'docs')).map((file) => join('docs', file))];
+    const targets = pages
+      .filter((page) => page.endsWith('.md'))
+      .flatMap((page) =>
+        (read(page).match(/(?<=\]\()(?![a-z]+:)[^)\s#]+/g) ?? []).map((link) => join(dirname(page), link)),
+      );
+    expect(targets).toContain('docs/tutorial.md');
+    expect(targets.filter((target) => !existsSync(join(installed, target)))).toEqual([]);
+  });
+
+  it('include the licenses of bundled libraries', () => {
+    const licenses = read('dist/src/licenses.md');
+    for (const name of ['@grpc/grpc-js', 'sonic-boom', 'hono']) expect(licenses).toContain(`## ${name} `);
+    expect(licenses).toContain('Copyright 2008 Google Inc.');
+  });
+});
+
+describe('the installed commands', () => {
+  it('keep the local cluster outside node_modules, where cluster.sh finds it too', async () => {
+    expect(existsSync(join(project, 'home/flotilla/broker-1/data'))).toBe(true);
+    const { stdout } = await run(join(installed, 'cluster.sh'), ['status', '--json'], {
+      env: { ...env, PATH: process.env.PATH },
+    });
+    expect(JSON.parse(stdout)).toMatchObject([{ id: 1, alive: true }]);
+  });
+
+  it.each(['flotilla-broker.js', 'main.js', 'bin/main.js'])('still start a broker as dist/src/%s', async (file) => {
+    const { stdout } = await run(process.execPath, [join(installed, 'dist/src', file), '--version']);
+    expect(stdout).toBe(`${manifest.version}\n`);
+  });
+
+  it('name log.dirs and the fix when the data directory cannot be created', async () => {
+    writeFileSync(join(project, 'file'), 'node.id=1\nlog.dirs=file/data\ncontroller.quorum.voters=1@127.0.0.1:9192');
+    const stderr = expect.stringMatching(/\(log.dirs\) cannot be written: a part of the path is a file. Create it/);
+    expect(await flotilla('check', 'file')).toMatchObject({ stderr });
+    await expect(flotilla('broker', 'file')).rejects.toMatchObject({ code: 2, stderr });
+  });
+
+  it.runIf(existsSync('/dev/full'))('report a full disk under their output in one line', async () => {
+    await flotilla('topics', 'create', 'saved');
+    await cluster.flotilla(['produce', 'saved'], 'first\n');
+    const full = openSync('/dev/full', 'w');
+    const args = [join(installed, manifest.bin.flotilla), 'consume', 'saved', '--from', 'earliest'];
+    const outcome = spawnSync(process.execPath, args, {
+      env,
+      stdio: ['ignore', full, 'pipe'],
+      encoding: 'utf8',
+      timeout: 30_000,
+    });
+    closeSync(full);
+    expect(outcome.stderr).toMatch(/^flotilla: The output is incomplete: its disk is full.*\n$/);
+    expect(outcome.status).toBe(1);
+  });
 });
 
 describe('the packed package', () => {
@@ -68,12 +175,14 @@ describe('the packed package', () => {
 
   it('keeps every file importable by its path, and by the short forms that require() knows', () => {
     const { resolve } = createRequire(join(project, 'app.cjs'));
-    const files = readdirSync(installed, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
-    expect(files).toContain('dist/scripts/bench/impatient-sockets.js');
+    const files = filesIn(installed);
+    expect(files).toContain('dist/scripts/cluster.js');
     for (const file of files) {
-      const forms = [file, file.replace(/\.(js|json)$/, ''), ...(file.endsWith('/index.js') ? [dirname(file)] : [])];
+      const forms = [
+        file,
+        file.replace(/^((?:dist|monitoring)\/.*|package)\.(js|json)$/, '$1'),
+        ...(file.endsWith('/index.js') ? [dirname(file)] : []),
+      ];
       // An absolute path is resolved as if there were no `exports`.
       for (const form of forms) expect(resolve(`flotilla/${form}`)).toBe(resolve(join(installed, form)));
     }

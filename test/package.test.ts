@@ -1,27 +1,37 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
+import { ROOT } from './support/script-cluster.ts';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const COMMAND: string = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).bin['flotilla-broker'];
 
-it('packing builds the package, so an install from a git URL has the command', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
-  try {
-    const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-    const command = manifest.bin['flotilla-broker'];
-    manifest.scripts.build = `mkdir -p $(dirname ${command}) && touch ${command}`;
-    writeFileSync(join(directory, 'package.json'), JSON.stringify(manifest));
-    copyFileSync(join(ROOT, '.npmrc'), join(directory, '.npmrc'));
-    const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--foreground-scripts=false'], {
-      cwd: directory,
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    expect(output).toContain(`"path": "${command}"`);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+/** A clone whose build only creates the command. */
+let cwd: string;
+beforeEach(() => {
+  cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
+  for (const file of ['package.json', '.npmrc', 'scripts/prepare.js', 'scripts/rename-script.js'])
+    cpSync(join(ROOT, file), join(cwd, file));
+  for (const folder of ['src', 'node_modules']) mkdirSync(join(cwd, folder));
+  symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
+  writeFileSync(join(cwd, 'scripts/bundle.ts'), `import { cpSync } from 'node:fs'; cpSync('.npmrc', '${COMMAND}');`);
+  return () => rmSync(cwd, { recursive: true, force: true });
+});
+
+it('packing builds the package, and leaves the prepare script out of the tarball only', () => {
+  const output = execFileSync('npm', ['pack', '--json'], { cwd, encoding: 'utf8', stdio: 'pipe' });
+  expect(output).toContain(`"path": "${COMMAND}"`);
+  const packed = execFileSync('tar', ['-xOzf', JSON.parse(output)[0].filename, 'package/package.json'], { cwd });
+  expect(JSON.parse(packed.toString()).scripts).not.toHaveProperty('prepare');
+  expect(readFileSync(join(cwd, 'package.json'), 'utf8')).toBe(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+});
+
+it.each([
+  [{ npm_command: 'ci' }, false],
+  [{ npm_command: 'install', npm_config_omit: 'dev' }, false],
+  [{ npm_command: 'ci', npm_config_omit: 'dev', npm_package_resolved: '/a/git/dependency' }, true],
+])('with %j, prepare builds: %s', (variables, isBuilt) => {
+  execFileSync(process.execPath, ['scripts/prepare.js'], { cwd, env: { PATH: process.env.PATH, ...variables } });
+  expect(existsSync(join(cwd, COMMAND))).toBe(isBuilt);
 });

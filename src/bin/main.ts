@@ -10,7 +10,12 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
 import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
-import { DataDirectoryError, dataDirectory } from '../node/disk/data-directory.ts';
+import {
+  checkWritable,
+  DataDirectoryError,
+  dataDirectory,
+  explainDirectoryError,
+} from '../node/disk/data-directory.ts';
 import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { makePrivate } from '../node/disk/private-files.ts';
@@ -30,6 +35,7 @@ import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { VERSION } from '../std/version.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
+import { runtimeWarnings } from './runtime-warnings.ts';
 
 const EXIT = { stopped: 0, failed: 1, refused: 2 } as const;
 /** Two for the WAL, the rest for everything else. */
@@ -64,11 +70,16 @@ async function check(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
   warnings.push(...(await checkKeys(config, path)));
   const directory = dataDirectory(config['log.dirs']);
-  await checkDirectory(directory, config).catch((error: unknown) => {
+  try {
+    await checkDirectory(directory, config);
+    checkWritable(directory);
+  } catch (error) {
     if (error instanceof IdentityError) throw error;
-    // Who checks a file need not be the user that the broker runs as.
-    warnings.push(`The data directory ${directory} was not checked: ${messageOf(error)}`);
-  });
+    // Only a warning, because the broker may run as another user.
+    const explained = explainDirectoryError(directory, error);
+    const preface = explained === error ? `The data directory ${directory} was not checked: ` : '';
+    warnings.push(preface + messageOf(explained));
+  }
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
   process.stdout.write(`${path} is valid: broker ${config['node.id']} with its data in ${directory}\n`);
 }
@@ -76,6 +87,15 @@ async function check(path: string): Promise<void> {
 /** Before anything in it is locked or made private: it may be somebody's project or home. */
 async function checkDirectory(directory: string, config: BrokerConfig): Promise<void> {
   if (existsSync(directory)) await Store.check(await NodeDisk.open(directory), brokerId(config['node.id']));
+}
+
+async function lockDirectory(directory: string, config: BrokerConfig): Promise<DirectoryLock> {
+  try {
+    await checkDirectory(directory, config);
+    return await DirectoryLock.acquire(directory);
+  } catch (error) {
+    throw explainDirectoryError(directory, error);
+  }
 }
 
 async function run(path: string): Promise<void> {
@@ -112,10 +132,10 @@ async function run(path: string): Promise<void> {
   const descriptorLimit = descriptorsMax();
   const descriptors = readDescriptorShares(descriptorLimit, config, log);
   const directory = dataDirectory(config['log.dirs']);
-  await checkDirectory(directory, config);
-  const lock = await DirectoryLock.acquire(directory);
+  const lock = await lockDirectory(directory, config);
   log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Starting Flotilla ${VERSION}`);
   if (lock.warning !== undefined) log.warn(lock.warning);
+  for (const warning of runtimeWarnings()) log.warn(warning);
   let isEnding = false;
   const end = (code: number, fields: object, message: string): void => {
     if (isEnding) return;

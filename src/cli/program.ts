@@ -13,6 +13,7 @@ import { addConsumeCommand } from './consume.ts';
 import { addDoctorCommand } from './doctor.ts';
 import { addGroupCommands } from './groups.ts';
 import { addLakeCommands } from './lake.ts';
+import { addLocalCommand } from './local.ts';
 import { addProduceCommand } from './produce.ts';
 import { addProfileCommands } from './profiles.ts';
 import { addRecoverCommand } from './recover.ts';
@@ -29,6 +30,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .description('Manage Flotilla clusters and other clusters that speak the Kafka protocol.')
     .version(VERSION)
     .exitOverride();
+  addLocalCommand(program);
   addTopicCommands(program);
   addProduceCommand(program);
   addConsumeCommand(program);

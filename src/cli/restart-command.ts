@@ -1,10 +1,8 @@
 /** How `flotilla upgrade` restarts a broker. */
-import { fileURLToPath } from 'node:url';
-import { readShell, runShell } from '../node/run-shell.ts';
+import { builtProgram } from '../node/built-program.ts';
+import { quotePath, readShell, runShell } from '../node/run-shell.ts';
 import type { BrokerView } from './broker-views.ts';
 
-/** The path is the same in a clone and in the installed package. */
-const CLUSTER_SH = fileURLToPath(new URL('../../cluster.sh', import.meta.url));
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/;
 
 /** Substitutes {id} and {host}. Throws if the host, which comes from the cluster, is unsafe in a shell. */
@@ -21,16 +19,16 @@ export async function restartBroker(command: string, broker: BrokerView): Promis
   await runShell(fillIn(command, broker));
 }
 
-/** The restart command for a cluster that cluster.sh manages. `ports` are the brokers' Kafka ports. */
-export async function clusterShCommand(ports: readonly number[]): Promise<string> {
-  const quoted = `'${CLUSTER_SH.replaceAll("'", `'\\''`)}'`;
-  const rows = await readShell(`${quoted} status --json`).then(
+/** The restart command for a cluster that `flotilla local` manages. `ports` are the brokers' Kafka ports. */
+export async function localRestartCommand(ports: readonly number[]): Promise<string> {
+  const local = `${quotePath(process.execPath)} ${quotePath(builtProgram('flotilla.cjs'))} local`;
+  const rows = await readShell(`${local} status --json`).then(
     (text) => JSON.parse(text) as { kafka: number }[],
     () => [],
   );
   if (ports.length > 0 && ports.every((port) => rows.some(({ kafka }) => kafka === port)))
-    return `${quoted} restart {id}`;
+    return `${local} restart {id}`;
   throw new Error(
-    "This cluster is not managed by the local cluster.sh. Specify how to restart a broker: --restart-command 'ssh {host} systemctl restart flotilla'",
+    "This cluster is not managed by flotilla local or cluster.sh. Specify how to restart a broker: --restart-command 'ssh {host} systemctl restart flotilla'",
   );
 }

@@ -8,7 +8,7 @@ import { VERSION } from '../std/version.ts';
 import { viewBrokers } from './broker-views.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber } from './option-values.ts';
-import { clusterShCommand, restartBroker } from './restart-command.ts';
+import { localRestartCommand, restartBroker } from './restart-command.ts';
 import { upgradeBrokers } from './rolling-upgrade.ts';
 import { print } from './terminal.ts';
 
@@ -29,7 +29,7 @@ export function addUpgradeCommand(program: Command): void {
   )
     .option(
       '--restart-command <COMMAND>',
-      'shell command that restarts a broker, with {host} and {id} placeholders; not needed with cluster.sh',
+      'shell command that restarts a broker, with {host} and {id} placeholders; not needed for a local cluster',
     )
     .option('--all', 'restart all brokers, and accept any version afterwards', false)
     .option('--raise', 'raise the feature level afterwards, which prevents a rollback', false)
@@ -47,7 +47,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       `The cluster is at feature level ${level}, but version ${VERSION} supports only up to ${HIGHEST_FEATURE_LEVEL} and cannot read its data`,
     );
   }
-  const command = options.restartCommand ?? (await clusterShCommand(brokers.map(({ port }) => port)));
+  const command = options.restartCommand ?? (await localRestartCommand(brokers.map(({ port }) => port)));
   // Bootstrap from all brokers, since any of them may be restarting.
   const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, POLL_TIMEOUT_S) };
   await withClient(everywhere, async (client) => {

@@ -1,12 +1,12 @@
 import { createRequire } from 'node:module';
 import { gzipSync } from 'node:zlib';
-import { compress as zstdCompress } from '@cloudpss/zstd';
+import { compress as zstdCompress, decompress as zstdDecompress } from '@cloudpss/zstd';
 import fc from 'fast-check';
 import { compressFrameSync } from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
 import { Codec, decompress } from './compression.ts';
 import { ProtocolError } from './protocol-error.ts';
-import { zstdOutputBytesMax } from './zstd-frame.ts';
+import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
 
 // The encoder that kafkajs' snappy plugin uses.
 const plugin = createRequire(import.meta.url).resolve('kafkajs-snappy');
@@ -130,5 +130,38 @@ describe('zstdOutputBytesMax()', () => {
   it('rejects a declared size that the blocks cannot produce', () => {
     const frame = Buffer.from(`28b52ffda0${'00000040'}${'190000'}616263`, 'hex');
     expect(() => zstdOutputBytesMax(frame)).toThrow('1073741824 bytes declared, 3 possible');
+  });
+});
+
+describe('zstd', () => {
+  it('reads corrupt blocks like the library of earlier releases, so that a mixed cluster compacts alike', () => {
+    const frame = zstdCompress(Buffer.from(Array.from({ length: 500 }, (_, id) => (id ** 5).toString(36)).join()));
+    const outcome = (read: () => Uint8Array): string => {
+      try {
+        return Buffer.from(read()).toString('latin1');
+      } catch {
+        return 'rejected';
+      }
+    };
+    for (let at = 12; at < frame.length; at++) {
+      const corrupt = Buffer.from(frame);
+      corrupt[at]! ^= 1 << (at % 8);
+      expect(outcome(() => decompress(Codec.zstd, corrupt, 1e6))).toBe(outcome(() => zstdDecompress(corrupt)));
+    }
+  });
+
+  it('stops early in a frame that declares 1 MiB and holds 250', () => {
+    const hex = `28b52ffd803800001000${'02001078'.repeat(1999)}03001078`;
+    const frame = Buffer.from(hex, 'hex');
+    // A decoder that reaches the last block reports corruption instead.
+    expect(() => decompress(Codec.zstd, frame, 2 ** 20)).toThrow(/buffer is too small|larger than/);
+    expect(frame.toString('hex')).toBe(hex);
+  });
+
+  it('still reads a valid frame whose window was widened', () => {
+    // A window of 1 KiB, and three compressed blocks that each repeat a byte 1,000 times.
+    const frame = Buffer.from(`28b52ffd8000b80b0000${'240000853e7800'.repeat(2)}250000853e7800`, 'hex');
+    expect(withEnforcedSizes(frame)[5]).toBe(2 << 3);
+    expect(Buffer.from(decompress(Codec.zstd, frame, 3000)).toString()).toBe('x'.repeat(3000));
   });
 });

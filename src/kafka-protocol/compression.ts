@@ -1,5 +1,5 @@
 /**
- * Bounded decompression of untrusted batches. {@link decompress} never allocates more than the limit, and throws only
+ * Bounded decompression of untrusted batches. {@link decompress} allocates in proportion to the limit, and throws only
  * {@link ProtocolError} for corrupt or oversized input. Brokers store batches as received, so this does not compress.
  */
 import { createRequire } from 'node:module';
@@ -8,7 +8,7 @@ import { messageOf } from '../std/message-of.ts';
 import { decompressLz4 } from './lz4.ts';
 import { ProtocolError } from './protocol-error.ts';
 import { decompressSnappy } from './snappy.ts';
-import { zstdOutputBytesMax } from './zstd-frame.ts';
+import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
 
 export const Codec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 export type Codec = (typeof Codec)[keyof typeof Codec];
@@ -57,14 +57,21 @@ function guarded(action: () => Uint8Array): Uint8Array {
   }
 }
 
-/** Node has zstd from 22.15. Older versions use an optional package with prebuilt binaries. */
+/**
+ * Node has zstd from 22.15. Older versions use a package with prebuilt binaries. A WebAssembly build would not do: it
+ * reads corrupt frames differently, and compaction needs the same result on every replica.
+ */
 function loadZstd(): Decompress | undefined {
   const builtIn = (zlib as { zstdDecompressSync?: (input: Uint8Array, options: zlib.ZlibOptions) => Uint8Array })
     .zstdDecompressSync;
   if (builtIn !== undefined) return (input, outputBytesMax) => builtIn(input, { maxOutputLength: outputBytesMax });
   try {
-    const module: typeof import('@cloudpss/zstd/napi') = createRequire(import.meta.url)('@cloudpss/zstd/napi');
-    return (input) => module.decompress(input);
+    const module: typeof import('@toondepauw/node-zstd') = createRequire(import.meta.url)('@toondepauw/node-zstd');
+    const decoder = new module.Decoder();
+    return (input) => {
+      const { buffer, byteOffset, length } = withEnforcedSizes(input);
+      return decoder.decodeSync(Buffer.from(buffer, byteOffset, length));
+    };
   } catch {
     return undefined;
   }

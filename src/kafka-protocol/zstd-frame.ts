@@ -11,12 +11,53 @@ const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 /** No block decompresses to more than this. */
 const BLOCK_BYTES_MAX = 128 * 1024;
+const WINDOW_LOG_MIN = 10;
+
+interface Frame {
+  /** Undefined if the window is the declared size. */
+  readonly windowAt: number | undefined;
+  readonly declared: number | undefined;
+  /** The most bytes that its blocks can produce. */
+  readonly blocks: number;
+}
 
 /** Without a declared size, each compressed block counts as the maximum. Throws {@link ProtocolError}. */
 export function zstdOutputBytesMax(input: Uint8Array): number {
+  let bound = 0;
+  forEachFrame(input, ({ declared, blocks }) => {
+    bound += declared ?? blocks;
+  });
+  return bound;
+}
+
+/**
+ * A streaming decoder stops at a frame's declared size only if the window is at least that large. Otherwise it first
+ * decodes all blocks. So this widens the window, in a copy, of each frame that could produce far more than it declares.
+ */
+export function withEnforcedSizes(input: Uint8Array): Uint8Array {
+  let output = input;
+  forEachFrame(input, ({ windowAt, declared, blocks }) => {
+    if (windowAt === undefined || declared === undefined || blocks <= 2 * declared) return;
+    const exponent = Math.ceil(Math.log2(declared)) - WINDOW_LOG_MIN;
+    if (input[windowAt]! >>> 3 >= exponent) return;
+    if (output === input) output = new Uint8Array(input);
+    output[windowAt] = exponent << 3;
+  });
+  return output;
+}
+
+/** Adds the content size to a frame without a dictionary, if a streaming encoder has left it out. */
+export function withDeclaredSize(frame: Uint8Array, sizeBytes: number): Uint8Array {
+  if ((frame[4]! & 0xe0) !== 0) return frame;
+  const declaring = Buffer.concat([frame.subarray(0, 6), Buffer.alloc(4), frame.subarray(6)]);
+  declaring[4]! |= 0x80;
+  declaring.writeUInt32LE(sizeBytes, 6);
+  return declaring;
+}
+
+function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let at = 0;
-  let bound = 0;
   const take = (length: number): number => {
     if (length > input.length - at) throw malformed('it ends early');
     at += length;
@@ -32,7 +73,7 @@ export function zstdOutputBytesMax(input: Uint8Array): number {
     if (magic !== MAGIC) throw malformed('no frame');
     const descriptor = view.getUint8(take(1));
     const isSingleSegment = (descriptor & 0x20) !== 0;
-    if (!isSingleSegment) take(1);
+    const windowAt = isSingleSegment ? undefined : take(1);
     take([0, 1, 2, 4][descriptor & 3]!);
     const declared = contentSize(view, descriptor >>> 6, isSingleSegment, take);
     let blocks = 0;
@@ -48,9 +89,8 @@ export function zstdOutputBytesMax(input: Uint8Array): number {
     }
     if ((descriptor & 0x04) !== 0) take(4);
     if (declared !== undefined && declared > blocks) throw malformed(`${declared} bytes declared, ${blocks} possible`);
-    bound += declared ?? blocks;
+    visit({ windowAt, declared, blocks });
   }
-  return bound;
 }
 
 function contentSize(

@@ -1,4 +1,4 @@
-/** Finds the brokers that cluster.sh runs on this machine, for commands that are given no bootstrap server. */
+/** Finds the brokers that `flotilla local` runs on this machine, for commands that are given no bootstrap server. */
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -22,7 +22,7 @@ export function homeClusterDirectory({ XDG_DATA_HOME: data }: NodeJS.ProcessEnv)
 /**
  * Kafka ports of the local cluster. `clones` are directories that may hold a `.flotilla`.
  *
- * Only the environment moves the first port away from 9092, and only cluster.sh's manifest or FLOTILLA_PORT adds ports
+ * Only the environment moves the first port away from 9092, and only a cluster's manifest or FLOTILLA_PORT adds ports
  * after it. A guess could send a command to another cluster.
  */
 export function localClusterPorts(environment: NodeJS.ProcessEnv, clones: readonly string[]): number[] {

@@ -1,11 +1,11 @@
 /** Runs user-supplied shell commands. */
-import { execFile, spawn } from 'node:child_process';
+import { exec, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
 /** Inherits stdio. Rejects if the command fails. */
 export function runShell(command: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn('sh', ['-c', command], { stdio: 'inherit' });
+    const child = spawn(command, { shell: true, stdio: 'inherit' });
     child.once('error', reject);
     child.once('exit', (code, signal) => {
       if (code === 0) resolve();
@@ -16,5 +16,10 @@ export function runShell(command: string): Promise<void> {
 
 /** Resolves to stdout. Rejects if the command fails. */
 export async function readShell(command: string): Promise<string> {
-  return (await promisify(execFile)('sh', ['-c', command])).stdout;
+  return (await promisify(exec)(command)).stdout;
+}
+
+/** Quotes for the platform's shell. A path on Windows contains no double quote. */
+export function quotePath(path: string, platform: NodeJS.Platform = process.platform): string {
+  return platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", `'\\''`)}'`;
 }

@@ -10,7 +10,7 @@ import { Admin } from '@platformatic/kafka';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { readKeySet } from '../../src/node/http/read-key-set.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Consumer, MessagesStreamModes, ProduceAcks, Producer } from '@platformatic/kafka';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 
 const DAY_MS = 86_400_000;

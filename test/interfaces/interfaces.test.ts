@@ -2,13 +2,9 @@
  * No public name in released.json may disappear. Metric labels are checked on running brokers, in
  * test/compat/metrics.test.ts.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { DAMAGE_EVENTS, RECOVERY_EVENTS } from '../simulation/cluster/coverage.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 import { type Interfaces, listInterfaces, METRIC_LABELS, namesMissingIn, RELEASED } from './interfaces.ts';
 
 let now: Interfaces;
@@ -29,8 +25,15 @@ test('brokers log the events that the simulation looks for', () => {
 });
 
 test('a failed command still exits with 1 (broker exit codes: test/compat/process.test.ts)', async () => {
-  const file = fileURLToPath(new URL('../../scripts/cluster.ts', import.meta.url));
-  const environment = { ...process.env, FLOTILLA_DIR: join(tmpdir(), 'flotilla-is-not-here') };
-  const child = spawn(process.execPath, ['--import', 'tsx', file, 'status'], { env: environment, stdio: 'ignore' });
-  expect(await once(child, 'exit')).toEqual([1, null]);
+  const cluster = await ScriptCluster.create();
+  onTestFinished(() => cluster.close());
+  const reason = `There is no cluster in ${cluster.directory}; create one with`;
+  await expect(cluster.command('status')).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`cluster.sh: ${reason} ./cluster.sh start\n`),
+  });
+  expect(await cluster.flotilla(['local', 'status'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^flotilla: There is no cluster .* flotilla local start\n$/),
+  });
 });

@@ -10,11 +10,12 @@ import { PLACEMENT } from '../../src/admin-api/placement.ts';
 import { RECOVERY } from '../../src/admin-api/recovery.ts';
 import { RESTORE } from '../../src/admin-api/restore.ts';
 import { parseCommandLine, USAGE } from '../../src/bin/command-line.ts';
+import { createClusterSh } from '../../src/bin/local.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
 import { createProgram } from '../../src/cli/program.ts';
 import { recordToJson } from '../../src/cli/record-json.ts';
-import { clusterProgram, commandsOf, wordsOf } from './command-line.ts';
+import { commandsOf, wordsOf } from './command-line.ts';
 import { JsonKeys } from './json-keys.ts';
 import { matchesIn, valuesOfField } from './source-files.ts';
 
@@ -47,6 +48,7 @@ export async function listInterfaces(): Promise<Interfaces> {
     object
   >;
   const json = new JsonKeys();
+  const keysOfLocal = (words: readonly string[]): string[] => json.ofFile(`src/local/${words.at(-1)}.ts`);
   try {
     const lists: Record<string, readonly string[]> = {
       'broker properties': Object.keys(BROKER_PROPERTIES),
@@ -55,7 +57,7 @@ export async function listInterfaces(): Promise<Interfaces> {
       'npm run': Object.keys(manifest.scripts),
       exports: Object.keys(manifest.exports),
       'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
-      'environment variables': matchesIn(['src', 'scripts/cluster', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
+      'environment variables': matchesIn(['src', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
       metrics: [...METRICS.values()].flat().map(({ name, type }) => `${name} ${type}`),
       'names of labels': matchesIn(['src/broker/metrics', 'src/modules'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>
         fields.split(', ').flatMap((field) => /^\w+/.exec(field) ?? []),
@@ -71,9 +73,12 @@ export async function listInterfaces(): Promise<Interfaces> {
       ...commandLists(
         'flotilla',
         createProgram(() => {}),
-        (words) => (words[0] === 'consume' ? keysOfRecords() : json.ofCommand('src/cli', words)),
+        (words) => {
+          if (words[0] === 'local') return keysOfLocal(words);
+          return words[0] === 'consume' ? keysOfRecords() : json.ofCommand('src/cli', words);
+        },
       ),
-      ...commandLists('./cluster.sh', await clusterProgram(), (words) => json.ofCommand('scripts/cluster.ts', words)),
+      ...commandLists('./cluster.sh', createClusterSh(), keysOfLocal),
     };
     for (const [api, commands] of Object.entries(ADMIN_APIS)) {
       lists[`${api} requests`] = Object.values(commands).flatMap(({ name, needs, options }) => [

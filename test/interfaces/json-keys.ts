@@ -7,7 +7,7 @@ import * as ast from 'typescript/unstable/ast';
 import { API, type Project, SymbolFlags, type Type } from 'typescript/unstable/sync';
 import { ROOT, sourceFiles } from './source-files.ts';
 
-const COMMAND_FOLDERS = ['src/cli', 'scripts/cluster'];
+const COMMAND_FOLDERS = ['src/cli'];
 
 /** Arguments by the name of their parameter, for a function that prints what it is given. */
 type Bindings = ReadonlyMap<string, ast.Node>;
@@ -31,6 +31,11 @@ export class JsonKeys {
     if (actions.length !== 1) throw new Error(`Found ${actions.length} actions for "${words.join(' ')}" in ${folder}`);
     const [callback] = (actions[0] as ast.CallExpression).arguments;
     return this.#printedBy(callback!, new Map(), []).flatMap((node) => this.#keysOfNode(node));
+  }
+
+  /** Everything that a file passes to JSON.stringify. */
+  ofFile(path: string): string[] {
+    return this.#printedBy(this.#nodesIn(path)[0]!, new Map(), []).flatMap((node) => this.#keysOfNode(node));
   }
 
   /** What brokers respond with: the declared results of commands, and the body of /status. */

@@ -11,9 +11,9 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import kafkajs, { type Kafka } from 'kafkajs';
-import { TestAuthority } from '../../scripts/cluster/test-authority.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
+import { TestAuthority } from '../../src/local/test-authority.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs, { type Consumer, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { compileShim, shimEnvironment } from '../chaos/faults/compile.ts';
 import { ShimControl } from '../chaos/faults/shim-control.ts';
 import { claimPorts } from '../support/claim-ports.ts';

@@ -15,6 +15,7 @@ import { fill } from '../../scripts/bench/fill.ts';
 import { takeSnapshot, usageBetween } from '../../scripts/bench/machine.ts';
 import { produceLatency } from '../../scripts/bench/produce-latency.ts';
 import { createTopic } from '../../scripts/bench/raw-client.ts';
+import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
 import { claimPorts } from '../support/claim-ports.ts';
 import { until } from '../support/until.ts';
 import type { ScanOrder } from './cold-scanner.ts';
@@ -56,7 +57,10 @@ remote.log.manager.task.interval.ms=500
 log.retention.check.interval.ms=500
 backup.interval.ms=3600000`,
   );
-  const broker = spawn('sh', [join(build, 'dist/src/flotilla-broker.cjs'), `${data}.properties`], { stdio: 'ignore' });
+  const broker = spawn(process.execPath, [join(build, 'dist/src/flotilla-broker.cjs'), `${data}.properties`], {
+    stdio: 'ignore',
+    env: { ...ALLOCATOR_ENVIRONMENT, ...process.env },
+  });
   children.push(broker);
   await until(async () => (await fetch(`http://127.0.0.1:${http}/readyz`).catch(() => undefined))?.ok === true);
   const create = (name: string, configs = {}) =>

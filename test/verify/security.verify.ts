@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { DrivenClient } from './clients/driven-client.ts';
 

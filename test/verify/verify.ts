@@ -90,6 +90,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
       pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
+  /** A quarter of an hour, and 6 GB of caches. Installs the last commit with each package manager, under Node 24. */
+  package: { tests: ['package.verify.ts'], programs: { 'package-tools': 'test/verify/install-package-tools.sh' } },
   /** Half a minute. Needs Python 3. */
   tutorial: { tests: ['tutorial.verify.ts'], programs: { duckdb: 'test/verify/install-duckdb.sh' } },
   /** Three minutes. Needs Java 17, Maven and Python 3. */

@@ -10,7 +10,7 @@ from violation import require
 ROOT = Path(__file__).resolve().parents[3]
 TOPIC = "usage"
 PARTITIONS = 4
-FIND_PORT = "import('./dist/scripts/cluster/free-port.js').then(async (m) => console.log(`${await m.findFreePort(3)}`))"
+FIND_PORT = "import('./src/local/free-port.ts').then(async (m) => console.log(`${await m.findFreePort(3)}`))"
 
 
 class Cluster:
@@ -18,7 +18,7 @@ class Cluster:
         self.folder = data / "cluster"
         self.warehouse = data / "iceberg"
         self._env = {name: value for name, value in os.environ.items() if not name.startswith("FLOTILLA_")}
-        port = port or int(self._run("node", "-e", FIND_PORT))
+        port = port or int(self._run("node", "--import", "tsx", "-e", FIND_PORT))
         self._env |= {"FLOTILLA_DIR": str(self.folder), "FLOTILLA_PORT": str(port), "FLOTILLA_NO_INSTALL": "1"}
         self.brokers = ",".join(f"127.0.0.1:{port + i}" for i in range(3))
 

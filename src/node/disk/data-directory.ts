@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 
 export class DataDirectoryError extends Error {
   override name = 'DataDirectoryError';
@@ -18,4 +18,29 @@ export function dataDirectory(text: string): string {
     );
   }
   return literal;
+}
+
+const UNUSABLE: Readonly<Record<string, string>> = {
+  EACCES: 'this user has no permission',
+  EPERM: 'this user has no permission',
+  EROFS: 'the file system is read-only',
+  EEXIST: 'it is a file',
+  ENOTDIR: 'a part of the path is a file',
+};
+
+/** Converts an error that a restart would not fix into a {@link DataDirectoryError}. Returns others unchanged. */
+export function explainDirectoryError(directory: string, error: unknown): unknown {
+  const reason = UNUSABLE[(error as NodeJS.ErrnoException).code ?? ''];
+  if (reason === undefined) return error;
+  return new DataDirectoryError(
+    `The data directory ${directory} (log.dirs) cannot be written: ${reason}. Create it for the user that runs the broker, or set log.dirs to another directory`,
+  );
+}
+
+/** Throws unless this user can write to the directory, or create it. Changes nothing. */
+export function checkWritable(directory: string): void {
+  let existing = directory;
+  while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
+  // With the separator, a file fails the check.
+  accessSync(existing + sep, constants.W_OK | constants.X_OK);
 }

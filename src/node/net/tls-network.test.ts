@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type Issued, issueCertificate, issueRevocationList } from '../../../scripts/cluster/issue-certificate.ts';
+import { type Issued, issueCertificate, issueRevocationList } from '../../local/issue-certificate.ts';
 import type { Listener, Socket } from '../../std/network.ts';
 import { Secret } from '../../std/secret.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { issueCertificate } from '../../../scripts/cluster/issue-certificate.ts';
+import { issueCertificate } from '../../local/issue-certificate.ts';
 import { readBer } from '../key-stores/ber.ts';
 import { distinguishedName, subjectOf } from './distinguished-name.ts';
 

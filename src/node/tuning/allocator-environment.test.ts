@@ -1,35 +1,37 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
-import { ALLOCATOR_ENVIRONMENT, commandHeader } from './allocator-environment.ts';
+import { readFileSync } from 'node:fs';
+import { expect, it, vi } from 'vitest';
+import { ALLOCATOR_ENVIRONMENT, applyAllocatorEnvironment, type ReplaceableProcess } from './allocator-environment.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'flotilla command-'));
-const { PATH } = process.env;
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
-
-function writeCommand(name: string, program: string): string {
-  const path = join(directory, name);
-  writeFileSync(path, `${commandHeader()}\n"use strict";${program}`, { mode: 0o755 });
-  return path;
+function replacementsOf(facts: Partial<ReplaceableProcess>): unknown[] {
+  const execve = vi.fn();
+  const command = { execPath: '/node', execArgv: ['--flag'], argv: ['/node', 'a link', 'a b', '$HOME', ''] };
+  applyAllocatorEnvironment({ platform: 'linux', env: {}, execve, ...command, ...facts });
+  return execve.mock.calls;
 }
 
-it('a command runs under Node with its arguments, also through a symlink, and keeps preset variables', () => {
-  const command = writeCommand('command.cjs', 'console.log(JSON.stringify([process.env, process.argv.slice(2)]))');
-  const link = join(directory, 'a link');
-  symlinkSync(command, link);
-  const run = (path: string, ...args: string[]) =>
-    JSON.parse(execFileSync(path, args, { env: { PATH, MALLOC_TOP_PAD_: '5' }, encoding: 'utf8' }));
-  const environment = expect.objectContaining({ ...ALLOCATOR_ENVIRONMENT, MALLOC_TOP_PAD_: '5' });
-  expect(run(link, 'a b', '$HOME', '')).toEqual([environment, ['a b', '$HOME', '']]);
-  expect(run(process.execPath, command, 'x')[1]).toEqual(['x']);
+it('a broker is started again with its arguments, and keeps preset variables', () => {
+  const env = { HOME: '/home', MALLOC_TOP_PAD_: '5' };
+  expect(replacementsOf({ env })).toEqual([
+    ['/node', ['/node', '--flag', 'a link', 'a b', '$HOME', ''], { ...ALLOCATOR_ENVIRONMENT, ...env }],
+  ]);
+});
+
+it.each<Partial<ReplaceableProcess>>([
+  { env: ALLOCATOR_ENVIRONMENT },
+  { platform: 'darwin' },
+  { platform: 'win32' },
+  { channel: {} },
+])('a broker is not started again with %j', (facts) => expect(replacementsOf(facts)).toEqual([]));
+
+it('the systemd unit has the settings, for versions of Node that cannot apply them', () => {
+  const unit = readFileSync(new URL('../../../deploy/flotilla.service', import.meta.url), 'utf8');
+  for (const [name, value] of Object.entries(ALLOCATOR_ENVIRONMENT))
+    expect(unit).toContain(`\nEnvironment=${name}=${value}\n`);
 });
 
 it('freed large buffers are returned to the OS, even between live small ones', () => {
-  const command = writeCommand(
-    'memory.cjs',
-    `require('node:v8').setFlagsFromString('--expose-gc');
+  const program = `require('node:v8').setFlagsFromString('--expose-gc');
     const collect = require('node:vm').runInNewContext('gc');
     const make = (bytes) => Buffer.allocUnsafeSlow(bytes).fill(1);
     // A buffer that is larger than those to come, and is freed first.
@@ -47,8 +49,8 @@ it('freed large buffers are returned to the OS, even between live small ones', (
     collect();
     // The second one ends what the first one left to another thread.
     collect();
-    console.log((process.memoryUsage.rss() - before) / 1e6, 'MB beside', small.length);`,
-  );
-  const keptMegabytes = Number(execFileSync(command, { env: { PATH }, encoding: 'utf8' }).split(' ')[0]);
+    console.log((process.memoryUsage.rss() - before) / 1e6, 'MB beside', small.length);`;
+  const output = execFileSync(process.execPath, ['--eval', program], { env: ALLOCATOR_ENVIRONMENT, encoding: 'utf8' });
+  const keptMegabytes = Number(output.split(' ')[0]);
   expect(keptMegabytes).toBeLessThan(50);
 });

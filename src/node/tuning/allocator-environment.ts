@@ -11,11 +11,25 @@ export const ALLOCATOR_ENVIRONMENT: Readonly<Record<string, string>> = {
   MALLOC_TOP_PAD_: `${1024 * 1024}`,
 };
 
+export interface ReplaceableProcess
+  extends Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv'> {
+  readonly channel?: unknown;
+  /** From Node 22.15. */
+  execve?(file: string, args: string[], environment: NodeJS.ProcessEnv): void;
+}
+
+export function missingAllocatorSettings({ platform, env }: ReplaceableProcess = process): [string, string][] {
+  return platform === 'linux' ? Object.entries(ALLOCATOR_ENVIRONMENT).filter(([name]) => !env[name]) : [];
+}
+
 /**
- * A header that is valid as both shell and JavaScript. The shell sets any unset variables and execs Node with the same
- * arguments. Node sees only a string and comments.
+ * Replaces this process with one that has the missing settings, if Node can. It keeps its pid, so a service manager
+ * still signals the broker itself. A child process would not do: it would survive a SIGKILL to its parent.
  */
-export function commandHeader(): string {
-  const settings = Object.entries(ALLOCATOR_ENVIRONMENT).map(([name, value]) => `${name}="\${${name}:-${value}}"`);
-  return `#!/bin/sh\n':' //; export ${settings.join(' ')}; exec node "$0" "$@"`;
+export function applyAllocatorEnvironment(own: ReplaceableProcess = process): void {
+  const missing = missingAllocatorSettings(own);
+  // execve would close the IPC channel to a supervisor such as pm2.
+  if (missing.length === 0 || own.channel !== undefined) return;
+  const args = [own.execPath, ...own.execArgv, ...own.argv.slice(1)];
+  own.execve?.(own.execPath, args, { ...own.env, ...Object.fromEntries(missing) });
 }

@@ -1,7 +1,6 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import { create } from '@bufbuild/protobuf';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { issueCertificate } from '../../../scripts/cluster/issue-certificate.ts';
 import {
   type ContractBroker,
   describeTransport,
@@ -13,6 +12,7 @@ import {
 import { BROKER_TLS, STRANGER_TLS } from '../../../test/fixtures/peer-certificates.ts';
 import { LeanOnlyEndpoint } from '../../../test/support/lean-only-endpoint.ts';
 import { SharingProxy } from '../../../test/support/sharing-proxy.ts';
+import { issueCertificate } from '../../local/issue-certificate.ts';
 import { brokerId } from '../../std/brands.ts';
 import type { Random, Timers } from '../../std/environment.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';

@@ -11,8 +11,8 @@ import { type AddressInfo, connect as connectTcp, createServer, type Socket } fr
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { issueCertificate } from '../../../scripts/cluster/issue-certificate.ts';
 import { BROKER_TLS } from '../../../test/fixtures/peer-certificates.ts';
+import { issueCertificate } from '../../local/issue-certificate.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
 import { CallConnection } from './call-connection.ts';

@@ -1,7 +1,7 @@
 /** kafkajs clients with default retry and socket settings, and a group member that records its reads and commits. */
 import { connect } from 'node:net';
 import { type Batch, type ISocketFactory, Kafka, type KafkaConfig, type logCreator, logLevel } from 'kafkajs';
-import { rootCause } from '../../../scripts/demo/application-producer.ts';
+import { rootCause } from '../../../src/local/demo/application-producer.ts';
 import { assert } from '../../../src/std/assert.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { decodeValue, type Keys } from './keys.ts';

@@ -1,15 +1,15 @@
 /** kafkajs producers of every style, with default settings, recording what they were told. */
 import { readCommitted } from '../../../scripts/bench/committed-records.ts';
 import { Router } from '../../../scripts/bench/router.ts';
-import { ApplicationProducer, type SendOutcome } from '../../../scripts/demo/application-producer.ts';
+import { partitionForKey } from '../../../src/client/partition-for-key.ts';
+import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
+import { ApplicationProducer, type SendOutcome } from '../../../src/local/demo/application-producer.ts';
 import {
   isExactlyOnce,
   PRODUCER_STYLES,
   type ProducerStyle,
   recordsInSend,
-} from '../../../scripts/demo/producer-styles.ts';
-import { partitionForKey } from '../../../src/client/partition-for-key.ts';
-import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
+} from '../../../src/local/demo/producer-styles.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { createKafka } from '../clients/kafkajs-clients.ts';
 import { decodeValue, encodeValue, type Keys } from '../clients/keys.ts';

@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { findFreePort } from '../../../scripts/cluster/free-port.ts';
 import { createClient, parseEndpoints } from '../../../src/cli/connection-options.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
+import { findFreePort } from '../../../src/local/free-port.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const FLOTILLA = join(ROOT, 'dist/src/flotilla.cjs');

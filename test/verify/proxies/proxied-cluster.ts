@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import type { Endpoint } from '../../../scripts/bench/raw-client.ts';
-import { TestAuthority } from '../../../scripts/cluster/test-authority.ts';
+import { TestAuthority } from '../../../src/local/test-authority.ts';
 import { freePorts } from '../free-ports.ts';
 import { pairsOf, RunningProgram } from '../running-program.ts';
 import type { ProxyKind } from './proxy-kinds.ts';

@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import { Codec, decompress } from '../../../../kafka-protocol/compression.ts';
+import { withDeclaredSize } from '../../../../kafka-protocol/zstd-frame.ts';
 import type { PageCompression, PageDecompress } from '../../../../parquet/format.ts';
 
 /** Higher levels cost more than they save on these pages. */
@@ -32,8 +33,14 @@ function loadZstd(): PageCompression | undefined {
     return { codec: 'zstd', compress: (bytes) => zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length }) };
   }
   try {
-    const module: typeof import('@cloudpss/zstd/napi') = createRequire(import.meta.url)('@cloudpss/zstd/napi');
-    return { codec: 'zstd', compress: (bytes) => module.compress(bytes, ZSTD_LEVEL) };
+    const module: typeof import('@toondepauw/node-zstd') = createRequire(import.meta.url)('@toondepauw/node-zstd');
+    const encoder = new module.Encoder(ZSTD_LEVEL);
+    return {
+      codec: 'zstd',
+      // Brokers read a page only if it declares its size.
+      compress: ({ buffer, byteOffset, length }) =>
+        withDeclaredSize(encoder.encodeSync(Buffer.from(buffer, byteOffset, length)), length),
+    };
   } catch {
     return undefined;
   }

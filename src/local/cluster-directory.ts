@@ -4,8 +4,8 @@
  * the package is still found, and is moved at its next start.
  */
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { homeClusterDirectory } from '../../src/node/local-cluster.ts';
+import { dirname, join, resolve, sep } from 'node:path';
+import { homeClusterDirectory } from '../node/local-cluster.ts';
 
 export function clusterDirectory(environment: NodeJS.ProcessEnv, root: string): string {
   if (isSet(environment.FLOTILLA_DIR)) return resolve(environment.FLOTILLA_DIR);
@@ -30,8 +30,9 @@ export function moveOutOfPackage(environment: NodeJS.ProcessEnv, root: string): 
   }
 }
 
+/** Bun installs a git URL with its sources. */
 function isClone(root: string): boolean {
-  return existsSync(join(root, 'src'));
+  return existsSync(join(root, 'src')) && !root.split(sep).includes('node_modules');
 }
 
 function isSet(value: string | undefined): value is string {

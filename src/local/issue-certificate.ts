@@ -9,7 +9,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
-import { childrenOf, readBer } from '../../src/node/key-stores/ber.ts';
+import { childrenOf, readBer } from '../node/key-stores/ber.ts';
 
 /** Both in PEM format. */
 export interface Issued {

@@ -1,23 +1,25 @@
-/** Manages one broker's process for cluster.sh: pid file, signals and health checks. */
-import { spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+/** Manages one broker's process: pid file, signals and health checks. */
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'dot-properties';
-import { DirectoryLock, DirectoryLockedError } from '../../src/node/disk/directory-lock.ts';
-import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
-import { META_FILE } from '../../src/raft/identity/store.ts';
+import { builtProgram } from '../node/built-program.ts';
+import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
+import { ALLOCATOR_ENVIRONMENT } from '../node/tuning/allocator-environment.ts';
+import { META_FILE } from '../raft/identity/store.ts';
 import { ClusterError } from './cluster-error.ts';
-import { type ClusterFiles, REPOSITORY } from './cluster-files.ts';
+import type { ClusterFiles } from './cluster-files.ts';
 import { canListen } from './free-port.ts';
 import { portHolder } from './port-holder.ts';
 import { inspectProcess, type ProcessState } from './process-identity.ts';
+import { spawnDetached } from './spawn-detached.ts';
+import { typedCommand } from './typed-command.ts';
 
 const POLL_MS = 25;
 const HTTP_TIMEOUT_MS = 1_000;
-const COMMAND = join(REPOSITORY, 'dist', 'src', 'flotilla-broker.cjs');
+const COMMAND = builtProgram('flotilla-broker.cjs');
 
 export interface LiveBroker extends ProcessState {
   readonly pid: number;
@@ -55,11 +57,11 @@ export class BrokerProcess {
     const recorded = this.#recorded();
     if (recorded === undefined) return undefined;
     const pid = Number(recorded.split(' ')[0]);
-    const state = inspectProcess(pid);
+    const state = inspectProcess(pid, this.#files.pidFile(this.id));
     return state?.identity === recorded ? { pid, ...state } : undefined;
   }
 
-  /** True if the last process was killed or crashed, rather than stopped by cluster.sh. */
+  /** True if the last process was killed or crashed, rather than stopped by a command. */
   exitedUnexpectedly(): boolean {
     return this.#recorded() !== undefined && this.live() === undefined;
   }
@@ -69,7 +71,7 @@ export class BrokerProcess {
     const live = this.live();
     if (live === undefined) throw new ClusterError(`Broker ${this.id} is not running`);
     if (live.stopped && options.paused !== true) {
-      throw new ClusterError(`Broker ${this.id} is paused; run ./cluster.sh resume ${this.id} first`);
+      throw new ClusterError(`Broker ${this.id} is paused; run ${typedCommand()} resume ${this.id} first`);
     }
     return live;
   }
@@ -98,27 +100,23 @@ export class BrokerProcess {
   }
 
   spawn(): void {
-    const log = openSync(this.#files.logFile(this.id), 'a');
-    this.#logOffset = statSync(this.#files.logFile(this.id)).size;
-    try {
-      const child = spawn(process.execPath, [COMMAND, this.#files.propertiesFile(this.id)], {
-        cwd: this.#files.brokerDirectory(this.id),
-        detached: true,
-        stdio: ['ignore', log, log],
-        env: { NODE_ENV: 'production', ...ALLOCATOR_ENVIRONMENT, ...process.env },
-      });
-      child.on('error', (error) => {
-        this.#exit = error.message;
-      });
-      child.on('exit', (code, signal) => {
-        this.#exit = signal === null ? `exit code ${code}` : signal;
-      });
-      child.unref();
-      const identity = child.pid === undefined ? undefined : inspectProcess(child.pid)?.identity;
-      if (identity !== undefined) writeFileSync(this.#files.pidFile(this.id), identity);
-    } finally {
-      closeSync(log);
-    }
+    const [pidFile, logFile] = [this.#files.pidFile(this.id), this.#files.logFile(this.id)];
+    this.#logOffset = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+    const child = spawnDetached([COMMAND, this.#files.propertiesFile(this.id)], {
+      pidFile,
+      logFile,
+      cwd: this.#files.brokerDirectory(this.id),
+      env: { NODE_ENV: 'production', ...ALLOCATOR_ENVIRONMENT, ...process.env },
+    });
+    child.on('error', (error) => {
+      this.#exit = error.message;
+    });
+    child.on('exit', (code, signal) => {
+      this.#exit = signal === null ? `exit code ${code}` : signal;
+    });
+    child.unref();
+    const identity = child.pid === undefined ? undefined : inspectProcess(child.pid, pidFile)?.identity;
+    if (identity !== undefined) writeFileSync(pidFile, identity);
   }
 
   /** Whether the process started by {@link spawn} has exited. */

@@ -1,19 +1,22 @@
 /** The commands start, kill, pause, resume, restart, stop and wipe. Each throws a ClusterError on failure. */
 import { existsSync, rmdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { DOCTOR } from '../../src/admin-api/doctor.ts';
-import { unknownProperties } from '../../src/broker/config/set-values.ts';
-import { type ConnectionOptions, withClient } from '../../src/cli/connection-options.ts';
-import { brokers, confirm, print, progress, seconds, style } from '../../src/cli/terminal.ts';
-import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
-import { runCommand } from '../../src/client/run-command.ts';
-import type { DirectoryLock } from '../../src/node/disk/directory-lock.ts';
-import { capital } from '../../src/std/capital.ts';
+import { DOCTOR } from '../admin-api/doctor.ts';
+import { unknownProperties } from '../broker/config/set-values.ts';
+import { type ConnectionOptions, withClient } from '../cli/connection-options.ts';
+import { brokers, confirm, print, progress, seconds, style } from '../cli/terminal.ts';
+import { raiseFeatureLevel } from '../client/feature-level.ts';
+import { runCommand } from '../client/run-command.ts';
+import { PACKAGE_ROOT } from '../node/built-program.ts';
+import type { DirectoryLock } from '../node/disk/directory-lock.ts';
+import { capital } from '../std/capital.ts';
 import { BrokerProcess, type BrokerStatus } from './broker-process.ts';
 import { isInPackage, moveOutOfPackage } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
-import { ClusterFiles, REPOSITORY } from './cluster-files.ts';
+import { ClusterFiles } from './cluster-files.ts';
 import { ConsoleProcess } from './console-process.ts';
+import { REMOVAL } from './spawn-detached.ts';
+import { typedCommand } from './typed-command.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 const LEVEL_TIMEOUT_S = 30;
@@ -32,7 +35,7 @@ export async function start(options: {
   hasConsole: boolean;
 }): Promise<void> {
   const begin = performance.now();
-  if (isInPackage(process.env, REPOSITORY)) await leavePackage();
+  if (isInPackage(process.env, PACKAGE_ROOT)) await leavePackage();
   const retired = await retiredBrokers(options.nodes);
   const request = { ...options, mayShrink: retired.length > 0 };
   const before = ClusterFiles.plan(process.env, { ...request, properties: {} });
@@ -128,7 +131,7 @@ async function leavePackage(): Promise<void> {
   const files = ClusterFiles.open(process.env);
   if (runningBrokers(files).length > 0) return;
   const locks = await lockAll(files);
-  print(moveOutOfPackage(process.env, REPOSITORY));
+  print(moveOutOfPackage(process.env, PACKAGE_ROOT));
   for (const lock of locks) await lock.release();
 }
 
@@ -145,7 +148,7 @@ async function waitUntilReadyOrBlocked(broker: BrokerProcess, files: ClusterFile
   }, READY_TIMEOUT_MS);
   if (!settled) {
     throw new ClusterError(
-      `Broker ${broker.id} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ./cluster.sh logs ${broker.id} shows why`,
+      `Broker ${broker.id} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ${typedCommand()} logs ${broker.id} shows why`,
     );
   }
   const what = last?.leaderless;
@@ -169,7 +172,10 @@ export async function kill(ids: readonly number[]): Promise<void> {
   print(`${capital(brokers(ids))} killed`);
 }
 
-export function pause(ids: readonly number[]): void {
+export function pause(ids: readonly number[], platform: NodeJS.Platform = process.platform): void {
+  if (platform === 'win32') {
+    throw new ClusterError(`Windows has no signal that pauses a process; use ${typedCommand()} kill ${ids.join(' ')}`);
+  }
   const chosen = choose(ids);
   for (const broker of chosen) broker.signal('SIGSTOP');
   print(`${capital(brokers(ids))} paused`);
@@ -211,10 +217,11 @@ export async function wipe(): Promise<void> {
       throw new ClusterError(`Broker ${broker.id} is still running after SIGKILL; nothing was deleted`);
     }
   }
-  // The locks are released when this process exits.
-  await lockAll(files);
+  const locks = await lockAll(files);
+  // Windows cannot delete a locked file. Elsewhere the locks are held until this process exits.
+  if (process.platform === 'win32') for (const lock of locks) await lock.release();
   new ConsoleProcess(files).wipe();
-  for (const id of files.storedIds) rmSync(files.brokerDirectory(id), { recursive: true, force: true });
+  for (const id of files.storedIds) rmSync(files.brokerDirectory(id), REMOVAL);
   if (files.secure !== undefined) rmSync(files.secure.directory, { recursive: true, force: true });
   rmSync(join(files.directory, 'cluster.json'), { force: true });
   removeIfEmpty(files.directory);
@@ -244,7 +251,7 @@ async function waitUntilReady(all: readonly BrokerProcess[], what: string): Prom
   const late = all.filter((broker) => !ready.has(broker.id));
   if (late.length === 0) return;
   throw new ClusterError(
-    `${capital(brokers(idsOf(late)))} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ./cluster.sh logs ${late[0]?.id} shows why`,
+    `${capital(brokers(idsOf(late)))} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ${typedCommand()} logs ${late[0]?.id} shows why`,
   );
 }
 

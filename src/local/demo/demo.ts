@@ -1,5 +1,5 @@
 /**
- * `cluster.sh demo`: kills brokers under kafkajs producers with default settings, and verifies every acknowledged
+ * The demo kills brokers under kafkajs producers with default settings, and verifies every acknowledged
  * record. It kills them one by one until none is left, then all at once, then each in turn. A failure exits non-zero.
  */
 import { violations } from './ledger.ts';
@@ -130,6 +130,8 @@ async function rolling(cluster: ScratchCluster): Promise<void> {
 const startedMs = performance.now();
 title('Flotilla demo: kill -9 anything, everything acknowledged comes back');
 const cluster = await ScratchCluster.create(NODES);
+// The brokers are detached, so no signal to the demo reaches them.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => cluster.destroy().finally(() => process.exit(1)));
 let failed = false;
 try {
   const upMs = performance.now();

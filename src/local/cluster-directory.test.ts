@@ -23,6 +23,12 @@ describe('clusterDirectory()', () => {
     expect(clusterDirectory({ ...environment, FLOTILLA_DIR: '/a' }, root)).toBe('/a');
   });
 
+  it('keeps data out of a package that was installed with its sources', () => {
+    const installed = join(root, 'node_modules', 'flotilla');
+    mkdirSync(join(installed, 'src'), { recursive: true });
+    expect(clusterDirectory(environment, installed)).toBe(join(home, 'flotilla'));
+  });
+
   it('finds a cluster that an earlier version created in the package', () => {
     makeInPackage();
     expect(clusterDirectory(environment, root)).toBe(join(root, '.flotilla'));

@@ -1,8 +1,9 @@
-/** `cluster.sh certs`: keys and certificates for trying TLS on several machines without a real CA. */
+/** `certs`: keys and certificates for trying TLS on several machines without a real CA. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { ClusterError } from './cluster-error.ts';
+import { portablePath } from './portable-path.ts';
 import { TestAuthority } from './test-authority.ts';
 
 const HOST_NAME = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/i;
@@ -42,14 +43,15 @@ function refuseNames(hosts: readonly string[], clients: readonly string[]): void
 }
 
 function instructions(directory: string, host: string, client: string): string {
-  const [ca, keys] = [join(directory, 'ca.pem'), join(directory, `client-${client}.pem`)];
+  const file = (name: string): string => portablePath(join(directory, name));
+  const [ca, keys] = [file('ca.pem'), file(`client-${client}.pem`)];
   const server = `${isIP(host) === 6 ? `[${host}]` : host}:9092`;
   return `Certificates of a new test CA are in ${directory}. Its key is not kept.
 
 Broker 1, and the others with their own files and hosts:
   listeners=SSL://:9092
   advertised.listeners=SSL://${server}
-  ssl.keystore.location=${join(directory, 'broker-1.pem')}
+  ssl.keystore.location=${file('broker-1.pem')}
   ssl.truststore.location=${ca}
   ssl.client.auth=required
   ssl.principal.mapping.rules=RULE:^CN=([^,]+),.*$/$1/

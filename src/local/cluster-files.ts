@@ -1,21 +1,19 @@
 /** A local cluster's directory (FLOTILLA_DIR), ports (FLOTILLA_PORT), manifest and broker properties. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, join } from 'node:path';
 import { stringify } from 'dot-properties';
-import { LOCAL_NODES_DEFAULT, LOCAL_NODES_MAX, LOCAL_PORT_DEFAULT } from '../../src/node/local-cluster.ts';
+import { PACKAGE_ROOT } from '../node/built-program.ts';
+import { LOCAL_NODES_DEFAULT, LOCAL_NODES_MAX, LOCAL_PORT_DEFAULT } from '../node/local-cluster.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
 import { SecureCluster, secureProperties } from './secure-cluster.ts';
-
-/** dist/scripts/cluster/ → the repository, or the installed package. */
-export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+import { typedCommand } from './typed-command.ts';
 
 export const NODES_DEFAULT = LOCAL_NODES_DEFAULT;
 export const NODES_MAX = LOCAL_NODES_MAX;
 const HOST = '127.0.0.1';
 
-/** Properties that cluster.sh sets for each broker, and users cannot override. */
+/** Properties that are set for each broker, and that users cannot override. */
 const OWN_PROPERTIES = new Set([
   'node.id',
   'listeners',
@@ -64,7 +62,7 @@ export class ClusterFiles {
   }
 
   static directoryOf(environment: NodeJS.ProcessEnv): string {
-    return clusterDirectory(environment, REPOSITORY);
+    return clusterDirectory(environment, PACKAGE_ROOT);
   }
 
   static find(environment: NodeJS.ProcessEnv): ClusterFiles | undefined {
@@ -85,7 +83,7 @@ export class ClusterFiles {
     const files = ClusterFiles.find(environment);
     if (files !== undefined) return files;
     throw new ClusterError(
-      `There is no cluster in ${ClusterFiles.directoryOf(environment)}; create one with ./cluster.sh start`,
+      `There is no cluster in ${ClusterFiles.directoryOf(environment)}; create one with ${typedCommand()} start`,
     );
   }
 
@@ -102,12 +100,12 @@ export class ClusterFiles {
     const existing = ClusterFiles.find(environment);
     if (existing !== undefined && request.nodes !== undefined && request.nodes < existing.nodes && !request.mayShrink) {
       throw new ClusterError(
-        `The cluster in ${existing.directory} has ${existing.nodes} brokers. To shrink it, keep it running and first remove the highest-numbered brokers with flotilla decommission; ./cluster.sh wipe deletes it with its data`,
+        `The cluster in ${existing.directory} has ${existing.nodes} brokers. To shrink it, keep it running and first remove the highest-numbered brokers with flotilla decommission; ${typedCommand()} wipe deletes it with its data`,
       );
     }
     if (existing !== undefined && request.secure === true && existing.secure === undefined) {
       throw new ClusterError(
-        `The cluster in ${existing.directory} was created without --secure, so it has no users; ./cluster.sh wipe deletes it with its data`,
+        `The cluster in ${existing.directory} was created without --secure, so it has no users; ${typedCommand()} wipe deletes it with its data`,
       );
     }
     return new ClusterFiles(ClusterFiles.directoryOf(environment), {
@@ -229,15 +227,16 @@ export class ClusterFiles {
 
 /** KEY=VALUE arguments. */
 export function parseProperties(args: readonly string[]): Record<string, string> {
+  const command = basename(typedCommand());
   const properties: Record<string, string> = {};
   for (const arg of args) {
     const match = /^([A-Za-z0-9._-]+)=(.*)$/s.exec(arg);
     if (match === null) throw new ClusterError(`"${arg}" is not KEY=VALUE`);
     const [, key, value] = match as unknown as [string, string, string];
     if (key === 'http.security.protocol') {
-      throw new ClusterError(`${key} is not supported here: cluster.sh queries the brokers over plain HTTP`);
+      throw new ClusterError(`${key} is not supported here: ${command} queries the brokers over plain HTTP`);
     }
-    if (OWN_PROPERTIES.has(key)) throw new ClusterError(`${key} is set by cluster.sh and cannot be overridden`);
+    if (OWN_PROPERTIES.has(key)) throw new ClusterError(`${key} is set by ${command} and cannot be overridden`);
     properties[key] = value;
   }
   return properties;

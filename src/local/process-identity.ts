@@ -1,19 +1,52 @@
-/** Pids are reused, so a process is identified by pid and start time, from /proc if available and otherwise ps. */
+/**
+ * Pids are reused, so a process is identified by pid and start time, from /proc if available and otherwise ps. Windows
+ * has neither. There, a process inherits a locked presence file, and is alive for as long as that stays locked.
+ */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { tryLockFile } from '../node/disk/file-lock.ts';
+import { ClusterError } from './cluster-error.ts';
 
 export interface ProcessState {
   /** Stable for one process, and different for any other. */
   readonly identity: string;
   readonly stopped: boolean;
-  readonly rssBytes: number;
+  /** Unknown on Windows. */
+  readonly rssBytes?: number;
 }
 
 const hasProc = existsSync('/proc/self/stat');
 
 /** Undefined if there is no such process, or only its zombie. */
-export function inspectProcess(pid: number): ProcessState | undefined {
-  return hasProc ? inspectProc(pid) : inspectPs(pid);
+export function inspectProcess(
+  pid: number,
+  pidFile: string,
+  { platform = process.platform, open = openSync } = {},
+): ProcessState | undefined {
+  if (platform === 'win32')
+    return isLocked(presenceFile(pidFile), open) ? { identity: `${pid}`, stopped: false } : undefined;
+  return platform !== 'darwin' && hasProc ? inspectProc(pid) : inspectPs(pid);
+}
+
+export function presenceFile(pidFile: string): string {
+  return `${pidFile}.lock`;
+}
+
+/** The descriptor that a new process must inherit. Undefined where none is needed. */
+export function openPresenceFile(pidFile: string): number | undefined {
+  if (process.platform !== 'win32') return undefined;
+  const lock = tryLockFile(presenceFile(pidFile));
+  if (lock.kind === 'locked') return lock.fd;
+  throw new ClusterError(`${presenceFile(pidFile)} is in use by another process; try again`);
+}
+
+function isLocked(path: string, open: typeof openSync): boolean {
+  try {
+    closeSync(open(path, 'r'));
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EBUSY';
+  }
 }
 
 function inspectProc(pid: number): ProcessState | undefined {

@@ -15,10 +15,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'dot-properties';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
-import { REPLICATION_FACTORS, replicationFactor } from '../../src/broker/config/replication-factor.ts';
-import { brokers, type Column, table } from '../../src/cli/terminal.ts';
-import { DirectoryLock } from '../../src/node/disk/directory-lock.ts';
+import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
+import { REPLICATION_FACTORS, replicationFactor } from '../broker/config/replication-factor.ts';
+import { brokers, type Column, table } from '../cli/terminal.ts';
+import { DirectoryLock } from '../node/disk/directory-lock.ts';
 import { BrokerProcess, lastReason } from './broker-process.ts';
 import { ClusterFiles, parseId, parseNodes, parseProperties } from './cluster-files.ts';
 import { readable } from './logs.ts';
@@ -129,7 +129,9 @@ describe('ClusterFiles', () => {
     expect(() => parseNodes('101')).toThrow('1 to 100');
     expect(() => parseId('1.5')).toThrow('"1.5"');
     expect(() => parseProperties(['a'])).toThrow('"a" is not KEY=VALUE');
-    expect(() => parseProperties(['log.dirs=/tmp'])).toThrow('log.dirs is set by cluster.sh and cannot be overridden');
+    expect(() => parseProperties(['log.dirs=/tmp'])).toThrow(
+      /log.dirs is set by .*flotilla local and cannot be overridden/,
+    );
     expect(parseProperties(['a.b=c=d', 'e='])).toEqual({ 'a.b': 'c=d', e: '' });
     environment.FLOTILLA_PORT = 'x';
     expect(() => plan()).toThrow('FLOTILLA_PORT=x');
@@ -142,7 +144,7 @@ describe('BrokerProcess', () => {
     files.write();
     const broker = new BrokerProcess(files, 1);
     expect(broker.exitedUnexpectedly()).toBe(false);
-    const identity = inspectProcess(process.pid)?.identity as string;
+    const identity = inspectProcess(process.pid, files.pidFile(1))?.identity as string;
     writeFileSync(files.pidFile(1), identity);
     expect(broker.live()?.pid).toBe(process.pid);
     writeFileSync(files.pidFile(1), identity.replace(/^\d+ \S+/, `${process.pid} 12345`));
@@ -158,10 +160,10 @@ describe('BrokerProcess', () => {
     const pid = child.pid as number;
     const files = plan(1);
     files.write();
-    writeFileSync(files.pidFile(1), inspectProcess(pid)?.identity as string);
+    writeFileSync(files.pidFile(1), inspectProcess(pid, files.pidFile(1))?.identity as string);
     const broker = new BrokerProcess(files, 1);
     // Until exec completes, the child is still a copy of its parent.
-    while (broker.require().rssBytes <= 2 ** 20) await new Promise((resolve) => setTimeout(resolve, 1));
+    while (broker.require().rssBytes! <= 2 ** 20) await new Promise((resolve) => setTimeout(resolve, 1));
     broker.signal('SIGSTOP');
     while (broker.live()?.stopped !== true) await new Promise((resolve) => setTimeout(resolve, 1));
     expect(() => broker.require()).toThrow('Broker 1 is paused');

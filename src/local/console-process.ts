@@ -1,13 +1,14 @@
-/** Manages the console process for cluster.sh. A console failure never fails a command. */
-import { spawn } from 'node:child_process';
+/** Manages the console process of a local cluster. A console failure never fails a command. */
 import { once } from 'node:events';
-import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../../src/cli/console.ts';
-import { type ClusterFiles, REPOSITORY } from './cluster-files.ts';
-import { inspectProcess } from './process-identity.ts';
+import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../cli/console.ts';
+import { builtProgram } from '../node/built-program.ts';
+import type { ClusterFiles } from './cluster-files.ts';
+import { inspectProcess, presenceFile } from './process-identity.ts';
+import { REMOVAL, spawnDetached } from './spawn-detached.ts';
 
-const PROGRAM = join(REPOSITORY, 'dist', 'scripts', 'cluster', 'console-main.js');
+const PROGRAM = builtProgram('local-console.js');
 /** The last of the cluster's 300 ports, so that it cannot collide with the next cluster. */
 const PORT_OFFSET = 299;
 const START_TIMEOUT_MS = 15_000;
@@ -29,7 +30,7 @@ export class ConsoleProcess {
     if (!existsSync(this.#pidFile)) return undefined;
     const [identity = '', url = ''] = readFileSync(this.#pidFile, 'utf8').split('\n');
     const pid = Number.parseInt(identity, 10);
-    return inspectProcess(pid)?.identity === identity ? { pid, url } : undefined;
+    return inspectProcess(pid, this.#pidFile)?.identity === identity ? { pid, url } : undefined;
   }
 
   /** Starts the console unless it is running. Returns its URL, or a pointer to its log on failure. */
@@ -46,7 +47,7 @@ export class ConsoleProcess {
 
   wipe(): void {
     this.stop();
-    rmSync(this.#logFile, { force: true });
+    for (const file of [presenceFile(this.#pidFile), this.#logFile]) rmSync(file, REMOVAL);
   }
 
   async #spawn(): Promise<string> {
@@ -59,18 +60,17 @@ export class ConsoleProcess {
       // For the certificate and the mechanism: the console never uses the password in it.
       commandConfig: files.secure?.adminConfig,
     };
-    const log = openSync(this.#logFile, 'a');
-    const child = spawn(process.execPath, [PROGRAM, this.#pidFile, JSON.stringify(options)], {
+    const child = spawnDetached([PROGRAM, this.#pidFile, JSON.stringify(options)], {
+      pidFile: this.#pidFile,
+      logFile: this.#logFile,
       cwd: '/',
-      detached: true,
-      stdio: ['ignore', log, log, 'ipc'],
+      hasChannel: true,
     });
-    closeSync(log);
     try {
       const signal = AbortSignal.timeout(START_TIMEOUT_MS);
       const [url] = await Promise.race([once(child, 'message', { signal }), once(child, 'exit')]);
       if (typeof url !== 'string') throw new Error('The console exited');
-      writeFileSync(this.#pidFile, `${inspectProcess(child.pid!)?.identity}\n${url}`);
+      writeFileSync(this.#pidFile, `${inspectProcess(child.pid!, this.#pidFile)?.identity}\n${url}`);
       return url;
     } finally {
       if (child.connected) child.disconnect();

@@ -1,7 +1,7 @@
 /** `scrub`: all brokers read their partition files at full speed and compare them with the other replicas. */
 import { get } from 'node:http';
-import type { ScrubReport, ScrubRow } from '../../src/broker/partition/scrub/scrubber.ts';
-import { brokers, type Column, print, progress, style, table } from '../../src/cli/terminal.ts';
+import type { ScrubReport, ScrubRow } from '../broker/partition/scrub/scrubber.ts';
+import { brokers, type Column, print, progress, style, table } from '../cli/terminal.ts';
 import { BrokerProcess } from './broker-process.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterFiles } from './cluster-files.ts';

@@ -1,10 +1,9 @@
 /** `logs N`: follows a broker's log. JSON lines are formatted on a terminal and unchanged in a pipe. */
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { createInterface } from 'node:readline';
-import { print, printable, style } from '../../src/cli/terminal.ts';
+import { print, printable, style } from '../cli/terminal.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterFiles } from './cluster-files.ts';
+import { followLines } from './follow-lines.ts';
 
 const LINES_BEFORE = 100;
 
@@ -25,10 +24,10 @@ export async function logs(id: number): Promise<void> {
   const path = files.logFile(id);
   if (!existsSync(path)) throw new ClusterError(`Broker ${id} has no log yet`);
   const isTerminal = process.stdout.isTTY === true;
-  const tail = spawn('tail', ['-n', `${LINES_BEFORE}`, '-F', path], { stdio: ['ignore', 'pipe', 'ignore'] });
-  process.stdout.on('error', () => tail.kill());
-  process.on('SIGINT', () => tail.kill());
-  for await (const line of createInterface({ input: tail.stdout })) print(isTerminal ? readable(line) : line);
+  const ending = new AbortController();
+  process.stdout.on('error', () => ending.abort());
+  process.on('SIGINT', () => ending.abort());
+  for await (const line of followLines(path, LINES_BEFORE, ending.signal)) print(isTerminal ? readable(line) : line);
 }
 
 export function readable(line: string): string {

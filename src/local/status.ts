@@ -1,7 +1,7 @@
 /** `status`: one row per broker, as a table or as JSON. */
 
-import { type Column, print, style, table } from '../../src/cli/terminal.ts';
-import { sizeText } from '../../src/std/size-text.ts';
+import { type Column, print, style, table } from '../cli/terminal.ts';
+import { sizeText } from '../std/size-text.ts';
 import { BrokerProcess } from './broker-process.ts';
 import { ClusterFiles } from './cluster-files.ts';
 import { ConsoleProcess } from './console-process.ts';

@@ -5,10 +5,11 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KafkaClient } from '../../src/client/kafka-client.ts';
-import { expectNone } from '../../src/client/request-error.ts';
-import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
-import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { expectNone } from '../client/request-error.ts';
+import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../kafka-protocol/acl-codes.ts';
+import { createAclsApi } from '../kafka-protocol/messages/create-acls.ts';
+import { portablePath } from './portable-path.ts';
 import { TestAuthority } from './test-authority.ts';
 
 const ADMIN = 'admin';
@@ -134,7 +135,7 @@ export class SecureCluster {
   }
 
   #file(name: string): string {
-    return join(this.#directory, name);
+    return portablePath(join(this.#directory, name));
   }
 }
 

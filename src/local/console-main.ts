@@ -1,13 +1,13 @@
 /** The console process of a local cluster. It exits when the pid file no longer names it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { ConsoleBundle, ConsoleOptions } from '../../src/cli/console.ts';
+import type { ConsoleBundle, ConsoleOptions } from '../cli/console.ts';
 
 const CHECK_MS = 5000;
 
 const [pidFile = '', json = ''] = process.argv.slice(2);
 const options = JSON.parse(json) as ConsoleOptions;
-const { serveConsole } = createRequire(import.meta.url)('../../src/serve-console.cjs') as ConsoleBundle;
+const { serveConsole } = createRequire(import.meta.url)('./serve-console.cjs') as ConsoleBundle;
 const { url } = await serveConsole(options).catch(() => serveConsole({ ...options, port: 0 }));
 process.send?.(url);
 setInterval(() => {

@@ -1,0 +1,32 @@
+/** The branches for Windows and macOS, with the platform and its system calls injected. */
+import { spawnSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { quotePath } from '../node/run-shell.ts';
+import { pause } from './lifecycle.ts';
+import { portablePath } from './portable-path.ts';
+import { inspectProcess } from './process-identity.ts';
+
+it('Windows takes a pid for ours only while the presence file is locked', () => {
+  const open = (): never => {
+    throw Object.assign(new Error('locked'), { code: 'EBUSY' });
+  };
+  expect(inspectProcess(7, 'a.pid', { platform: 'win32', open })).toEqual({ identity: '7', stopped: false });
+  expect(inspectProcess(process.pid, 'a.pid', { platform: 'win32' })).toBeUndefined();
+});
+
+it.runIf(spawnSync('ps').error === undefined)('macOS identifies a process by the start time that ps shows', () => {
+  const inspect = (pid: number) => inspectProcess(pid, 'a.pid', { platform: 'darwin' });
+  expect(inspect(process.pid)?.identity).toMatch(new RegExp(`^${process.pid} .*\\d\\d:\\d\\d`));
+  expect(inspect(spawnSync('ps').pid)).toBeUndefined();
+});
+
+it('Windows offers kill in place of pause', () => {
+  expect(() => pause([1, 2], 'win32')).toThrow('flotilla local kill 1 2');
+});
+
+it('a Windows path is written so that properties files and cmd.exe read it', () => {
+  expect(portablePath('C:\\temp\\new', '\\')).toBe('C:/temp/new');
+  expect(portablePath('/a\\b', '/')).toBe('/a\\b');
+  expect(quotePath('C:\\Program Files', 'win32')).toBe('"C:\\Program Files"');
+  expect(quotePath("/it's", 'linux')).toBe("'/it'\\''s'");
+});

@@ -1,0 +1,148 @@
+/** Installs the last commit as docs/install.md says, with each package manager, and runs a cluster from it. */
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ROOT, ScriptCluster } from '../support/script-cluster.ts';
+
+const TOOLS = execFileSync('package-tools', { encoding: 'utf8' }).trim();
+const folder = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
+const clone = join(folder, 'flotilla.git');
+const url = `git+file://${clone}`;
+const ports = await ScriptCluster.create();
+const gitPort = ports.port + 3;
+/** For Yarn 4, which does not support file:// URLs. */
+const servedUrl = `git://127.0.0.1:${gitPort}/flotilla.git`;
+const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: ROOT, encoding: 'utf8' }).trim();
+
+interface Manager {
+  readonly program: string;
+  /** The words before an installed command. */
+  readonly runner: readonly string[];
+  readonly gitUrl?: string;
+  readonly gitFlags?: readonly string[];
+  /** Files that a project needs for a git URL. */
+  readonly gitFiles?: Readonly<Record<string, string>>;
+}
+
+const NPX = ['exec', '--no', '--'];
+const MANAGERS: Readonly<Record<string, Manager>> = {
+  'npm 11': { program: 'npm11/bin/npm-cli.js', runner: NPX },
+  'npm 12': { program: 'npm/bin/npm-cli.js', runner: NPX, gitFlags: ['--allow-git=root'] },
+  pnpm: { program: '.bin/pnpm', runner: [], gitFlags: [`--allow-build=flotilla@${url}#${commit}`] },
+  'yarn 1': { program: 'yarn/bin/yarn.js', runner: ['--silent'] },
+  'yarn 4': {
+    program: '@yarnpkg/cli-dist/bin/yarn.js',
+    runner: [],
+    gitUrl: servedUrl,
+    gitFiles: { '.yarnrc.yml': `approvedGitRepositories: ["${servedUrl}"]` },
+  },
+  bun: { program: '.bin/bun', runner: ['run'], gitFlags: ['--trust'] },
+};
+
+let gitServer: ChildProcess | undefined;
+let tarball: string;
+let env: NodeJS.ProcessEnv;
+
+async function run(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
+  const running = promisify(execFile)(program, args, { cwd, env });
+  running.child.stdin!.end(args.includes('produce') ? 'first\n' : undefined);
+  const { stdout } = await running.catch((error: Error & { stdout: string }) => {
+    throw new Error(error.message + error.stdout);
+  });
+  return stdout;
+}
+
+function createProject(files: Readonly<Record<string, string>> = {}): string {
+  const project = mkdtempSync(join(folder, 'my project-'));
+  for (const [name, text] of Object.entries({ 'package.json': '{ "private": true }', ...files }))
+    writeFileSync(join(project, name), text);
+  return project;
+}
+
+beforeAll(async () => {
+  mkdirSync(join(folder, 'bin'));
+  symlinkSync(join(TOOLS, '.bin/node'), join(folder, 'bin/node'));
+  // Without what `npm run` has added, which a user would not have.
+  const path = process.env.PATH!.split(delimiter).filter((entry) => !entry.includes('node_modules'));
+  env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|FLOTILLA_|NODE_ENV)/.test(name))),
+    PATH: [join(folder, 'bin'), ...path].join(delimiter),
+    XDG_DATA_HOME: join(folder, 'home'),
+    FLOTILLA_PORT: `${ports.port}`,
+    YARN_ENABLE_TELEMETRY: '0',
+    DO_NOT_TRACK: '1',
+  };
+  await run(folder, 'git', 'clone', '--depth=1', `file://${ROOT}`, clone);
+  const daemon = join((await run(folder, 'git', '--exec-path')).trim(), 'git-daemon');
+  gitServer = spawn(daemon, ['--listen=127.0.0.1', `--port=${gitPort}`, `--base-path=${folder}`, '--export-all']);
+  tarball = join(clone, (await run(clone, 'npm', 'pack', '--silent')).trim());
+}, 400_000);
+afterAll(async () => {
+  gitServer?.kill();
+  await ports.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('publint and attw find nothing', async () => {
+  expect(await run(folder, join(TOOLS, '.bin/publint'), '--strict', tarball)).toContain('All good!');
+  expect(await run(folder, join(TOOLS, '.bin/attw'), '--no-definitely-typed', tarball)).toContain('No problems found');
+});
+
+describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = url, gitFlags = [], gitFiles }) => {
+  test.each(['tarball', 'git URL'])('installs a %s that runs a cluster', async (source) => {
+    const isGit = source === 'git URL';
+    const project = createProject(isGit ? gitFiles : {});
+    const manager = (...args: readonly string[]) => run(project, join(TOOLS, program), ...args);
+    const flotilla = (...args: readonly string[]) => manager(...runner, 'flotilla', ...args);
+    await manager('add', ...(isGit ? [...gitFlags, `flotilla@${gitUrl}`] : [tarball]));
+    const started = await flotilla('local', 'start');
+    onTestFinished(async () => void (await flotilla('local', 'wipe')));
+    expect(started).toContain(join(folder, 'home/flotilla'));
+    expect((await fetch(/console +(http\S+)/.exec(started)![1]!)).status).toBe(200);
+    await flotilla('local', 'kill', '1');
+    await flotilla('topics', 'create', 'orders');
+    await flotilla('produce', 'orders');
+    expect(await flotilla('consume', 'orders', '--from', 'earliest', '--limit', '1')).toBe('first\n');
+  });
+});
+
+describe('an installed package', () => {
+  let project: string;
+  const command = (name: string): string => join(project, 'node_modules/.bin', name);
+  beforeAll(async () => {
+    project = createProject();
+    await run(project, 'npm', 'install', '--strict-allow-scripts', tarball);
+  });
+
+  test('passes the demo', async () => {
+    expect(await run(project, command('flotilla'), 'local', 'demo')).toContain('Every acknowledged record came back');
+  });
+
+  test.runIf(process.platform === 'linux').each(['flotilla-broker', 'flotilla broker'])(
+    'runs %s with the allocator settings, under the pid that was started',
+    async (typed) => {
+      const [kafka, raft, http] = ports.bootstrap;
+      const properties = [
+        'node.id=1',
+        'log.dirs=data',
+        `listeners=PLAINTEXT://${kafka}`,
+        `raft.listener=${raft}`,
+        `http.listener=${http}`,
+        `controller.quorum.voters=1@${raft}`,
+      ];
+      writeFileSync(join(project, 'properties'), properties.join('\n'));
+      const [name, ...args] = typed.split(' ');
+      const broker = spawn(command(name!), [...args, 'properties'], { cwd: project, env });
+      onTestFinished(() => void broker.kill('SIGKILL'));
+      await run(project, command('flotilla'), 'topics', 'list');
+      expect(readFileSync(`/proc/${broker.pid}/environ`, 'utf8')).toContain('MALLOC_MMAP_THRESHOLD_=131072');
+      expect(broker.stderr.read()).toBeNull();
+      broker.kill('SIGTERM');
+      expect(await once(broker, 'exit')).toEqual([0, null]);
+    },
+  );
+});
