@@ -1,5 +1,6 @@
 /** The examples of `flotilla --help`. */
 export const FIRST_EXAMPLES: readonly string[] = [
+  'flotilla local start',
   'flotilla topics create orders',
   'echo hello | flotilla produce orders',
   'flotilla consume orders',
@@ -9,6 +10,19 @@ export const FIRST_EXAMPLES: readonly string[] = [
 
 /** Each appears in the help of the command that it calls. A command's first one also appears in its parent's help. */
 export const EXAMPLES: readonly string[] = [
+  'flotilla local start',
+  'flotilla local start --nodes 5 num.partitions=6',
+  'flotilla local kill 1',
+  'flotilla local pause 2',
+  'flotilla local resume 2',
+  'flotilla local restart 1',
+  'flotilla local stop',
+  'flotilla local status',
+  'flotilla local scrub',
+  'flotilla local logs 1',
+  'flotilla local wipe',
+  'flotilla local certs kafka-1,10.0.0.1 kafka-2,10.0.0.2 --client alice',
+  'flotilla local demo',
   'flotilla topics list',
   'flotilla topics describe orders',
   'flotilla topics create orders --partitions 6',

@@ -55,7 +55,7 @@ test("every example parses, and every command's help has one that calls it", () 
   const called = new Map([...FIRST_EXAMPLES, ...EXAMPLES].map((example) => [example, pathOf(parse(example))]));
   for (const command of below(newProgram())) {
     const path = pathOf(command);
-    if (/^flotilla (__complete|local)/.test(path)) continue;
+    if (path === 'flotilla __complete') continue;
     let help = '';
     command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
     expect(help, path).toContain('\nExamples:\n');
