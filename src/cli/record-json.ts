@@ -2,11 +2,11 @@
  * Converts a record to one line of JSON and back, byte for byte. A key or value that is a one-line JSON object or array
  * is copied as text, because parsing it would round 64-bit numbers.
  */
-import { bufferOf, textOf } from '../client/bytes-as-text.ts';
+import { textOf } from '../client/bytes-as-text.ts';
+import { partsOf } from '../client/json-parts.ts';
 import type { OutgoingRecord } from '../client/producer.ts';
-import type { TopicPartition } from '../client/topic-partition.ts';
+import { recordToJson } from '../client/record-to-json.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
-import type { LogRecord } from '../kafka-protocol/records.ts';
 import { isJson } from '../std/is-json.ts';
 
 /** The members of an object, as raw JSON text. */
@@ -18,12 +18,7 @@ const IGNORED_FIELDS = ['topic', 'partition', 'offset', 'broker', 'tstype'];
 /** The names that `kcat -J` uses. */
 const ALIASES: Readonly<Record<string, string>> = { payload: 'value', ts: 'timestamp' };
 
-export function recordToJson({ topic, partition }: TopicPartition, record: LogRecord): string {
-  const { offset, timestamp, key, value } = record;
-  const headers = record.headers.map((each) => `{"key":${JSON.stringify(each.key)},${member('value', each.value)}}`);
-  const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}`;
-  return `{${place},${member('key', key)},${member('value', value)},"headers":[${headers.join()}]}`;
-}
+export { recordToJson };
 
 /** Throws an error that names the field. */
 export function recordFromJson(line: Uint8Array, nowMs: number): OutgoingRecord {
@@ -47,14 +42,6 @@ export function recordFromJson(line: Uint8Array, nowMs: number): OutgoingRecord 
     throw new Error('"timestamp" must be milliseconds since 1970');
   const headers = headersOf(members.get('headers') ?? '[]');
   return { timestamp, key: bytesOf(members, 'key'), value: bytesOf(members, 'value'), headers };
-}
-
-function member(name: string, bytes: Uint8Array | null): string {
-  if (bytes === null) return `"${name}":null`;
-  const text = textOf(bytes);
-  if (text === undefined) return `"${name}Base64":"${bufferOf(bytes).toString('base64')}"`;
-  const isEmbedded = /^[[{]/.test(text) && /[\]}]/.test(text.at(-1)!) && !/[\r\n]/.test(text) && isJson(text);
-  return `"${name}":${isEmbedded ? text : JSON.stringify(text)}`;
 }
 
 function bytesOf(members: Members, name: string): Uint8Array | null {
@@ -99,25 +86,4 @@ function membersOf(object: string): Map<string, string> {
   const members = new Map<string, string>();
   for (let at = 0; at < parts.length; at += 2) members.set(JSON.parse(parts[at]!), parts[at + 1]!);
   return members;
-}
-
-/** Splits a valid object or array at its top-level commas and colons. */
-function partsOf(json: string): string[] {
-  const parts: string[] = [];
-  let start = 1;
-  let depth = 0;
-  let isInString = false;
-  for (let at = 1; at < json.length - 1; at++) {
-    const character = json[at];
-    if (character === '\\') at++;
-    else if (character === '"') isInString = !isInString;
-    else if (isInString) continue;
-    else if (character === '{' || character === '[') depth++;
-    else if (character === '}' || character === ']') depth--;
-    else if (depth === 0 && (character === ',' || character === ':')) {
-      parts.push(json.slice(start, at));
-      start = at + 1;
-    }
-  }
-  return [...parts, json.slice(start, -1)].map((part) => part.trim()).filter((part) => part !== '');
 }
