@@ -13,13 +13,25 @@ export interface ReadRange extends TopicPartition {
   readonly to?: number | undefined;
 }
 
+export interface ReadRecord extends LogRecord {
+  readonly isTransactional?: true;
+}
+
+/** Batches that `mayMatch` skipped. */
+interface Passed {
+  readonly bytes: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** Every offset in these ranges has a record. */
+  readonly ranges: { readonly from: number; readonly to: number }[];
+}
+
 export interface Piece extends TopicPartition {
   /** May be empty, because markers, aborted records and compacted records also take offsets. */
-  readonly records: readonly LogRecord[];
+  readonly records: readonly ReadRecord[];
   /** The next offset to read. */
   readonly next: number;
-  /** The size and timestamps of the batches that `mayMatch` skipped. */
-  readonly passed?: { readonly bytes: number; readonly firstMs: number; readonly lastMs: number } | undefined;
+  readonly passed?: Passed | undefined;
   /** Describes offsets that could not be read. */
   readonly problem?: string;
 }
@@ -40,7 +52,7 @@ const RECORD_OVERHEAD_BYTES = 256;
 export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: BatchFilter): Generator<Piece> {
   const { topic, partition, from, to = Number.POSITIVE_INFINITY } = range;
   const isVisible = visibilityIn(fetched);
-  let records: LogRecord[] = [];
+  let records: ReadRecord[] = [];
   let passed: Piece['passed'];
   let bytes = 0;
   let next = from;
@@ -57,14 +69,19 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
     try {
       if (!batch.isCrcValid()) throw new ProtocolError('Their checksum is wrong');
       if (!isVisible(batch)) continue;
-      const plain = mayMatch && plainRecords(batch);
+      // Only decoding tells which offsets of a compacted batch have records.
+      const isDense = batch.recordCount === batch.lastOffsetDelta + 1;
+      const plain = mayMatch && isDense ? plainRecords(batch) : undefined;
       if (plain !== undefined && !mayMatch?.(plain)) {
         const lastMs = batch.maxTimestamp;
-        passed = { bytes: (passed?.bytes ?? 0) + plain.length, firstMs: passed?.firstMs ?? lastMs, lastMs };
+        const ranges = passed?.ranges ?? [];
+        ranges.push({ from: Math.max(first, batch.baseOffset), to: next });
+        passed = { bytes: (passed?.bytes ?? 0) + plain.length, firstMs: passed?.firstMs ?? lastMs, lastMs, ranges };
         continue;
       }
       for (const record of readRecords(batch)) {
-        if (record.offset >= first && record.offset < to) records.push(record);
+        if (record.offset >= first && record.offset < to)
+          records.push(batch.isTransactional ? { ...record, isTransactional: true } : record);
         bytes += sizeOf(record);
       }
     } catch (error) {
@@ -78,7 +95,7 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
 }
 
 /** Call for each batch in order. An aborted transaction spans from its first offset to its producer's next marker. */
-function visibilityIn({ abortedTransactions }: Fetched): (batch: RecordBatch) => boolean {
+export function visibilityIn({ abortedTransactions }: Fetched): (batch: RecordBatch) => boolean {
   const ahead = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
   const aborting = new Set<number>();
   return (batch) => {
