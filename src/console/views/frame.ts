@@ -81,6 +81,11 @@ function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell
       retryMs: POLL_MS,
       reason: `${sentenceOf(outage.error)}. Check that the brokers are up, --bootstrap-server, and --command-config for TLS or SASL.`,
     },
-    gaps: silent.map(({ id }) => `Broker ${id} did not respond: data on its partitions and groups is stale or missing`),
+    gaps: [
+      ...silent.map(({ id }) => `Broker ${id} did not respond: data on its partitions and groups is stale or missing`),
+      ...(silent.length === 0 && picture?.look.mayLackGroups
+        ? ['A group coordinator may be unavailable, so groups can be stale or missing']
+        : []),
+    ],
   };
 }

@@ -11,7 +11,9 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
   const track = history.groups.get(name);
   if (track === undefined) throw new Error(`There is no group “${name}”, or you lack permission`);
   const described =
-    track.group.isRunning && !watch.outage ? await describeGroup(client, name).catch(() => undefined) : undefined;
+    track.group.isRunning && track.isCurrent && !watch.outage
+      ? await describeGroup(client, name).catch(() => undefined)
+      : undefined;
   const rows = new Map<string, Row>(track.positions.map((each) => [nameOf(each), each]));
   for (const { clientId, clientHost, partitions } of described?.members ?? []) {
     for (const each of partitions) {

@@ -15,7 +15,7 @@ export function groupsView({ history, look }: ViewContext) {
 /** Worst first. With `topic`, only its consumer groups and their lag in that topic. */
 export function groupRows({ groups }: History, topic?: string): GroupRow[] {
   const rows = [...groups.values()].flatMap((track) => {
-    const positions = track.positions.filter((each) => topic === undefined || each.topic === topic);
+    const positions = topic === undefined ? track.positions : track.positions.filter((each) => each.topic === topic);
     return topic !== undefined && positions.length === 0 ? [] : [groupRow(track, positions)];
   });
   // Ignore the lag of groups that keep up, or they would swap places with every poll.
@@ -42,5 +42,5 @@ export function groupRow(track: GroupTrack, positions = track.positions) {
 function levelOf(outlook: Outlook): Problem['level'] {
   if (outlook.kind === 'stuck') return 'act';
   const losesSoon = outlook.kind === 'no-members' && (outlook.losesInMs ?? LOSS_WARNING_MS) < LOSS_WARNING_MS;
-  return losesSoon || outlook.kind === 'falls-behind' ? 'watch' : 'fine';
+  return losesSoon || ['falls-behind', 'no-coordinator', 'no-leader'].includes(outlook.kind) ? 'watch' : 'fine';
 }

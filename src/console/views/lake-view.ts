@@ -30,7 +30,7 @@ export async function lakeView(context: ViewContext) {
       lagMs,
       lagRecords,
       completeUntilMs,
-      spark: track.lag.spark(),
+      spark: context.history.exportLags.get(topic)?.spark() ?? [],
       rejected: track.rejects && sum(track.rejects.reasons, ({ records }) => records),
       hasMoreRejects: track.rejects?.isComplete === false,
       rejectsError: track.rejectsError,

@@ -14,6 +14,8 @@ export function overviewView(context: ViewContext) {
     stopsWrites:
       problems.some(({ stopsWrites }) => stopsWrites) ||
       lackingCopy.some(({ topic, inSync }) => inSync.length < (storage.inSyncMin.get(topic) ?? 1)),
+    stopsAllWrites: look.partitions.length > 0 && look.partitions.every(({ leader }) => leader === undefined),
+    mayLackGroups: look.mayLackGroups,
     isChecking: groups.some(({ outlook }) => outlook.kind === 'checking'),
     problems: worries.slice(0, 3),
     partitions: look.partitions.length,

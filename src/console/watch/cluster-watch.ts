@@ -1,11 +1,11 @@
-import type { KafkaClient } from '../../client/kafka-client.ts';
+import { isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { sum } from '../sum.ts';
 import { brokerProblems } from './broker-problems.ts';
 import { groupProblems } from './group-problems.ts';
 import { History } from './history.ts';
 import { Journal } from './journal.ts';
-import { POLL_MS, type Poll, pollCluster } from './poll.ts';
+import { BACKGROUND_POLL_MS, POLL_MS, type Poll, pollCluster } from './poll.ts';
 import { byUrgency, type Problem } from './problem.ts';
 import { readHeads } from './read-heads.ts';
 import { pollStorage, STORAGE_MS, type Storage } from './storage.ts';
@@ -26,7 +26,7 @@ const MANY_PARTITIONS = 200;
 const HEAD_READS_MAX = 16;
 const HEAD_READS_MS = 1000;
 
-/** Polls the cluster for all pages of one user, and only while one of them is open. */
+/** Polls the cluster for all pages of one user. While none is open it polls slowly, so that charts have no gaps. */
 export class ClusterWatch {
   /** The latest state, which is kept during an outage. */
   picture: ClusterSnapshot | undefined;
@@ -38,6 +38,8 @@ export class ClusterWatch {
   readonly #stuckAfterMs: number;
   readonly #listeners = new Set<() => void>();
   #timer: TimerHandle | undefined;
+  #isInBackground = false;
+  #isClosed = false;
   #looking: Promise<void> | undefined;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
   #isStorageDue = true;
@@ -47,13 +49,14 @@ export class ClusterWatch {
     this.#client = client;
     this.#timers = timers;
     this.#stuckAfterMs = stuckAfterMs;
+    void this.#poll();
   }
 
   /** Calls `looked` after each poll, until the returned function is called. */
   follow(looked: () => void): () => void {
     this.#listeners.add(looked);
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
-    if (this.#looking === undefined && (this.#timer === undefined || ageMs > POLL_MS || this.outage !== undefined)) {
+    if (this.#looking === undefined && (this.#isInBackground || ageMs > POLL_MS || this.outage !== undefined)) {
       if (ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
       void this.#poll();
     }
@@ -68,6 +71,7 @@ export class ClusterWatch {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#listeners.clear();
     this.#timer?.cancel();
     this.#client.close();
@@ -88,11 +92,19 @@ export class ClusterWatch {
       this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
     }
     [this.#looking, this.#lookedAtMs] = [undefined, clock.monotonicMs()];
-    this.#timer = this.#timers.after(this.outage ? POLL_MS : pauseMs(this.picture!, before), () => {
-      this.#timer = undefined;
-      if (this.#listeners.size > 0) void this.#poll();
-    });
+    if (!this.#isClosed) this.#schedule(this.outage ? POLL_MS : pauseMs(this.picture!, before));
     for (const listener of this.#listeners) listener();
+  }
+
+  #schedule(delayMs: number): void {
+    this.#isInBackground = false;
+    this.#timer = this.#timers.after(delayMs, () => {
+      this.#isInBackground = this.#listeners.size === 0;
+      if (!this.#isInBackground) void this.#poll();
+      // A rejected password is not tried again for the rest of the session.
+      else if (!isFinalError(this.outage?.error))
+        this.#timer = this.#timers.after(BACKGROUND_POLL_MS - delayMs, () => void this.#poll());
+    });
   }
 
   async #takePicture(): Promise<ClusterSnapshot> {

@@ -1,9 +1,8 @@
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
-import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
-import { type Group, givesRate, POLL_MS, type Poll } from './poll.ts';
+import { hourSeries } from './hour-series.ts';
+import { type Group, givesRate, type Poll } from './poll.ts';
 import { PositionTrack } from './position-track.ts';
-import { Series } from './series.ts';
 import type { Storage } from './storage.ts';
 
 export interface Position extends TopicPartition {
@@ -21,10 +20,21 @@ export type Outlook =
   | { readonly kind: 'stuck'; readonly at: Position; readonly count: number }
   | { readonly kind: 'no-members'; readonly losesInMs: number | undefined }
   | { readonly kind: 'catches-up'; readonly inMs: number }
-  | { readonly kind: 'checking' | 'falls-behind' | 'behind' | 'keeps-up' | 'no-offsets' };
+  | {
+      readonly kind:
+        | 'checking'
+        | 'falls-behind'
+        | 'behind'
+        | 'keeps-up'
+        | 'no-offsets'
+        | 'no-coordinator'
+        | 'no-leader';
+    };
 
 export interface TrackedPartition extends TopicPartition {
   readonly track: PositionTrack;
+  /** False if no leader reported the end offset. */
+  readonly isCurrent: boolean;
 }
 
 /** Clients commit every few seconds, so even a group that keeps up appears to lag by up to this much. */
@@ -35,12 +45,16 @@ const RESTART_MS = 5 * 60_000;
 
 /** One group over time. */
 export class GroupTrack {
-  readonly behind = new Series(POLL_MS, HOUR_MS);
-  readonly written = new Series(POLL_MS, HOUR_MS);
-  readonly read = new Series(POLL_MS, HOUR_MS);
+  readonly behind = hourSeries();
+  readonly written = hourSeries();
+  readonly read = hourSeries();
   group: Group;
   positions: readonly Position[] = [];
   #partitions = new Map<string, TrackedPartition>();
+  /** False if the latest poll did not reach its coordinator. */
+  isCurrent = true;
+  /** The topics with committed offsets in a partition whose leader did not respond. */
+  #unheardTopics = new Set<string>();
   #atMs = 0;
   #ranAtMs = 0;
   #movedAtMs = 0;
@@ -52,17 +66,21 @@ export class GroupTrack {
   see(group: Group, { atMs, topics }: Pick<Poll, 'atMs' | 'topics'>): void {
     const before = this.#partitions;
     this.#partitions = new Map();
+    [this.isCurrent, this.#unheardTopics] = [true, new Set()];
     let [written, read] = [0, 0];
     for (const { topic, partition, offset: committed } of group.offsets) {
       const name = nameOf({ topic, partition });
       const known = before.get(name)?.track;
-      const end = topics.get(topic)?.partitions[partition]?.end ?? known?.end;
+      const polled = topics.get(topic)?.partitions[partition];
+      const isCurrent = polled?.end !== undefined;
+      if (polled !== undefined && !isCurrent) this.#unheardTopics.add(topic);
+      const end = polled?.end ?? known?.end;
       if (end === undefined || !topics.has(topic)) continue;
       written += Math.max(0, end - (known?.end ?? end));
       read += Math.max(0, committed - (known?.committed ?? committed));
       const track = known ?? new PositionTrack();
       track.see({ committed, end, atMs });
-      this.#partitions.set(name, { topic, partition, track });
+      this.#partitions.set(name, { topic, partition, track, isCurrent });
     }
     // Without members, one offset change is a reset. Repeated changes mean a consumer that runs between polls.
     const hasRun = group.isRunning || (read > 0 && atMs - this.#movedAtMs < TREND_MS);
@@ -78,7 +96,9 @@ export class GroupTrack {
 
   /** The partitions whose next records have to be read, topic by topic. */
   wantedHeads(): TrackedPartition[][] {
-    const wanted = [...this.#partitions.values()].filter(({ track }) => track.needsHead);
+    const wanted = [...this.#partitions.values()].filter(
+      ({ track, isCurrent }) => this.isCurrent && isCurrent && track.needsHead,
+    );
     return perTopic(wanted, (each) => each).map(({ partitions }) => partitions);
   }
 
@@ -86,8 +106,9 @@ export class GroupTrack {
   judge({ retentions }: Pick<Storage, 'retentions'>, stuckAfterMs: number): void {
     const wasStuck = new Map(this.positions.filter(({ isStuck }) => isStuck).map((each) => [nameOf(each), each.next]));
     const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
-    this.positions = [...this.#partitions].map(([name, { topic, partition, track }]) => {
-      const { committed, next, lag, behindMs } = track;
+    this.positions = [...this.#partitions].map(([name, { topic, partition, track, isCurrent }]) => {
+      const { committed, next, lag } = track;
+      const behindMs = this.isCurrent && isCurrent ? track.behindMs : undefined;
       const isTried = this.#ranAtMs === this.#atMs || (mayRestart && wasStuck.get(name) === next);
       const retention = retentions.get(topic);
       const losesInMs = typeof retention === 'number' && behindMs ? Math.max(0, retention - behindMs) : undefined;
@@ -98,7 +119,7 @@ export class GroupTrack {
         next,
         lag,
         behindMs,
-        isStuck: isTried && track.standsFor(stuckAfterMs),
+        isStuck: isTried && behindMs !== undefined && track.standsFor(stuckAfterMs),
         losesInMs,
       };
     });
@@ -107,12 +128,18 @@ export class GroupTrack {
   }
 
   outlook(positions = this.positions): Outlook {
+    if (!this.isCurrent) return { kind: 'no-coordinator' };
     const stuck = positions.filter(({ isStuck }) => isStuck).sort((a, b) => b.behindMs! - a.behindMs!);
     if (stuck[0] !== undefined) return { kind: 'stuck', at: stuck[0], count: stuck.length };
     if (!this.group.isRunning) {
       const [losesInMs] = positions.flatMap((each) => each.losesInMs ?? []).sort((a, b) => a - b);
       return { kind: 'no-members', losesInMs };
     }
+    const isUnheard =
+      positions === this.positions
+        ? this.#unheardTopics.size > 0
+        : positions.some(({ topic }) => this.#unheardTopics.has(topic));
+    if (isUnheard) return { kind: 'no-leader' };
     if (positions.length === 0) return { kind: 'no-offsets' };
     if ((behindOf(positions) ?? KEEPS_UP_MS) < KEEPS_UP_MS) return { kind: 'keeps-up' };
     if (positions.some((each) => each.lag > 0 && this.#partitions.get(nameOf(each))?.track.isAtFirstSight))

@@ -1,24 +1,28 @@
-import { HOUR_MS } from '../format.ts';
+import { entryOf } from '../entry-of.ts';
 import { sum } from '../sum.ts';
 import { BrokerTrack } from './broker-track.ts';
 import { GroupTrack } from './group-track.ts';
+import { hourSeries } from './hour-series.ts';
 import { givesRate, POLL_MS, type Poll } from './poll.ts';
-import { Series } from './series.ts';
+import type { Series } from './series.ts';
 
 const RATE_MS = 3 * POLL_MS;
 
 /** In-memory trends across polls. Deleted topics, groups and brokers are dropped. */
 export class History {
   /** Records per second. */
-  readonly written = new Series(POLL_MS, HOUR_MS);
+  readonly written = hourSeries();
   topics: ReadonlyMap<string, Series> = new Map();
   groups: ReadonlyMap<string, GroupTrack> = new Map();
   brokers: ReadonlyMap<number, BrokerTrack> = new Map();
+  /** The lag of Iceberg exports, by topic. */
+  readonly exportLags = new Map<string, Series>();
   #last: Poll | undefined;
 
   see(look: Poll): void {
     this.#seeTopics(look);
     this.#seeGroups(look);
+    this.#seeExports(look);
     this.brokers = new Map(look.brokers.map(({ id }) => [id, this.brokers.get(id) ?? new BrokerTrack()]));
     for (const { id, status } of look.brokers) this.brokers.get(id)!.seeLoad(look.atMs, status?.load);
     this.#last = look;
@@ -30,9 +34,7 @@ export class History {
   }
 
   #seeTopics({ atMs, topics }: Poll): void {
-    this.topics = new Map(
-      [...topics.keys()].map((name) => [name, this.topics.get(name) ?? new Series(POLL_MS, HOUR_MS)]),
-    );
+    this.topics = new Map([...topics.keys()].map((name) => [name, this.topics.get(name) ?? hourSeries()]));
     const elapsedMs = atMs - (this.#last?.atMs ?? atMs);
     if (!givesRate(elapsedMs)) return;
     let total = 0;
@@ -45,10 +47,19 @@ export class History {
     this.written.add(atMs, (1000 * total) / elapsedMs);
   }
 
+  #seeExports({ atMs, topics, exports }: Poll): void {
+    const known = new Set([...topics.keys(), ...exports.map(({ topic }) => topic)]);
+    for (const topic of this.exportLags.keys()) if (!known.has(topic)) this.exportLags.delete(topic);
+    for (const { topic, lagMs } of exports) entryOf(this.exportLags, topic, hourSeries).add(atMs, lagMs);
+  }
+
   #seeGroups(look: Poll): void {
-    // Keep groups whose coordinator did not respond.
     const unheard = new Set(look.brokers.filter(({ state }) => state !== 'up').map(({ id }) => id));
-    const groups = new Map([...this.groups].filter(([, { group }]) => unheard.has(group.coordinator)));
+    // A group that is not listed may only have lost its coordinator.
+    const groups = new Map(
+      [...this.groups].filter(([, { group }]) => look.mayLackGroups || unheard.has(group.coordinator)),
+    );
+    for (const track of groups.values()) track.isCurrent = false;
     for (const group of look.groups) {
       const track = this.groups.get(group.name) ?? new GroupTrack(group);
       track.see(group, look);

@@ -8,19 +8,17 @@ import { type BrokerExports, exportsOf } from '../../client/lake.ts';
 import { runCommand } from '../../client/run-command.ts';
 import type { Context } from '../context.ts';
 import { entryOf } from '../entry-of.ts';
-import { HOUR_MS, MINUTE_MS } from '../format.ts';
+import { MINUTE_MS } from '../format.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
 import { LatestAnswer } from './latest-answer.ts';
-import { POLL_MS, type Poll } from './poll.ts';
-import { Series } from './series.ts';
+import type { Poll } from './poll.ts';
 
 interface BrokerLake extends BrokerExports {
   readonly tiers: readonly TieredTopic[];
 }
 
 interface Track {
-  readonly lag: Series;
   rejects?: RejectsSummary;
   rejectsError?: string | undefined;
   /** When the dead-letter records were last counted, and the exporter's own count at that time. */
@@ -54,11 +52,10 @@ export class LakeWatch {
     const byTopic = new Map(answers.flatMap((answer) => answer.exports).map((each) => [each.topic, each]));
     for (const topic of this.#tracks.keys())
       if (!byTopic.has(topic) && !look.topics.has(topic)) this.#tracks.delete(topic);
-    const exports = [...byTopic.values()].map((each) => {
-      const track = entryOf(this.#tracks, each.topic, () => ({ lag: new Series(POLL_MS, HOUR_MS) }));
-      track.lag.add(look.atMs, each.lagMs);
-      return { ...each, track };
-    });
+    const exports = [...byTopic.values()].map((each) => ({
+      ...each,
+      track: entryOf(this.#tracks, each.topic, () => ({})),
+    }));
     await this.#counting.renew(context, 0, () => countRejects(context, exports));
     return {
       exports,

@@ -3,17 +3,22 @@
 import type { BrokerStatus } from '../../admin-api/doctor.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { Finding } from '../../admin-api/finding.ts';
+import type { Export } from '../../admin-api/lake.ts';
 import { diagnoseCluster } from '../../client/diagnose-cluster.ts';
 import { readFeatureLevel } from '../../client/feature-level.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/group-positions.ts';
 import { listGroupsOf } from '../../client/groups.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
+import { exportsOf } from '../../client/lake.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
 import { runCommand } from '../../client/run-command.ts';
 import type { TopicPartition } from '../../client/topic-partition.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
 
 export const POLL_MS = 5000;
+/** The interval while no page is open. */
+export const BACKGROUND_POLL_MS = 30_000;
 /** Polls further apart than this leave a gap in the history. */
 export const UNWATCHED_MS = 60_000;
 
@@ -64,6 +69,9 @@ export interface Poll {
   readonly topics: ReadonlyMap<string, Topic>;
   readonly partitions: readonly Partition[];
   readonly groups: readonly Group[];
+  /** Whether a coordinator is offline or did not respond. */
+  readonly mayLackGroups: boolean;
+  readonly exports: readonly Export[];
   /** The findings of `flotilla doctor`. Undefined if no broker provides them. */
   readonly findings: readonly Finding[] | undefined;
 }
@@ -86,7 +94,12 @@ export async function pollCluster(client: KafkaClient): Promise<Poll> {
           : undefined,
       ]);
       const state = (groups ?? status) === undefined ? 'silent' : 'up';
-      return { groups, broker: { id, state, address: `${host}:${port}`, rack, status, findings } satisfies Broker };
+      const lake = status && (await exportsOf(client, id).catch(() => undefined));
+      return {
+        groups,
+        lake,
+        broker: { id, state, address: `${host}:${port}`, rack, status, findings } satisfies Broker,
+      };
     }),
   );
   const brokers = new Map<number | undefined, Broker>(answers.map(({ broker }) => [broker.id, broker]));
@@ -101,6 +114,8 @@ export async function pollCluster(client: KafkaClient): Promise<Poll> {
     .flatMap((topic) => (topic.isInternal ? [] : topic.partitions))
     .filter(({ leader }) => brokers.get(leader)?.state === 'up');
   for (const [i, end] of (await listOffsets(client, led, 'latest')).entries()) led[i]!.end = end ?? undefined;
+  // A user who may not see the offsets topic has only the other partitions to go by.
+  const coordinating = topics.find(({ name }) => name === CONSUMER_OFFSETS_TOPIC)?.partitions ?? partitions;
   return {
     atMs: client.clock.wallMs(),
     findings: await findingsOf(client, [...brokers.values()]),
@@ -109,6 +124,10 @@ export async function pollCluster(client: KafkaClient): Promise<Poll> {
     brokers: [...brokers.values()].sort((a, b) => a.id - b.id),
     topics: new Map(topics.filter(({ isInternal }) => !isInternal).map((topic) => [topic.name, topic])),
     partitions,
+    mayLackGroups:
+      answers.some(({ groups }) => groups === undefined) ||
+      coordinating.some(({ leader }) => brokers.get(leader)?.state !== 'up'),
+    exports: answers.flatMap(({ lake }) => lake?.exports ?? []),
     groups: [...new Map(answers.flatMap(({ groups = [] }) => groups).map((group) => [group.name, group])).values()],
   };
 }

@@ -5,7 +5,7 @@ export interface Curve {
   readonly values: readonly (number | null)[];
 }
 
-/** Gaps up to this length are filled, so that a late poll does not show. */
+/** By default, gaps up to this length are filled, so that a late poll does not show. */
 const BRIDGED_STEPS = 5;
 const CURVE_STEPS_MIN = 24;
 const SPARK_POINTS = 24;
@@ -13,12 +13,14 @@ const SPARK_POINTS = 24;
 /** A measurement over time in a fixed amount of memory. Values that fall into the same step are averaged. */
 export class Series {
   readonly #stepMs: number;
+  readonly #bridgedSteps: number;
   readonly #ring: Float32Array;
   #first = 0;
   #last = Number.NEGATIVE_INFINITY;
   #countInLast = 0;
 
-  constructor(stepMs: number, spanMs: number) {
+  constructor(stepMs: number, spanMs: number, bridgedSteps = BRIDGED_STEPS) {
+    this.#bridgedSteps = bridgedSteps;
     this.#stepMs = stepMs;
     this.#ring = new Float32Array(Math.ceil(spanMs / stepMs));
   }
@@ -32,7 +34,7 @@ export class Series {
       // A clock that was set back begins a new history.
       this.#first = distance < 0 || distance >= ring.length ? step : Math.max(this.#first, step - ring.length + 1);
       for (let missed = Math.max(this.#first, this.#last + 1); missed < step; missed++) {
-        ring[missed % ring.length] = distance <= BRIDGED_STEPS ? value : Number.NaN;
+        ring[missed % ring.length] = distance <= this.#bridgedSteps ? value : Number.NaN;
       }
       ring[step % ring.length] = value;
       [this.#last, this.#countInLast] = [step, 1];

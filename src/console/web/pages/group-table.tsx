@@ -16,7 +16,7 @@ const COLUMNS: readonly (Column<GroupRow> & { isDetail?: true })[] = [
     sortBy: ({ behindMs = 0 }) => behindMs,
   },
   {
-    title: 'Records',
+    title: 'Offset lag',
     class: 'r m',
     width: 88,
     cell: ({ lag }) => short(lag),
@@ -103,6 +103,8 @@ export function Outlook({ outlook, level }: GroupRow) {
         behind: 'Behind',
         checking: 'Checking its progress',
         'keeps-up': 'Keeping up',
+        'no-coordinator': 'No coordinator',
+        'no-leader': 'A partition is offline',
         'no-offsets': 'No committed offsets',
       }[outlook.kind];
   }

@@ -11,6 +11,7 @@ const FACTS = [
   [['checking', 'behind', 'falls-behind'], 'is behind', 'are behind'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
   [['no-members'], 'has no members', 'have no members'],
+  [['no-coordinator', 'no-leader'], 'has an unknown lag', 'have an unknown lag'],
   [['stuck'], 'is stuck', 'are stuck'],
 ] as const;
 

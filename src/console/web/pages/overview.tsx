@@ -20,7 +20,7 @@ export function Overview({ data }: PageProps<'overview'>) {
   const writes = outage
     ? 'The cluster is unreachable.'
     : data.stopsWrites
-      ? 'Some writes are failing.'
+      ? `${data.stopsAllWrites ? 'All' : 'Some'} writes are failing.`
       : 'Writes are safe.';
   const needs = counts.problems ? (
     <em>{needYou(counts.problems)}.</em>
@@ -63,13 +63,17 @@ export function Overview({ data }: PageProps<'overview'>) {
             </Section>
           )}
           <Section title="Consumer lag" aside={<a href="/groups">All groups</a>}>
-            {groups.length === 0 ? <p class="note">No consumers yet.</p> : <GroupTable groups={groups} isBrief />}
+            {groups.length === 0 ? (
+              <p class="note">{data.mayLackGroups ? 'No group can be listed.' : 'No consumers yet.'}</p>
+            ) : (
+              <GroupTable groups={groups} isBrief />
+            )}
             {data.otherGroups > 0 && (
               <p class="note below">{counted(data.otherGroups, 'other is', 'others are')} no further behind.</p>
             )}
           </Section>
           <Section title="Recent events" class="after">
-            {events.length === 0 && <p class="note">Nothing has changed while the console was open.</p>}
+            {events.length === 0 && <p class="note">Nothing has changed since the console connected.</p>}
             <ol class="log">
               {events.map(({ atMs, text }) => (
                 <li key={atMs + text}>

@@ -39,7 +39,7 @@ export function Problems({ data: { problems, solved, atMs, hasDoctor } }: PagePr
           ),
       )}
       {solved.length > 0 && (
-        <Section title="Solved" aside="while the console was open">
+        <Section title="Solved" aside="since the console connected">
           <Table
             rows={solved}
             keyOf={(_, index) => index}
