@@ -20,6 +20,11 @@ export function counted(count: number, noun: string, plural = `${noun}s`): strin
   return `${short(count)} ${count === 1 ? noun : plural}`;
 }
 
+/** `12 records`, or `up to 12 records` for a count of offsets. */
+export function recordsText({ records, isExact }: { readonly records: number; readonly isExact: boolean }): string {
+  return `${isExact || records === 0 ? '' : 'up to '}${counted(records, 'record')}`;
+}
+
 export function rate(recordsPerSecond: number): string {
   return `${short(recordsPerSecond)} records/s`;
 }

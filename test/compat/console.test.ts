@@ -1,20 +1,28 @@
 /** The console's server on a real broker. Its pages are tested in a browser by `npm run verify -- console`. */
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { recordFromJson } from '../../src/cli/record-json.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/group-positions.ts';
 import type { KafkaClient } from '../../src/client/kafka-client.ts';
+import { requireOffsets } from '../../src/client/list-offsets.ts';
+import { type OutgoingRecord, Producer } from '../../src/client/producer.ts';
+import { readPartitions } from '../../src/client/read-partitions.ts';
 import { RequestError } from '../../src/client/request-error.ts';
+import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ACTIONS } from '../../src/console/actions/actions.ts';
 import { STREAMS } from '../../src/console/actions/streams.ts';
 import { createApp } from '../../src/console/server/create-app.ts';
 import { SESSION_MS, Sessions } from '../../src/console/server/sessions.ts';
 import { VIEWS } from '../../src/console/views/views.ts';
-import { POLL_MS } from '../../src/console/watch/poll.ts';
+import { BACKGROUND_POLL_MS, POLL_MS } from '../../src/console/watch/poll.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
 import type { Timers } from '../../src/std/environment.ts';
+import { beginTransaction } from '../support/begin-transaction.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
+
+const WAIT = { timeout: 60_000, interval: 10 };
 
 let cluster: InspectedCluster;
 let client: KafkaClient;
@@ -57,16 +65,39 @@ function openConsole({ isReadOnly = false, needsLogin = false } = {}) {
     log: (entry) => logged.push(entry),
   });
   const get = async (path: string, headers = {}) => app.request(path, { headers: { host: 'localhost', ...headers } });
+  const post = async (name: string, input: object, headers = {}) =>
+    app.request(`/api/${name}`, {
+      method: 'POST',
+      body: JSON.stringify(input),
+      headers: { host: 'localhost', 'content-type': 'application/json', ...headers },
+    });
+  async function items(name: string, input: object) {
+    const lines = (await (await post(`stream/${name}`, input)).text()).trim().split('\n');
+    return lines.map((line) => {
+      const { item, error } = JSON.parse(line);
+      if (error !== undefined) throw new Error(error);
+      return item;
+    });
+  }
   return {
     sessions,
     logged,
     get,
-    post: async (name: string, input: object, headers = {}) =>
-      app.request(`/api/${name}`, {
-        method: 'POST',
-        body: JSON.stringify(input),
-        headers: { host: 'localhost', 'content-type': 'application/json', ...headers },
-      }),
+    post,
+    due,
+    items,
+    async call<Name extends keyof typeof ACTIONS>(name: Name, input: object) {
+      const response = await post(name, input);
+      if (!response.ok) throw new Error(await response.text());
+      return (await response.json()) as Awaited<ReturnType<(typeof ACTIONS)[Name]['run']>>;
+    },
+    async exported(input: object) {
+      const file = (await items('export', { ...ALL, ...input })).map(({ lines }) => lines).join('');
+      return file
+        .trim()
+        .split('\n')
+        .map((line) => recordFromJson(Buffer.from(line), 0));
+    },
     frame: async (path: string) => JSON.parse(/>(.*?)<\/script/s.exec(await (await get(path)).text())![1]!),
     pass(ms: number): void {
       for (const [callback, delayMs] of [...due]) if (delayMs <= ms && due.delete(callback)) callback();
@@ -120,6 +151,9 @@ it('names the invalid field, and rejects every change when read-only', async () 
     'deleteTopic',
     'changeSetting',
     'writeRecord',
+    'resendRecord',
+    'emptyTopic',
+    'abortTransaction',
     'applyReset',
     'deleteGroup',
     'place',
@@ -151,12 +185,137 @@ it('requires a login, isolates users, and ends streams with their session', asyn
   expect((await post('names', {}, { cookie: second })).status).toBe(401);
 });
 
-it('stops polling when no page is open', async () => {
-  const { frame, pass, sessions } = openConsole();
-  await frame('/');
+it('polls from its start, slowly while no page is open, and not after it is closed', async () => {
+  const { pass, sessions, due } = openConsole();
   const { watch } = sessions.find()!.access;
+  await vi.waitUntil(() => watch.picture, WAIT);
   const seen = vi.spyOn(watch.journal, 'see');
   pass(POLL_MS);
   await watch.refresh();
   expect(seen).toHaveBeenCalledOnce();
+  pass(POLL_MS);
+  pass(BACKGROUND_POLL_MS);
+  await watch.refresh();
+  expect(seen).toHaveBeenCalledTimes(3);
+  const last = watch.refresh();
+  sessions.close();
+  await last;
+  expect(due.size).toBe(0);
+});
+
+async function fill(topic: string, records: readonly Omit<OutgoingRecord, 'timestamp'>[], partitions = 1) {
+  await createTopic(client, topic, { partitions });
+  await (await Producer.open(client, topic)).send(records.map((each) => ({ ...each, timestamp: Date.now() - 60_000 })));
+}
+
+/** In hex, which compares quickly. */
+function contentOf({ key, value, headers = [] }: Omit<OutgoingRecord, 'timestamp'>) {
+  const hex = (bytes?: Uint8Array | null) => (bytes ? Buffer.from(bytes).toString('hex') : null);
+  return [hex(key), hex(value), headers.map((header) => [header.key, hex(header.value)])];
+}
+
+async function stored(topic: string, partition = 0) {
+  const records = [];
+  const [to] = await requireOffsets(client, [{ topic, partition }], 'latest');
+  for await (const piece of readPartitions(client, [{ topic, partition, from: 0, to }])) records.push(...piece.records);
+  return records.map(contentOf);
+}
+
+const ALL = { text: '', from: 'oldest', at: 0, limit: 100, withUncommitted: false };
+const ODD_RECORDS = [
+  {
+    key: Buffer.of(0, 255),
+    value: Buffer.alloc(900_000, 254),
+    headers: [
+      { key: 'a', value: Buffer.of(200) },
+      { key: 'a', value: null },
+    ],
+  },
+  { key: Buffer.of(), value: null },
+  { value: Buffer.from('{"id": 9223372036854775807}') },
+  { value: Buffer.from('two\r\nlines') },
+];
+
+it('exports every match byte for byte, and fails if a record is missing', async () => {
+  const { items, exported } = openConsole();
+  const [topic, records] = ['exported', [...ODD_RECORDS, ...new Array(1500).fill({ value: Buffer.from('x') })]];
+  await fill(topic, records);
+  expect((await exported({ topic })).map(contentOf)).toEqual(records.map(contentOf));
+  expect(await exported({ topic, field: 'id > 1' })).toHaveLength(1);
+  expect(await exported({ topic, key: '0x00ff' })).toHaveLength(1);
+  const part = (from: number, to: number) => items('export', { ...ALL, topic, only: [{ partition: 0, from, to }] });
+  await deleteRecords(client, [{ topic, partition: 0, offset: 2 }]);
+  expect((await part(2, 5)).at(-1)).toMatchObject({ records: 3, isComplete: true });
+  await expect(part(0, 5)).rejects.toThrow('Offsets 0 to 1 of exported-0 were deleted');
+  await expect(part(1500, 1505)).rejects.toThrow('could be read only up to offset 1504');
+});
+
+it('sends exact copies to another topic, and writes a tombstone with headers to a partition', async () => {
+  const { call } = openConsole();
+  const topic = 'retried';
+  await fill('dead', ODD_RECORDS);
+  await fill(topic, [], 3);
+  const resend = (offset: number, partition: number) =>
+    call('resendRecord', { source: { topic: 'dead', partition: 0, offset }, topic, partition });
+  for (const offset of ODD_RECORDS.keys()) await resend(offset, 2);
+  expect(await stored(topic, 2)).toEqual(ODD_RECORDS.map(contentOf));
+  await expect(resend(1, 3)).rejects.toThrow('has no partition 3, only 0 to 2');
+  await call('writeRecord', { topic, partition: 1, key: 'k', value: null, headers: [{ name: 'h', value: 'ö' }] });
+  expect(await stored(topic, 1)).toEqual([['6b', null, [['h', 'c3b6']]]]);
+  await expect(call('writeRecord', { topic, key: '', value: null })).rejects.toThrow('key: A tombstone needs');
+});
+
+it('empties a topic only up to its dry run, and spares a new topic of the same name', async () => {
+  const { call, sessions, logged } = openConsole();
+  const topic = 'emptied';
+  const records = [0, 0, 1].map((partition) => ({ partition, key: Buffer.from('k'), value: Buffer.from('old') }));
+  await fill(topic, records, 2);
+  await commitOffsets(client, 'slow', [{ topic, partition: 0, offset: 1 }]);
+  await sessions.find()!.access.watch.refresh();
+  const plan = { topic, ...(await call('planEmpty', { topic })) };
+  expect(plan).toMatchObject({ count: { records: 3, isExact: true }, unreadBy: ['slow'], hasOpenTransaction: false });
+  await call('writeRecord', { topic, partition: 0, key: '', value: 'n' });
+  const spans = [plan.spans[0], { partition: 1, from: 0, to: 9 }];
+  await expect(call('emptyTopic', { ...plan, spans })).rejects.toThrow('Try again for partition 1');
+  expect(logged.at(-1)).toMatchObject({ change: expect.stringContaining('Only 1 of 2 partitions') });
+  await call('emptyTopic', plan);
+  expect([await stored(topic, 0), await stored(topic, 1)]).toEqual([[[null, '6e', []]], []]);
+
+  await call('deleteTopic', { topic, ifUnused: false });
+  await fill(topic, records, 2);
+  await expect(call('emptyTopic', plan)).rejects.toThrow('replaced since the dry run');
+  expect(await stored(topic)).toHaveLength(2);
+});
+
+it('tells the outcome of transactions before and after an open one, and counts no markers', async () => {
+  const { call, items, exported, frame, sessions } = openConsole();
+  const topic = 'ledger';
+  await fill(topic, []);
+  const outcomes = ['committed', 'aborted', 'open', 'aborted', 'committed'];
+  let end = 0;
+  for (const [i, outcome] of outcomes.entries()) {
+    // Large enough that each marker needs another Fetch.
+    const messages = [{ key: `${i}`, value: 'x'.repeat(300_000) }];
+    const id = outcome === 'open' ? 'hung' : 'working';
+    const transaction = await beginTransaction(cluster.bootstrap[0]!, id, { topic, messages });
+    if (outcome !== 'open') await (outcome === 'aborted' ? transaction.abort() : transaction.commit());
+    end += outcome === 'open' ? 1 : 2;
+    await expect.poll(() => requireOffsets(client, [{ topic, partition: 0 }], 'latest'), WAIT).toEqual([end]);
+  }
+  const records = (await items('search', { ...ALL, topic })).flatMap(({ rows }) => rows);
+  expect(await call('outcomes', { topic, records })).toEqual(outcomes);
+  for (const text of ['', 'absent']) expect((await items('search', { ...ALL, topic, text })).at(-1).searched).toBe(5);
+  expect(await call('recordCount', { topic })).toEqual({ records: 5, isExact: true });
+  expect(await call('planEmpty', { topic })).toMatchObject({ count: { records: 5 }, hasOpenTransaction: true });
+  expect((await call('planSetting', { topic, name: 'retention.ms', value: '1' })).loss?.records).toBe(5);
+  expect((await exported({ topic })).map(({ key }) => `${key}`)).toEqual(['0', '4']);
+  expect(await exported({ topic, withUncommitted: true })).toHaveLength(5);
+
+  await sessions.find()!.access.watch.refresh();
+  const [{ name: id, startedMs }] = (await frame('/transactions')).data.transactions;
+  expect(await call('transactionStarts', { id })).toMatchObject([{ topic, partition: 0, start: 4 }]);
+  await expect(call('abortTransaction', { id, startedMs: startedMs - 1 })).rejects.toThrow('has already ended');
+  await call('abortTransaction', { id, startedMs });
+  await deleteRecords(client, [{ topic, partition: 0, offset: 1 }]);
+  expect(await call('outcomes', { topic, records })).toEqual(outcomes.with(0, 'unknown').with(2, 'aborted'));
 });

@@ -25,7 +25,17 @@ export function change<Input>(
   return { input, isChange: true, run };
 }
 
+/** A failure that has changed the cluster nevertheless, so it is logged too. */
+export class PartialChange extends Error {}
+
 export const NAME = v.pipe(v.string(), v.nonEmpty('A name is required'), v.maxBytes(32_767));
 const WHOLE = 'Enter a whole number, 0 or more';
 export const OFFSET = v.pipe(v.number(WHOLE), v.safeInteger(WHOLE), v.minValue(0, WHOLE));
 export const INDEX = v.pipe(OFFSET, v.maxValue(2 ** 31 - 1));
+export const SPANS = v.pipe(
+  v.array(v.object({ partition: INDEX, from: OFFSET, to: OFFSET })),
+  v.check(
+    (spans) => new Set(spans.map(({ partition }) => partition)).size === spans.length,
+    'Name each partition once',
+  ),
+);

@@ -1,10 +1,12 @@
 import * as v from 'valibot';
 import { question } from './action.ts';
 import { BROKER_ACTIONS } from './broker-actions.ts';
+import { EMPTY_ACTIONS } from './empty-actions.ts';
 import { GROUP_ACTIONS } from './group-actions.ts';
 import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
+import { TRANSACTION_ACTIONS } from './transaction-actions.ts';
 
 /** Calls with a single response, unlike STREAMS. */
 export const ACTIONS = {
@@ -14,8 +16,10 @@ export const ACTIONS = {
     brokers: picture?.look.brokers.map(({ id }) => id) ?? [],
   })),
   ...BROKER_ACTIONS,
+  ...EMPTY_ACTIONS,
   ...GROUP_ACTIONS,
   ...LAKE_ACTIONS,
   ...RECORD_ACTIONS,
   ...TOPIC_ACTIONS,
+  ...TRANSACTION_ACTIONS,
 };

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { Producer } from '../../client/producer.ts';
+import { type OutgoingRecord, Producer } from '../../client/producer.ts';
 import { readPartitions } from '../../client/read-partitions.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
@@ -12,10 +12,19 @@ import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 import { STREAMS } from './streams.ts';
 
 const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
+const DESTINATION = { topic: NAME, partition: v.optional(INDEX) };
+const NEW_RECORD = v.object({
+  ...DESTINATION,
+  key: v.string(),
+  value: v.nullable(v.string()),
+  headers: v.optional(v.array(v.object({ name: NAME, value: v.string() }))),
+});
 const FIRST_BYTES = 24_000;
 /** The rest of a larger value is available only as a download. */
 const SHOWN_BYTES_MAX = 4_000_000;
 const KEY_BYTES = 2000;
+/** In hex, it still fits into a search. */
+const KEY_FILTER_BYTES = 499;
 const HEADERS_MAX = 100;
 
 export const RECORD_ACTIONS = {
@@ -23,6 +32,7 @@ export const RECORD_ACTIONS = {
     const { key, value, headers } = await readRecord(input, context);
     return {
       key: excerptOf(key, KEY_BYTES),
+      keyFilter: keyFilterOf(key),
       value: excerptOf(value, input.isWhole ? SHOWN_BYTES_MAX : FIRST_BYTES),
       headers: headers
         .slice(0, HEADERS_MAX)
@@ -66,19 +76,41 @@ export const RECORD_ACTIONS = {
     return { today: { ...today, values: today.values.with(-1, last) }, yesterday };
   }),
 
-  writeRecord: change(
-    v.object({ topic: NAME, key: v.string(), value: v.string() }),
-    async ({ topic, key, value }, { client }) => {
-      const record = {
-        key: key === '' ? null : Buffer.from(key),
-        value: Buffer.from(value),
-        timestamp: client.clock.wallMs(),
-      };
-      const [written] = await (await Producer.open(client, topic)).send([record]);
-      return `Written to \`${topic}\`, partition ${written!.partition}, offset ${whole(written!.offset)}`;
-    },
+  destinations: question(v.object({}), (_, { watch: { picture } }) =>
+    [...(picture?.look.topics.values() ?? [])].map(({ name, partitions }) => ({ name, partitions: partitions.length })),
   ),
+
+  /** An empty key means no key, and a null value is a tombstone. */
+  writeRecord: change(NEW_RECORD, async ({ topic, partition, key, value, headers = [] }, context) => {
+    if (value === null && key === '') throw new Error('key: A tombstone needs the key that it deletes');
+    const record = {
+      partition,
+      key: key === '' ? null : Buffer.from(key),
+      value: value === null ? null : Buffer.from(value),
+      headers: headers.map((header) => ({ key: header.name, value: Buffer.from(header.value) })),
+    };
+    return `${value === null ? 'Tombstone written' : 'Written'} to ${await write(topic, record, context)}`;
+  }),
+
+  resendRecord: change(v.object({ source: PLACE, ...DESTINATION }), async ({ source, topic, partition }, context) => {
+    const { key, value, headers } = await readRecord(source, context);
+    const place = await write(topic, { key, value, headers, partition }, context);
+    return `Offset ${whole(source.offset)} of \`${nameOf(source)}\` sent to ${place}`;
+  }),
 };
+
+/** Describes where the record is stored. A copy also gets the current time, or retention could delete it unread. */
+async function write(topic: string, record: Omit<OutgoingRecord, 'timestamp'>, { client }: Context): Promise<string> {
+  const [written] = await (await Producer.open(client, topic)).send([{ ...record, timestamp: client.clock.wallMs() }]);
+  return `\`${topic}\`, partition ${written!.partition}, offset ${whole(written!.offset)}`;
+}
+
+/** The text that selects this key in a search. */
+function keyFilterOf(key: Uint8Array | null): string | undefined {
+  const excerpt = excerptOf(key, KEY_FILTER_BYTES);
+  if (excerpt === null || excerpt.isCut) return undefined;
+  return excerpt.isText && /^.+$/.test(excerpt.text) ? excerpt.text : `0x${Buffer.from(key!).toString('hex')}`;
+}
 
 async function readRecord(
   { topic, partition, offset }: v.InferOutput<typeof PLACE>,

@@ -4,22 +4,35 @@ import { readPartitions } from '../../client/read-partitions.ts';
 import { partitionsOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Context } from '../context.ts';
 import { listed } from '../format.ts';
+import { exportRecords } from '../records/export-records.ts';
 import { followRecords } from '../records/follow-records.ts';
 import { RecordFilter } from '../records/record-filter.ts';
 import { type SearchReport, type Span, searchRecords } from '../records/search-records.ts';
 import { frames } from '../views/frame.ts';
-import { INDEX, NAME, OFFSET, question } from './action.ts';
+import { INDEX, NAME, OFFSET, question, SPANS } from './action.ts';
 
-const SELECTION = v.object({ topic: NAME, partition: v.optional(INDEX), text: v.pipe(v.string(), v.maxLength(1000)) });
-const SEARCH = v.object({
+const TEXT = v.pipe(v.string(), v.maxLength(1000, 'Enter at most 1,000 characters'));
+const SELECTION = v.object({
+  topic: NAME,
+  partition: v.optional(INDEX),
+  text: TEXT,
+  key: v.optional(TEXT),
+  field: v.optional(TEXT),
+});
+const SCOPE = v.object({
   ...SELECTION.entries,
   from: v.picklist(['newest', 'oldest', 'time', 'offset']),
   /** The time or the offset. */
   at: OFFSET,
+});
+const SEARCH = v.object({
+  ...SCOPE.entries,
   limit: v.pipe(INDEX, v.maxValue(1000)),
   /** From an earlier report, to resume the search. */
-  rest: v.optional(v.array(v.object({ partition: INDEX, from: OFFSET, to: OFFSET }))),
+  rest: v.optional(SPANS),
 });
+/** `only` replaces the ranges that the search covers. */
+const EXPORT = v.object({ ...SCOPE.entries, only: v.optional(SPANS), withUncommitted: v.boolean() });
 /** `next` comes from an earlier report, to resume from there. */
 const LIVE = v.object({ ...SELECTION.entries, next: v.optional(v.record(v.string(), OFFSET)) });
 
@@ -35,11 +48,12 @@ export const STREAMS = {
       yield {
         rows: [],
         rest: spans,
+        searched: 0,
         reachedMs: undefined,
         problems: [`Not searched (no leader responded): partition ${listed(unheard, 10)}`],
       };
     }
-    const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text), limit };
+    const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text, input), limit };
     yield* searchRecords(search, (windows) =>
       readPartitions(
         client,
@@ -47,6 +61,12 @@ export const STREAMS = {
         { signal, mayMatch: search.filter.mayMatch },
       ),
     );
+  }),
+
+  export: question(EXPORT, async function* (input, context) {
+    const { spans, unheard } = input.only ? { spans: input.only, unheard: [] } : await spansOf(input, context);
+    if (unheard.length > 0) throw new Error(`No leader responded for partition ${listed(unheard, 10)}`);
+    yield* exportRecords({ ...input, spans, filter: new RecordFilter(input.text, input) }, context);
   }),
 
   live: question(LIVE, async function* (input, context) {
@@ -57,7 +77,7 @@ export const STREAMS = {
     yield* followRecords(readPartitions(client, ranges, { signal }), {
       ...context,
       ranges,
-      filter: new RecordFilter(input.text),
+      filter: new RecordFilter(input.text, input),
     });
   }),
 };
@@ -70,7 +90,7 @@ function selected(
 }
 
 async function spansOf(
-  input: v.InferOutput<typeof SEARCH>,
+  input: v.InferOutput<typeof SCOPE>,
   context: Context,
 ): Promise<{ spans: Span[]; unheard: number[] }> {
   const partitions = await selected(input, context);

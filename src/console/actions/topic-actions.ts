@@ -4,6 +4,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { createTopic, deleteTopics } from '../../client/topics.ts';
+import { countRecords } from '../records/count-records.ts';
 import { sum } from '../sum.ts';
 import { change, INDEX, NAME, question } from './action.ts';
 
@@ -30,13 +31,27 @@ export const TOPIC_ACTIONS = {
     return `Topic \`${topic}\` deleted`;
   }),
 
+  recordCount: question(TOPIC, async ({ topic }, context) => {
+    const starts = await offsetsOf(context.client, topic, 'earliest');
+    const ends = await offsetsOf(context.client, topic, 'latest');
+    return countRecords(
+      topic,
+      starts.map((from, partition) => ({ partition, from, to: ends[partition]! })),
+      context,
+    );
+  }),
+
   settings: question(TOPIC, ({ topic }, { client }) => describeConfigs(client, { kind: 'topic', name: topic })),
 
   /**
    * A dry run: validates the value and, for retention.ms, counts the records that would expire. Brokers delete whole
    * segments, which no API exposes, so immediate deletion is certain only for a partition that expires entirely.
    */
-  planSetting: question(SETTING, async ({ topic, name, value }, { client, watch: { picture } }) => {
+  planSetting: question(SETTING, async ({ topic, name, value }, context) => {
+    const {
+      client,
+      watch: { picture },
+    } = context;
     await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }], { validateOnly: true });
     if (name !== 'retention.ms' || value === null) return {};
     const keepsAll = Number(value) < 0 || picture?.storage.retentions.get(topic) === 'compacted';
@@ -47,7 +62,14 @@ export const TOPIC_ACTIONS = {
       offsetsOf(client, topic, 'latest'),
       describeConfigs(client, { kind: 'topic', name: topic }),
     ]);
-    const expired = cuts.map((cut, i) => Math.max(0, cut - starts[i]!));
+    const expired = cuts.map((to, partition) => ({ partition, from: starts[partition]!, to }));
+    const count = (isWhole: boolean) =>
+      countRecords(
+        topic,
+        expired.filter(({ partition, to }) => isWhole === to >= ends[partition]!),
+        context,
+      );
+    const [atOnce, later] = await Promise.all([count(true), count(false)]);
     const config = (wanted: string) => configs.find((each) => each.name === wanted)?.value;
     const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) =>
       positions.some((each) => each.topic === topic && each.next < cuts[each.partition]!),
@@ -55,8 +77,12 @@ export const TOPIC_ACTIONS = {
     return {
       loss: {
         cutMs,
-        records: sum(expired, (count) => count),
-        atOnce: sum(expired.entries(), ([i, count]) => (cuts[i]! >= ends[i]! ? count : 0)),
+        records: atOnce.records + later.records,
+        isExact: atOnce.isExact && later.isExact,
+        atOnce: atOnce.records,
+        share:
+          sum(expired, ({ from, to }) => Math.max(0, to - from)) /
+          (sum(ends.entries(), ([i, end]) => end - starts[i]!) || 1),
         segmentMs: Number(config('segment.ms')),
         isExported: config('iceberg.enable') === 'true',
         unreadBy: unread.map(([group]) => group),

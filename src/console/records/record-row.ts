@@ -1,12 +1,13 @@
 /** Records as text for a browser. JSON is never parsed, so 64-bit numbers and the order of keys stay as written. */
 import { isUtf8 } from 'node:buffer';
-import type { LogRecord } from '../../kafka-protocol/records.ts';
+import type { ReadRecord } from '../../client/fetched-pieces.ts';
 import type { RecordFilter } from './record-filter.ts';
 
 export interface RecordRow {
   readonly partition: number;
   readonly offset: number;
   readonly timeMs: number;
+  readonly isTransactional: true | undefined;
   /** One-line excerpts around the match. */
   readonly key: string | null;
   readonly value: string | null;
@@ -25,13 +26,14 @@ const DUMP_WIDTH = 8;
 
 export function recordRow(
   partition: number,
-  { offset, timestamp, key, value }: LogRecord,
+  { offset, timestamp, key, value, isTransactional }: ReadRecord,
   filter: RecordFilter,
 ): RecordRow {
   return {
     partition,
     offset,
     timeMs: timestamp,
+    isTransactional,
     key: key && lineOf(key, filter),
     value: value && lineOf(value, filter),
   };

@@ -36,7 +36,7 @@ function reader(logs: readonly Slot[][], broken?: number) {
 const spansOf = (logs: readonly Slot[][]): Span[] =>
   logs.map(({ length }, partition) => ({ partition, from: 0, to: length }));
 
-it('returns every match once and in time order, however often it is paused', async () => {
+it('returns every match once and in time order, and counts every record once, however often it is paused', async () => {
   const logs = fc.array(fc.array(fc.constantFrom<Slot>('hit', 'miss', 'gap'), { maxLength: 150, size: 'max' }), {
     maxLength: 4,
   });
@@ -48,14 +48,20 @@ it('returns every match once and in time order, however often it is paused', asy
       fc.integer({ min: 2, max: 5 }),
       async (slots, isBackwards, limit, patience) => {
         const found: RecordRow[] = [];
+        let counted = 0;
         for (let spans = spansOf(slots); spans.length > 0; ) {
+          const before = counted;
           let reports = 0;
-          for await (const { rows, rest } of searchRecords({ spans, isBackwards, filter, limit }, reader(slots))) {
+          for await (const { rows, rest, searched } of searchRecords(
+            { spans, isBackwards, filter, limit },
+            reader(slots),
+          )) {
             found.push(...rows);
-            spans = rest;
+            [spans, counted] = [rest, before + searched];
             if (++reports === patience) break;
           }
         }
+        expect(counted).toBe(slots.flat().filter((slot) => slot !== 'gap').length);
         const times = slots.flatMap((log, partition) =>
           log.flatMap((slot, offset) => (slot === 'hit' ? timeOf(partition, offset) : [])),
         );

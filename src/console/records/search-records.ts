@@ -26,6 +26,8 @@ export interface SearchReport {
   readonly rows: readonly RecordRow[];
   readonly problems: readonly string[];
   readonly rest: Span[];
+  /** The records searched by this call. Offsets are no measure of that, because markers also take one. */
+  readonly searched: number;
   /** The time up to which all partitions are searched. */
   readonly reachedMs: number | undefined;
 }
@@ -58,6 +60,7 @@ export async function* searchRecords(
       rows,
       problems,
       rest: lanes.map(({ rest }) => rest).filter(({ from, to }) => from < to),
+      searched: sum(lanes, ({ searched }) => searched),
       reachedMs: first()?.nextMs,
     };
     if (wanted === 0 || first() === undefined) return;
@@ -84,6 +87,9 @@ class Lane {
   #size = FIRST_WINDOW;
   #window = { from: 0, to: 0, next: 0, bytes: 0 };
   #reachedMs: number | undefined;
+  /** The offsets of the latest window that have records. */
+  #filled: { readonly from: number; to: number }[] = [];
+  #searchedEarlier = 0;
   #hasFailed = false;
 
   constructor(span: Span, search: Search) {
@@ -106,7 +112,14 @@ class Lane {
     return { ...this.#unread, ...(this.#search.isBackwards ? { to: offset + 1 } : { from: offset }) };
   }
 
+  get searched(): number {
+    const { rest } = this;
+    const left = sum(this.#filled, ({ from, to }) => Math.max(0, Math.min(to, rest.to) - Math.max(from, rest.from)));
+    return this.#searchedEarlier + sum(this.#filled, ({ from, to }) => to - from) - left;
+  }
+
   beginWindow(): Span {
+    [this.#searchedEarlier, this.#filled] = [this.searched, []];
     const { partition } = this;
     const size = Math.min(this.#size, this.#unread.to - this.#unread.from);
     const from = this.#search.isBackwards ? this.#unread.to - size : this.#unread.from;
@@ -121,6 +134,8 @@ class Lane {
     );
     if (times.length > 0 && !isBackwards) this.#reachedMs = Math.max(...times);
     else if (times.length > 0 && this.#window.bytes === 0) this.#reachedMs = Math.min(...times);
+    for (const { from, to } of passed?.ranges ?? []) this.#fill(from, to);
+    for (const { offset } of records) this.#fill(offset, offset + 1);
     this.#window.next = next;
     this.#window.bytes += (passed?.bytes ?? 0) + sum(records, ({ value }) => RECORD_BYTES + (value?.length ?? 0));
     // Keep one match beyond the limit, to mark where the search resumes.
@@ -137,5 +152,11 @@ class Lane {
     if (this.#hasFailed) this.matches = [];
     else this.#unread = { ...this.#unread, ...(this.#search.isBackwards ? { to: from } : { from: to }) };
     this.#size = Math.ceil((to - from) * Math.min(GROWTH, shareBytes / bytes));
+  }
+
+  #fill(from: number, to: number): void {
+    const last = this.#filled.at(-1);
+    if (last?.to === from) last.to = to;
+    else this.#filled.push({ from, to });
   }
 }

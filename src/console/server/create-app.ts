@@ -18,7 +18,7 @@ import { getMimeType } from 'hono/utils/mime';
 import * as v from 'valibot';
 import type { Timers } from '../../std/environment.ts';
 import { Secret } from '../../std/secret.ts';
-import { type Action, NAME } from '../actions/action.ts';
+import { type Action, NAME, PartialChange } from '../actions/action.ts';
 import { ACTIONS } from '../actions/actions.ts';
 import { STREAMS } from '../actions/streams.ts';
 import type { Context, Settings } from '../context.ts';
@@ -125,7 +125,10 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
 
   app.post('/api/:name', async (c) => {
     const { session, action, input } = await admit<unknown>(c, ACTIONS);
-    const answer = await within(c, session, async (context) => action.run(input, context));
+    const answer = await within(c, session, async (context) => action.run(input, context)).catch((error) => {
+      if (error instanceof PartialChange) log({ user: session.access.user, change: error.message });
+      throw error;
+    });
     if (action.isChange) {
       const { user, client, watch } = session.access;
       log({ user, change: `${answer}` });

@@ -9,6 +9,7 @@ import { overviewView } from './overview-view.ts';
 import { problemsView } from './problems-view.ts';
 import { topicView } from './topic-view.ts';
 import { topicsView } from './topics-view.ts';
+import { transactionsView } from './transactions-view.ts';
 import type { View } from './view.ts';
 
 /** Keyed by page name. */
@@ -20,6 +21,7 @@ export const VIEWS = {
   messages: { data: messagesView },
   groups: { data: groupsView },
   group: { data: groupView },
+  transactions: { data: transactionsView },
   brokers: { data: brokersView },
   cluster: { data: clusterView, everyMs: 1000 },
   lake: { data: lakeView },

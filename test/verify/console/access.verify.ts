@@ -1,6 +1,8 @@
 /** The Access page on a secure cluster. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { Producer } from '../../../src/client/producer.ts';
+import { createTopic } from '../../../src/client/topics.ts';
 import { alterClientQuotasApi } from '../../../src/kafka-protocol/messages/alter-client-quotas.ts';
 import { lookOver } from './look-over.ts';
 import { Stage, sees } from './stage.ts';
@@ -57,6 +59,32 @@ it('hides access, Raft and lake data from a user without DESCRIBE on the cluster
   await sees(page, 'No broker reports its elections');
   await page.keyboard.type('gl');
   await sees(page, /Lake and tiering\s+Shown only to users/);
+});
+
+it('applies ACLs to exporting, resending, emptying and transactions', async () => {
+  for (const topic of ['locked', 'public']) {
+    await createTopic(stage.client, topic, { partitions: 1 });
+    await (await Producer.open(stage.client, topic)).send([{ value: Buffer.from('a'), timestamp: Date.now() }]);
+  }
+  await allow('--user alice --deny --operation read,write,delete --topic locked');
+  await allow('--user alice --deny --operation all --transactional-id locked');
+  const { request } = await openAs('alice');
+  const post = async (name: string, data: object) => (await request.post(`/api/${name}`, { data })).text();
+  const first = (topic: string) => ({ topic, partition: 0, offset: 0 });
+  const topic = 'locked';
+  const plan = JSON.parse(await post('planEmpty', { topic }));
+  expect(plan.count).toEqual({ records: 1, isExact: false });
+  expect(await post('resendRecord', { source: first('public'), topic: 'public' })).toContain('sent to');
+  for (const [name, input] of [
+    ['stream/export', { topic, text: '', from: 'oldest', at: 0, withUncommitted: true }],
+    ['outcomes', { topic, records: [first(topic)] }],
+    ['resendRecord', { source: first(topic), topic: 'public' }],
+    ['resendRecord', { source: first('public'), topic }],
+    ['emptyTopic', { topic, ...plan }],
+    ['transactionStarts', { id: 'locked' }],
+    ['abortTransaction', { id: 'locked', startedMs: 0 }],
+  ])
+    expect(await post(name, input), name).toContain('you do not have permission');
 });
 
 it('suggests --command-config when a command has no credentials', async () => {

@@ -70,3 +70,14 @@ it('shows hundreds of exports', async () => {
   await sees(page, /21\d topics are exported/);
   await lookOver(page, 'lake-many');
 });
+
+it('warns of unexported records before it empties an exported and tiered topic', async () => {
+  await create('clicks', { 'iceberg.enable': true, 'iceberg.pause': true, 'remote.storage.enable': true });
+  await write('clicks', 'a', 'b', 'c');
+  const page = await stage.open('/topic?name=clicks');
+  await page.getByRole('button', { name: 'Empty…' }).click();
+  await sees(page, /will lack up to 3 records.*in tiered storage.*table keeps its rows.*topics trim clicks/s);
+  await lookOver(page, 'records-empty');
+  await page.keyboard.type('clicks\n');
+  await sees(page, /No records\..*Topic clicks emptied/s);
+});

@@ -44,6 +44,8 @@ const EXPECTED: Record<PageName, Expected> = {
     normal: 'Stuck on partition 3',
     huge: ODD_GROUP,
   },
+  // Open transactions are in records.verify.ts.
+  transactions: { empty: 'No open transaction', normal: 'No open transaction', huge: 'No open transaction' },
   brokers: { empty: '3 of 3 up', normal: 'Yes, without an outage', huge: '3 of 3 up' },
   cluster: {
     empty: 'There are no partitions yet',

@@ -92,7 +92,7 @@ describe('an open cluster', () => {
   it('resumes a search, reports "no record" only at the end, and misses nothing while live view is paused', async () => {
     const producer = await topicOfOrders('searched', 150);
     const page = await stage.open('/messages?topic=searched');
-    await sees(page, /Searched back to .*: 100 of 150 records/);
+    await sees(page, /Searched back to .*: 100 of up to 150 records/);
     await press(page, 'Show more');
     await sees(page, /Searched all 150 records.*\s150 shown/);
     await page.keyboard.type('/sku-777\n');

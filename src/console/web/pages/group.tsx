@@ -1,4 +1,15 @@
-import { counted, DAY_MS, duration, HOUR_MS, listed, MINUTE_MS, rate, short, whole } from '../../format.ts';
+import {
+  counted,
+  DAY_MS,
+  duration,
+  HOUR_MS,
+  listed,
+  MINUTE_MS,
+  rate,
+  recordsText,
+  short,
+  whole,
+} from '../../format.ts';
 import { recordLink, topicLink } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call } from '../api.ts';
@@ -28,7 +39,7 @@ export function Group({ data, query }: PageProps<'group'>) {
       <Effects
         of={{
           'Offsets deleted for': listed(data.topics) || 'no topic',
-          'Unread records': short(lag),
+          Unread: recordsText({ records: lag, isExact: false }),
           'A new consumer starts at': 'its auto.offset.reset',
         }}
       />
@@ -43,7 +54,7 @@ export function Group({ data, query }: PageProps<'group'>) {
           <b key="outlook" class={`${level}-t`}>
             <Outlook {...data} />
           </b>,
-          `${counted(lag, 'record')} behind`,
+          `${counted(lag, 'offset')} behind`,
           members === 0 ? 'resumes when its application starts' : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
         ]}

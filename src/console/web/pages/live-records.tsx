@@ -5,6 +5,7 @@ import { type InputOf, stream } from '../api.ts';
 import { Refusal } from '../parts/form.tsx';
 import { Mark } from '../parts/marks.tsx';
 import { isHidden } from '../shell/navigation.ts';
+import { ExportButton } from './export-button.tsx';
 import { RecordList, type Stops } from './record-list.tsx';
 
 const KEPT = 500;
@@ -51,7 +52,7 @@ export function LiveRecords({ selection, stops }: { selection: InputOf<'live'>; 
         <span>
           <Mark level="fine" />
           <b>{isOn ? (report ? 'Live.' : 'Connecting.') : 'Stopped.'}</b>{' '}
-          {selection.text && `${counted(matched, 'match', 'matches')} among `}
+          {(selection.text || selection.key || selection.field) && `${counted(matched, 'match', 'matches')} among `}
           {counted(seen, 'new record')}
           {matched > KEPT && `, showing the newest ${KEPT}`}
         </span>
@@ -60,6 +61,7 @@ export function LiveRecords({ selection, stops }: { selection: InputOf<'live'>; 
         <button type="button" class="l" aria-keyshortcuts="Space" onClick={toggle}>
           {isOn ? 'Stop' : 'Resume'}
         </button>
+        <ExportButton isLive search={{ ...selection, from: 'oldest', at: 0 }} rows={rows} />
       </div>
       <Refusal text={error} />
       {problem && <p class="partial">{problem}.</p>}

@@ -34,18 +34,19 @@ export function Messages({ data, query }: PageProps<'messages'>) {
 
 /** The URL holds the whole query, so that it can be shared. */
 function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic: string; query: Query }) {
-  const { text = '', partition = '' } = query;
+  const { text = '', key = '', field = '', partition = '' } = query;
   const from = Object.hasOwn(STARTS, query.from ?? '') ? (query.from as keyof typeof STARTS) : 'newest';
   const at = Number(query.at ?? 0);
   const isLive = query.live !== undefined;
   const [run, setRun] = useState(0);
-  const [draft, setDraft] = useState<{ of: string; text?: string; at?: string }>();
+  const [draft, setDraft] = useState<{ of: string; text?: string; key?: string; field?: string; at?: string }>();
   const question = link('messages', { ...query, topic });
   const typed = draft?.of === question ? draft : { of: question };
   const typedAt = typed.at && `${from === 'time' ? new Date(typed.at).getTime() : typed.at}`;
 
   function ask(changes: Query): void {
-    const next = link('messages', { ...query, topic, text: typed.text ?? text, at: typedAt ?? query.at, ...changes });
+    const filters = { text: (typed.text ?? text).trim(), key: typed.key ?? key, field: (typed.field ?? field).trim() };
+    const next = link('messages', { ...query, topic, ...filters, at: typedAt ?? query.at, ...changes });
     if (next === question) setRun(run + 1);
     else navigate(next);
   }
@@ -55,7 +56,7 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
     ask({});
   }
 
-  const selection = { topic, text, partition: partition === '' ? undefined : Number(partition) };
+  const selection = { topic, text, key, field, partition: partition === '' ? undefined : Number(partition) };
   const numbers = Array.from({ length: data.partitionCount }, (_, i) => [`${i}`, `${i}`] as const);
   return (
     <>
@@ -87,17 +88,6 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
           set={(name) => ask({ topic: name, partition: '', from: '', at: '' })}
           of={data.topics.map((name) => [name, name])}
         />
-        <label class="f grow">
-          Text in key, value or headers
-          <input
-            id="filter"
-            type="search"
-            spellcheck={false}
-            autocomplete="off"
-            value={typed.text ?? text}
-            onInput={({ currentTarget }) => setDraft({ ...typed, text: currentTarget.value })}
-          />
-        </label>
         <Choice
           label="Partitions"
           value={partition}
@@ -128,9 +118,29 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
             set={(offset) => setDraft({ ...typed, at: offset })}
           />
         )}
-        <button type="submit" class="b">
-          Find
-        </button>
+        <div class="filters">
+          <label class="f grow">
+            Text in key, value or headers
+            <input
+              id="filter"
+              type="search"
+              spellcheck={false}
+              autocomplete="off"
+              value={typed.text ?? text}
+              onInput={({ currentTarget }) => setDraft({ ...typed, text: currentTarget.value })}
+            />
+          </label>
+          <Field label="Exact key" value={typed.key ?? key} set={(value) => setDraft({ ...typed, key: value })} />
+          <Field
+            label="JSON field"
+            placeholder="such as user.id = 7"
+            value={typed.field ?? field}
+            set={(value) => setDraft({ ...typed, field: value })}
+          />
+          <button type="submit" class="b">
+            Find
+          </button>
+        </div>
       </form>
       {isLive ? (
         <LiveRecords key={question + run} selection={selection} stops={data.stops} />

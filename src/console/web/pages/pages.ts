@@ -12,6 +12,7 @@ import type { PageProps } from './page-props.ts';
 import { Problems } from './problems.tsx';
 import { Topic } from './topic.tsx';
 import { Topics } from './topics.tsx';
+import { Transactions } from './transactions.tsx';
 
 export interface Page<Name extends PageName> {
   readonly title: string;
@@ -32,6 +33,7 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   messages: { title: 'Messages', View: Messages, rail: { section: 2, letter: 'm' } },
   groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
+  transactions: { title: 'Transactions', View: Transactions, rail: { section: 2, letter: 'x' } },
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
   cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },
   lake: { title: 'Lake and tiering', View: Lake, rail: { section: 3, letter: 'l' } },

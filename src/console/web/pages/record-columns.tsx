@@ -1,5 +1,7 @@
+import type { ComponentChildren } from 'preact';
 import { whole } from '../../format.ts';
 import type { RecordRow } from '../../records/record-row.ts';
+import { searchTerms, termPattern } from '../../records/search-terms.ts';
 import { Time } from '../parts/marks.tsx';
 import type { Column } from '../parts/table.tsx';
 
@@ -7,14 +9,22 @@ export const keyOfRecord = ({ partition, offset }: RecordRow): string => `${part
 
 const MARKS_MAX = 200;
 
-/** Highlights `sought` in `text`. */
-export function marked(text: string, sought: string) {
-  if (sought === '') return text;
-  const parts = text.split(new RegExp(`(${sought.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i'));
-  return [
-    ...parts.splice(0, 2 * MARKS_MAX).map((part, i) => (i % 2 === 1 ? <mark key={i}>{part}</mark> : part)),
-    parts.join(''),
-  ];
+/** Highlights the terms of `sought` in `text`. `plain` renders the parts in between. */
+export function marked(
+  text: string,
+  sought: string,
+  plain: (part: string, at: number) => ComponentChildren = (part) => part,
+) {
+  const terms = searchTerms(sought).map((term) =>
+    termPattern(term, (letter) => letter.replace(/[\\^$.*+?()[\]{}|]/, '\\$&')),
+  );
+  if (terms.length === 0) return plain(text, 0);
+  const parts = text.split(new RegExp(`(${terms.join('|')})`, 'i'));
+  let end = 0;
+  return [...parts.splice(0, 2 * MARKS_MAX), ...(parts.length > 0 ? [parts.join('')] : [])].map((part, i) => {
+    end += part.length;
+    return i % 2 === 1 ? <mark key={i}>{part}</mark> : plain(part, end - part.length);
+  });
 }
 
 export function recordColumns(sought: string) {
@@ -24,6 +34,10 @@ export function recordColumns(sought: string) {
     partition: { title: 'Partition', class: 'r m', width: 64, cell: ({ partition }) => partition },
     offset: { title: 'Offset', class: 'r m', width: 108, cell: ({ offset }) => whole(offset) },
     key: { title: 'Key', class: 'k m', width: 108, cell: ({ key }) => line(key) },
-    value: { title: 'Value', class: 'v', cell: ({ value }) => line(value) },
+    value: {
+      title: 'Value',
+      class: 'v',
+      cell: ({ value }) => (value === null ? <i class="calm">tombstone</i> : line(value)),
+    },
   } satisfies Record<string, Column<RecordRow>>;
 }

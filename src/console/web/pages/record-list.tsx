@@ -1,9 +1,10 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RecordRow } from '../../records/record-row.ts';
 import type { DataOf } from '../../views/views.ts';
-import { Table } from '../parts/table.tsx';
+import { type Column, Table } from '../parts/table.tsx';
 import { keyOfRecord, recordColumns } from './record-columns.tsx';
 import { RecordPanel } from './record-panel.tsx';
+import { useOutcomes } from './use-outcomes.tsx';
 
 export type Stops = DataOf<'messages'>['stops'];
 
@@ -24,14 +25,15 @@ export function RecordList({ topic, rows, sought, stops, opensFirst, hold }: Pro
   const [picked, pick] = useState(opensFirst ? rows[0] : undefined);
   const [isPointed, setPointed] = useState(false);
   useEffect(() => hold?.(isPointed || picked !== undefined), [isPointed, picked]);
-  const columns = useMemo(() => Object.values(recordColumns(sought)), [sought]);
+  const columns = useMemo(() => Object.values<Column<RecordRow>>(recordColumns(sought)), [sought]);
+  const outcomes = useOutcomes(topic, rows);
   // Rows are keyed by index, so only their text changes when records stream in.
   return (
     <div class={picked && 'split'}>
       <div onPointerEnter={() => setPointed(true)} onPointerLeave={() => setPointed(false)}>
         <Table
           class="msgs"
-          columns={columns}
+          columns={columns.toSpliced(-2, 0, ...outcomes.columns)}
           rows={rows}
           keyOf={(_, index) => index}
           pick={pick}
@@ -43,6 +45,7 @@ export function RecordList({ topic, rows, sought, stops, opensFirst, hold }: Pro
           key={keyOfRecord(picked)}
           topic={topic}
           row={picked}
+          outcome={outcomes.of(picked)}
           sought={sought}
           groups={stops.filter(
             ({ partition, offset, isStuck }) =>

@@ -1,31 +1,43 @@
 import { useMemo, useState } from 'preact/hooks';
 import { sizeText } from '../../../std/size-text.ts';
 import { counted, whole } from '../../format.ts';
-import { skipLink } from '../../links.ts';
+import { link, skipLink } from '../../links.ts';
 import { indentJson } from '../../records/indent-json.ts';
 import type { Excerpt, RecordRow } from '../../records/record-row.ts';
 import { call, useAnswer } from '../api.ts';
 import { Copy } from '../parts/command.tsx';
+import { ChangeButton } from '../parts/dialog.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { toastFailure } from '../parts/toast.tsx';
+import { saveFile } from '../save-file.ts';
 import { useShell } from '../shell/use-frame.ts';
 import { clockTime, day, isTime } from '../time.ts';
 import { marked } from './record-columns.tsx';
+import { ResendRecord } from './resend-record.tsx';
+import type { Outcome } from './use-outcomes.tsx';
 
 interface Props {
   topic: string;
   row: RecordRow;
+  outcome: Outcome | undefined;
   sought: string;
   /** Groups that are stuck or stopped at this record, or shortly before it. */
   groups: readonly { group: string; offset: number; isStuck: boolean }[];
   close(): void;
 }
 
-export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought, groups, close }: Props) {
+const WARNINGS: Partial<Record<Outcome, string>> = {
+  aborted: 'Its transaction was aborted, so read_committed consumers never get it.',
+  open: 'Its transaction is still open, so read_committed consumers wait before it.',
+  unknown: 'It is not known whether its transaction was committed.',
+};
+
+export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome, sought, groups, close }: Props) {
   const place = { topic, partition, offset };
   const [isWhole, setWhole] = useState(false);
   const { answer: record, error } = useAnswer('record', { ...place, isWhole });
   const { isReadOnly } = useShell();
+  const warning = outcome && WARNINGS[outcome];
   const value = record?.value;
   const json = useMemo(() => (value?.isText ? indentJson(value.text, value.isCut) : undefined), [value]);
   const content = useMemo(() => value && pieces(json ?? value.text, json !== undefined, sought), [value]);
@@ -34,14 +46,7 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
     new Blob([Uint8Array.from(atob(await call('valueAsBase64', place)), (char) => char.charCodeAt(0))]);
   const asText = async () =>
     value?.isText ? (value.isCut ? (await load()).text() : value.text) : call('valueAsBase64', place);
-  async function save(): Promise<void> {
-    const href = URL.createObjectURL(await load());
-    Object.assign(document.createElement('a'), {
-      href,
-      download: `${topic}-${partition}-${offset}.${json ? 'json' : 'bin'}`,
-    }).click();
-    URL.revokeObjectURL(href);
-  }
+  const save = async () => saveFile(`${topic}-${partition}-${offset}.${json ? 'json' : 'bin'}`, await load());
 
   return (
     <aside class="one" aria-label="The record">
@@ -57,10 +62,19 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
             </button>
           </>
         )}
+        <ChangeButton class="b" opens={<ResendRecord source={place} warning={warning} />}>
+          Resend…
+        </ChangeButton>
         <button type="button" class="l" aria-keyshortcuts="Escape" onClick={close}>
           Close
         </button>
       </header>
+      {warning && (
+        <div class="cut">
+          {warning}
+          {outcome === 'open' && <a href={link('transactions')}>Open transactions</a>}
+        </div>
+      )}
       {groups
         .toSorted((a, b) => Number(b.isStuck) - Number(a.isStuck))
         .slice(0, 3)
@@ -84,6 +98,7 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
           <dd class="mono">
             {record.key ? marked(record.key.text, sought) : <i>none</i>}
             {record.key?.isCut && '…'}
+            {record.keyFilter && <a href={link('messages', { topic, key: record.keyFilter })}>All with this key</a>}
           </dd>
           <dt>Headers</dt>
           <dd class="mono">
@@ -135,14 +150,19 @@ function pieces(text: string, isJson: boolean, sought: string) {
     ));
 }
 
+/** A match may begin or end within a string, so the strings are located in the whole text. */
 function coloured(json: string, sought: string) {
-  return json.split(/("(?:[^"\\\n]|\\.)*":?)/).map((part, i) =>
-    i % 2 === 1 && !part.endsWith(':') ? (
-      <span key={i} class="s">
-        {marked(part, sought)}
-      </span>
-    ) : (
-      marked(part, sought)
-    ),
+  const mask = json.replace(/"(?:[^"\\\n]|\\.)*":?/g, (text) => (text.endsWith(':') ? ' ' : '"').repeat(text.length));
+  return marked(json, sought, (part, at) =>
+    [...mask.slice(at, at + part.length).matchAll(/"+|[^"]+/g)].map(({ 0: run, index }) => {
+      const text = part.slice(index, index + run.length);
+      return run.startsWith('"') ? (
+        <span key={index} class="s">
+          {text}
+        </span>
+      ) : (
+        text
+      );
+    }),
   );
 }

@@ -9,12 +9,12 @@ import { Command } from '../parts/command.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { Empty } from '../parts/layout.tsx';
 import { moment } from '../time.ts';
+import { ExportButton } from './export-button.tsx';
 import { RecordList, type Stops } from './record-list.tsx';
 
 type Search = Omit<InputOf<'search'>, 'limit' | 'rest'>;
 
 interface Progress extends SearchReport {
-  readonly total: number;
   readonly tookMs: number;
 }
 
@@ -37,7 +37,7 @@ function useSearch(search: Search) {
           rows: [...(last?.rows ?? []), ...report.rows],
           problems: [...new Set([...(last?.problems ?? []), ...report.problems])],
           reachedMs: report.reachedMs ?? last?.reachedMs,
-          total: last?.total ?? offsetsIn(report),
+          searched: (progress?.searched ?? 0) + report.searched,
           tookMs: performance.now() - startedMs,
         }));
       }
@@ -50,11 +50,12 @@ function useSearch(search: Search) {
 }
 
 export function SearchResults({ search, stops, ask }: { search: Search; stops: Stops; ask(changes: Query): void }) {
-  const { topic, text, from } = search;
+  const { topic, text, key, field, from } = search;
+  const isFiltered = Boolean(text || key || field);
   const { progress, isRunning, error, toggle } = useSearch(search);
   const [pointed, point] = useState<number>();
   const { answer: histogram } = useAnswer('histogram', progress && { topic });
-  const { rows = [], problems = [], reachedMs, total = 0, tookMs = 0 } = progress ?? {};
+  const { rows = [], problems = [], reachedMs, searched = 0, tookMs = 0 } = progress ?? {};
   const isDone = progress?.rest.length === 0;
   const isWhole = from === 'newest' || from === 'oldest';
 
@@ -80,15 +81,15 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
   function reach(): string {
     if (progress === undefined) return isRunning ? 'Searching' : 'Nothing was searched';
     if (isDone)
-      return `Searched ${isWhole && problems.length === 0 ? 'all ' : ''}${counted(total, 'record')} in ${duration(tookMs)}`;
+      return `Searched ${isWhole && problems.length === 0 ? 'all ' : ''}${counted(searched, 'record')} in ${duration(tookMs)}`;
     const time =
       reachedMs === undefined ? '' : ` ${from === 'newest' ? 'back' : 'up'} to ${moment(reachedMs, 'seconds')}`;
-    return `Searched${time}: ${short(total - offsetsIn(progress))} of ${counted(total, 'record')}`;
+    return `Searched${time}: ${short(searched)} of up to ${counted(searched + offsetsIn(progress), 'record')}`;
   }
 
   const more = !isDone && (
     <button type="button" class="l" onClick={toggle}>
-      {isRunning ? 'Stop' : text ? 'Continue' : 'Show more'}
+      {isRunning ? 'Stop' : isFiltered ? 'Continue' : 'Show more'}
     </button>
   );
   return (
@@ -111,15 +112,16 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
         <span role="status">{reach()}</span>
         {progress && (
           <b>
-            {whole(rows.length)} {text ? 'found' : 'shown'}
+            {whole(rows.length)} {isFiltered ? 'found' : 'shown'}
           </b>
         )}
         {more}
+        <ExportButton search={search} rows={rows} />
         {histogram && (
           <span class="m last">
             {pointed === undefined
               ? 'Click a time to start there'
-              : `${counted(histogram.values[pointed] ?? 0, 'record')} at ${moment(histogram.startMs + pointed * histogram.stepMs)}`}
+              : `${counted(histogram.values[pointed] ?? 0, 'offset')} at ${moment(histogram.startMs + pointed * histogram.stepMs)}`}
           </span>
         )}
       </div>
@@ -136,16 +138,18 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
       )}
       {rows.length >= LIMIT && <p class="below">{more}</p>}
       {isDone && rows.length === 0 && problems.length === 0 && (
-        <Empty
-          title={`${text ? `No record contains “${text}”` : 'There is no record'}${isWhole ? '' : ' from there on'}`}
-        >
-          {total === 0 && isWhole && <Command words={['produce', { operand: topic }]} />}
+        <Empty title={`${nothingFound(search)}${isWhole ? '' : ' from there on'}`}>
+          {searched === 0 && isWhole && <Command words={['produce', { operand: topic }]} />}
           <div class="row">
             <button type="button" class="b" onClick={() => ask({ live: '1' })}>
               Watch for it live
             </button>
-            {(text || !isWhole) && (
-              <button type="button" class="b" onClick={() => ask({ text: '', from: '', at: '', partition: '' })}>
+            {(isFiltered || !isWhole) && (
+              <button
+                type="button"
+                class="b"
+                onClick={() => ask({ text: '', key: '', field: '', from: '', at: '', partition: '' })}
+              >
                 Show all records
               </button>
             )}
@@ -154,4 +158,13 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
       )}
     </>
   );
+}
+
+function nothingFound({ text, key, field }: Search): string {
+  const conditions = [
+    text && `contains “${text}”`,
+    key && `has the key “${key}”`,
+    field && `has the field ${field}`,
+  ].filter(Boolean);
+  return conditions.length === 0 ? 'There is no record' : `No record ${conditions.join(' and ')}`;
 }

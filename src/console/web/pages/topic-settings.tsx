@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { sizeText } from '../../../std/size-text.ts';
-import { counted, duration, listed, short } from '../../format.ts';
+import { duration, listed, recordsText, short } from '../../format.ts';
 import { type AnswerOf, call, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
 import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
@@ -11,12 +11,13 @@ import { Table } from '../parts/table.tsx';
 import { toast } from '../parts/toast.tsx';
 import { moment } from '../time.ts';
 import { RETENTIONS } from './create-topic.tsx';
+import { RecordCount } from './record-count.tsx';
 
 type Setting = AnswerOf<'settings'>[number];
 
 interface Props {
   topic: string;
-  records: number;
+  offsets: number;
   sizeBytes: number | undefined;
 }
 
@@ -98,7 +99,7 @@ function valueCell({ name, value, isSensitive }: Setting) {
   );
 }
 
-function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting: Setting }) {
+function ChangeSetting({ topic, offsets, sizeBytes, setting }: Props & { setting: Setting }) {
   const { name } = setting;
   const [typed, setTyped] = useState(setting.value ?? '');
   const value = typed.trim() || null;
@@ -117,7 +118,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
         </>
       }
       isRisky={plan !== undefined && mayDelete}
-      confirm={loss?.records ? `Let ${counted(loss.records, 'record')} expire` : 'Change the setting'}
+      confirm={loss?.records ? `Let ${recordsText(loss)} expire` : 'Change the setting'}
       submit={plan && submit}
     >
       {/* A disabled default button keeps Enter in a field from deleting records. */}
@@ -134,11 +135,16 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
       {loss && mayDelete && (
         <Effects
           of={{
-            [`Expired (older than ${moment(loss.cutMs)})`]: `${short(loss.records)} of ${counted(records, 'record')}`,
+            [`Expired (older than ${moment(loss.cutMs)})`]: (
+              <>
+                {!loss.isExact && 'up to '}
+                {short(loss.records)} of <RecordCount topic={topic} offsets={offsets} />
+              </>
+            ),
             'Deleted at the next retention check':
               loss.atOnce === loss.records ? 'all of them' : `${short(loss.atOnce)} for certain`,
             'Freed per replica, once all are deleted': sizeBytes ? (
-              <About>{sizeText((sizeBytes * loss.records) / records)}</About>
+              <About>{sizeText(sizeBytes * loss.share)}</About>
             ) : (
               'unknown'
             ),
@@ -149,7 +155,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
       {loss && mayDelete && (
         <p class="note">
           {loss.atOnce < loss.records &&
-            `Brokers delete whole segments. An expired record stays readable until all of its segment has expired, which can take ${duration(loss.segmentMs)} more (segment.ms). `}
+            `Brokers delete whole segments. An expired record stays readable until all of its segment has expired, which can take ${duration(loss.segmentMs)} more (segment.ms). To delete records at once, empty the topic or use flotilla topics trim. `}
           {loss.isExported && 'Records stay until they are exported, and their rows stay in the table. '}
           Deleted records do not come back. A backup keeps its copies for backup.keep.deleted.ms.
         </p>

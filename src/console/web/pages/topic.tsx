@@ -1,23 +1,26 @@
 import { sizeText } from '../../../std/size-text.ts';
-import { counted, listed, short, whole } from '../../format.ts';
+import { counted, listed, whole } from '../../format.ts';
 import { link, recordLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
 import { DeleteDialog } from '../parts/delete-dialog.tsx';
-import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
+import { ChangeButton, Effects } from '../parts/dialog.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { Head, Section } from '../parts/layout.tsx';
 import { Pennant } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
-import { toast } from '../parts/toast.tsx';
 import { moment } from '../time.ts';
+import { EmptyTopic } from './empty-topic.tsx';
 import { GroupTable } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { keyOfRecord, recordColumns } from './record-columns.tsx';
+import { RecordCount } from './record-count.tsx';
 import { keptFor, readersCell } from './topic-cells.tsx';
 import { TopicSettings } from './topic-settings.tsx';
+import { useOutcomes } from './use-outcomes.tsx';
+import { WriteRecord } from './write-record.tsx';
 import { Written } from './written.tsx';
 
 const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
@@ -53,8 +56,9 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
 
 export function Topic({ data }: PageProps<'topic'>) {
   const { name: topic, partitions, readers, retention } = data;
-  const records = sum(partitions, ({ start = 0, end = start }) => end - start);
-  const { answer: newest, error } = useAnswer('newestRecords', { topic }, records);
+  const offsets = sum(partitions, ({ start = 0, end = start }) => end - start);
+  const { answer: newest, error } = useAnswer('newestRecords', { topic }, offsets);
+  const outcomes = useOutcomes(topic, newest ?? []);
   const lacking = partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length;
   const size = data.bytes === undefined ? undefined : sizeText(data.bytes);
   const { time, key, value } = recordColumns('');
@@ -67,7 +71,12 @@ export function Topic({ data }: PageProps<'topic'>) {
     >
       <Effects
         of={{
-          'Records deleted': size === undefined ? short(records) : `${short(records)} (${size})`,
+          Deleted: (
+            <>
+              <RecordCount topic={topic} offsets={offsets} />
+              {size && ` (${size})`}
+            </>
+          ),
           'Groups that read it now':
             listed(readers.filter(({ members }) => members !== 0).map(({ name }) => name)) || 'none',
           'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'unknown',
@@ -90,8 +99,14 @@ export function Topic({ data }: PageProps<'topic'>) {
         <a class="b go" href={link('messages', { topic })}>
           Search or watch messages
         </a>
-        <ChangeButton class="b" opens={<WriteRecord topic={topic} readers={readers.length} />}>
+        <ChangeButton
+          class="b"
+          opens={<WriteRecord topic={topic} partitions={partitions.length} readers={readers.length} />}
+        >
           Write a record…
+        </ChangeButton>
+        <ChangeButton class="b risk" opens={<EmptyTopic topic={topic} />}>
+          Empty…
         </ChangeButton>
         <ChangeButton class="b risk" opens={deletion}>
           Delete…
@@ -108,7 +123,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           ) : (
             <Table
               class="msgs"
-              columns={[time, key, value]}
+              columns={[time, ...outcomes.columns, key, value]}
               rows={newest ?? []}
               keyOf={keyOfRecord}
               href={({ partition, offset }) => recordLink({ topic, partition }, offset)}
@@ -132,33 +147,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           href={({ partition }) => link('messages', { topic, partition })}
         />
       </Section>
-      <TopicSettings topic={topic} records={records} sizeBytes={data.bytes} version={data.storageAtMs} />
+      <TopicSettings topic={topic} offsets={offsets} sizeBytes={data.bytes} version={data.storageAtMs} />
     </>
-  );
-}
-
-function WriteRecord({ topic, readers }: { topic: string; readers: number }) {
-  return (
-    <Dialog
-      title={
-        <>
-          Write a record to <code>{topic}</code>
-        </>
-      }
-      confirm="Write"
-      submit={({ key = '', value = '' }) => call('writeRecord', { topic, key, value }).then(toast)}
-    >
-      <p>{readers > 0 && `${counted(readers, 'group')} will read it. `}This cannot be undone.</p>
-      <div class="fields">
-        <label class="f">
-          Key
-          <input name="key" placeholder="none" spellcheck={false} autocomplete="off" />
-        </label>
-        <label class="f">
-          Value
-          <textarea name="value" rows={5} required spellcheck={false} />
-        </label>
-      </div>
-    </Dialog>
   );
 }

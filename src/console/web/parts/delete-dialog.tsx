@@ -8,37 +8,39 @@ import { toast } from './toast.tsx';
 interface Props {
   name: string;
   confirm: string;
-  run(): Promise<string>;
+  verb?: string;
+  /** If undefined, the main button stays disabled. */
+  run: (() => Promise<string>) | undefined;
   /** The page to open afterwards. */
-  after: string;
+  after?: string;
   /** Describes what will be lost. */
   children: ComponentChildren;
 }
 
 /** Confirms an irreversible deletion by having the user type the name. */
-export function DeleteDialog({ name, confirm, run, after, children }: Props) {
+export function DeleteDialog({ name, verb = 'Delete', confirm, run, after, children }: Props) {
   const [typed, setTyped] = useState('');
   const wanted = name.length > 30 ? name.slice(-12) : name;
   async function submit(): Promise<void> {
-    toast(await run());
-    navigate(after);
+    toast(await run!());
+    if (after !== undefined) navigate(after);
   }
   return (
     <Dialog
       isRisky
       title={
         <>
-          Delete <code>{name}</code>?
+          {verb} <code>{name}</code>?
         </>
       }
       cancel="Keep it"
       confirm={confirm}
-      submit={typed === wanted || typed === name ? submit : undefined}
+      submit={run && (typed === wanted || typed === name) ? submit : undefined}
     >
       <p>This cannot be undone.</p>
       {children}
       <Field
-        label={`To delete it, type ${wanted === name ? 'its name' : `the end of its name: ${wanted}`}`}
+        label={`To ${verb.toLowerCase()} it, type ${wanted === name ? 'its name' : `the end of its name: ${wanted}`}`}
         value={typed}
         set={setTyped}
       />

@@ -48,14 +48,16 @@ export function Field({
   label,
   value,
   set,
+  placeholder,
   type = 'text',
-}: FieldProps & { type?: 'text' | 'number' | 'datetime-local' }) {
+}: FieldProps & { placeholder?: string; type?: 'text' | 'number' | 'datetime-local' }) {
   return (
     <label class="f">
       {label}
       <input
         type={type as 'text'}
         step={1}
+        placeholder={placeholder}
         value={value}
         spellcheck={false}
         autocomplete="off"
@@ -81,6 +83,15 @@ export function Choice({
           </option>
         ))}
       </select>
+    </label>
+  );
+}
+
+export function Check({ label, isOn, set }: { label: string; isOn: boolean; set(isOn: boolean): void }) {
+  return (
+    <label>
+      <input type="checkbox" checked={isOn} onChange={({ currentTarget }) => set(currentTarget.checked)} />
+      {label}
     </label>
   );
 }

@@ -1,0 +1,52 @@
+import { useState } from 'preact/hooks';
+import { whole } from '../../format.ts';
+import { call, type InputOf, useAnswer } from '../api.ts';
+import { Dialog } from '../parts/dialog.tsx';
+import { Choice, Refusal } from '../parts/form.tsx';
+import { toast } from '../parts/toast.tsx';
+import { PartitionChoice } from './partition-choice.tsx';
+
+interface Props {
+  source: InputOf<'resendRecord'>['source'];
+  /** Set if the record is not known to be committed. */
+  warning: string | undefined;
+}
+
+export function ResendRecord({ source, warning }: Props) {
+  const [to, setTo] = useState<{ topic: string; partition?: number | undefined }>({ topic: source.topic });
+  const { answer: topics, error } = useAnswer('destinations', {});
+  return (
+    <Dialog
+      title={
+        <>
+          Send offset {whole(source.offset)} of{' '}
+          <code>
+            {source.topic}-{source.partition}
+          </code>{' '}
+          again
+        </>
+      }
+      confirm="Send a copy"
+      submit={topics && (() => call('resendRecord', { source, ...to }).then(toast))}
+    >
+      <p>
+        The copy has the same key, value and headers, and the current time. The original stays. This cannot be undone.
+      </p>
+      <div class="fields">
+        {warning && <p class="partial">{warning} All consumers will get the copy.</p>}
+        <Choice
+          label="To topic"
+          value={to.topic}
+          set={(topic) => setTo({ topic })}
+          of={topics?.map(({ name }) => [name, name]) ?? []}
+        />
+        <PartitionChoice
+          count={topics?.find(({ name }) => name === to.topic)?.partitions ?? 0}
+          value={to.partition}
+          set={(partition) => setTo({ ...to, partition })}
+        />
+      </div>
+      <Refusal text={error} />
+    </Dialog>
+  );
+}
