@@ -25,6 +25,9 @@ export async function startKafka(): Promise<string> {
     'log.cleaner.dedupe.buffer.size=2000000',
     'offsets.topic.replication.factor=1',
     'offsets.topic.num.partitions=1',
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
+    'transaction.state.log.num.partitions=1',
   ];
   writeFileSync(file, properties.join('\n'));
   await promisify(execFile)('kafka-class', ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]);
