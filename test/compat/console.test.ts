@@ -188,6 +188,7 @@ it('requires a login, isolates users, and ends streams with their session', asyn
 it('polls from its start, slowly while no page is open, and not after it is closed', async () => {
   const { pass, sessions, due } = openConsole();
   const { watch } = sessions.find()!.access;
+  sessions.start();
   await vi.waitUntil(() => watch.picture, WAIT);
   const seen = vi.spyOn(watch.journal, 'see');
   pass(POLL_MS);
@@ -305,6 +306,8 @@ it('tells the outcome of transactions before and after an open one, and counts n
   const records = (await items('search', { ...ALL, topic })).flatMap(({ rows }) => rows);
   expect(await call('outcomes', { topic, records })).toEqual(outcomes);
   for (const text of ['', 'absent']) expect((await items('search', { ...ALL, topic, text })).at(-1).searched).toBe(5);
+  await commitOffsets(client, 'audit', [{ topic, partition: 0, offset: end }]);
+  expect(await call('planReset', { group: 'audit', target: { kind: 'earliest' } })).toMatchObject({ repeated: 5 });
   expect(await call('recordCount', { topic })).toEqual({ records: 5, isExact: true });
   expect(await call('planEmpty', { topic })).toMatchObject({ count: { records: 5 }, hasOpenTransaction: true });
   expect((await call('planSetting', { topic, name: 'retention.ms', value: '1' })).loss?.records).toBe(5);

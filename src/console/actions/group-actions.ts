@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import { deleteGroup } from '../../client/groups.ts';
-import { applyReset, distanceOf, planReset } from '../../client/reset-plan.ts';
+import { applyReset, planReset } from '../../client/reset-plan.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { counted, MINUTE_MS, whole } from '../format.ts';
+import { countMoves } from '../records/count-moves.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 
 const TARGET = v.variant('kind', [
@@ -17,13 +18,14 @@ const WAIT_MS = 4 * MINUTE_MS;
 export const GROUP_ACTIONS = {
   planReset: question(
     v.object({ group: NAME, topic: v.optional(NAME), partition: v.optional(INDEX), target: TARGET }),
-    async ({ group, topic, partition, target }, { client }) => {
+    async ({ group, topic, partition, target }, context) => {
+      const { client } = context;
       const partitions =
         topic === undefined
           ? undefined
           : await partitionsOf(client, topic, partition === undefined ? undefined : [partition]);
       const plan = await planReset(client, group, { target, partitions });
-      return { ...plan, moves: plan.moves.map((move) => ({ ...move, distance: distanceOf(move) })) };
+      return { ...plan, ...(await countMoves(plan.moves, context)) };
     },
   ),
 

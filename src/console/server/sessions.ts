@@ -53,6 +53,11 @@ export class Sessions {
       };
   }
 
+  /** Begins the history before a page is opened. With logins, a user's history begins with the first page. */
+  start(): void {
+    void this.#everybody?.access.watch.refresh();
+  }
+
   find(token = ''): Session | undefined {
     if (isWrongPassword(this.#byToken.get(token)?.access.watch.outage?.error)) this.logOut(token);
     return this.#everybody ?? this.#byToken.get(token);

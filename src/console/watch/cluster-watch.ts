@@ -19,7 +19,7 @@ export interface ClusterSnapshot {
   readonly problems: readonly Problem[];
 }
 
-const OUTDATED_MS = 6 * POLL_MS;
+const OUTDATED_MS = 2 * POLL_MS;
 const SECOND_POLL_MS = 1000;
 const IDLE_POLL_MS = 4 * POLL_MS;
 const MANY_PARTITIONS = 200;
@@ -49,7 +49,6 @@ export class ClusterWatch {
     this.#client = client;
     this.#timers = timers;
     this.#stuckAfterMs = stuckAfterMs;
-    void this.#poll();
   }
 
   /** Calls `looked` after each poll, until the returned function is called. */
@@ -57,7 +56,7 @@ export class ClusterWatch {
     this.#listeners.add(looked);
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
     if (this.#looking === undefined && (this.#isInBackground || ageMs > POLL_MS || this.outage !== undefined)) {
-      if (ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
+      if (this.#isInBackground && ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
       void this.#poll();
     }
     return () => this.#listeners.delete(looked);

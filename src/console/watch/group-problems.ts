@@ -12,11 +12,8 @@ export function groupProblems(track: GroupTrack): Problem[] {
   const { name } = track.group;
   const outlook = track.outlook();
   const behindMs = behindOf(track.positions) ?? 0;
-  const waiting = counted(
-    sum(track.positions, ({ lag }) => lag),
-    'record is unread',
-    'records are unread',
-  );
+  const lag = sum(track.positions, (each) => each.lag);
+  const waiting = lag === 1 ? '1 record is unread' : `up to ${counted(lag, 'record')} are unread`;
   const about = {
     key: `group ${name}`,
     group: name,
@@ -77,7 +74,7 @@ function stuck({ group, positions }: GroupTrack, at: Position, count: number): O
     level: 'act',
     title: `\`${group.name}\` has been stuck on ${count === 1 ? 'one partition' : `${count} partitions`} for ${duration(behindMs)}`,
     cause: `Partition ${partition} of \`${topic}\`, at offset ${whole(next)}. ${reader}. ${guess}`,
-    consequence: `${counted(lag, 'record is', 'records are')} blocked${loss}`,
+    consequence: `${lag === 1 ? '1 record is' : `Up to ${counted(lag, 'record')} are`} blocked${loss}`,
     buttons: [
       { text: 'See the record it is stuck on', href: recordLink(at, next) },
       { text: 'Skip it…', href: skipLink(group.name, at, next), changes: true },

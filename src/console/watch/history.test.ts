@@ -54,3 +54,10 @@ it('does not say that a group keeps up while its partition has no leader', () =>
   });
   expect(kinds).toEqual(['no-leader', 'keeps-up', 'no-leader', 'keeps-up']);
 });
+
+it('counts the records of a topic that was created and filled between two polls', () => {
+  const history = new History();
+  see(history, 0, 0, { topics: new Map() });
+  see(history, 30, 60);
+  expect(history.rateOf(history.written)).toBe(2);
+});

@@ -40,7 +40,10 @@ export class History {
     let total = 0;
     for (const { name, partitions } of topics.values()) {
       const before = this.#last!.topics.get(name)?.partitions;
-      const records = sum(partitions, ({ partition, end = 0 }) => Math.max(0, end - (before?.[partition]?.end ?? end)));
+      const records = sum(partitions, ({ partition, end = 0 }) => {
+        const known = before?.[partition];
+        return known === undefined ? end : Math.max(0, end - (known.end ?? end));
+      });
       this.topics.get(name)!.add(atMs, (1000 * records) / elapsedMs);
       total += records;
     }

@@ -146,12 +146,18 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
     // Wait for the brokers' JIT compilation and startup cleanup.
     await sleep(WINDOW_MS);
     // Measure the baseline before and after, because the brokers' CPU use keeps falling.
+    const consolePid = Number.parseInt(readFileSync(`${stage.directory}/console.pid`, 'utf8'), 10);
+    async function baseline(): Promise<void> {
+      process.kill(consolePid, 'SIGSTOP');
+      await measure('the console is stopped', WINDOW_MS / 2).finally(() => process.kill(consolePid, 'SIGCONT'));
+    }
     await page.goto('about:blank');
-    await measure('no page is open', WINDOW_MS / 2);
+    await baseline();
     await page.goto('/');
     await sleep(10_000);
     await measure('the overview is open', WINDOW_MS);
     await page.close();
-    await measure('no page is open', WINDOW_MS / 2);
+    await measure('no page is open', WINDOW_MS);
+    await baseline();
   });
 });

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { counted } from '../../format.ts';
+import { counted, recordsText } from '../../format.ts';
 import { groupLink } from '../../links.ts';
 import { type AnswerOf, call } from '../api.ts';
 import { Refusal } from '../parts/form.tsx';
@@ -18,7 +18,7 @@ interface Props {
 
 /** The button that applies a dry run. Brokers accept an offset reset only while the group has no members. */
 export function ApplyReset({
-  plan: { group, moves, members, skipped, repeated },
+  plan: { group, moves, members, skipped, repeated, isExact },
   isRunning,
   canWait,
   setBusy,
@@ -67,8 +67,8 @@ export function ApplyReset({
     );
   }
   const effects = [
-    skipped > 0 && `Skip ${counted(skipped, 'record')}`,
-    repeated > 0 && `${skipped > 0 ? 'read' : 'Read'} ${counted(repeated, 'record')} again`,
+    skipped > 0 && `Skip ${recordsText({ records: skipped, isExact })}`,
+    repeated > 0 && `${skipped > 0 ? 'read' : 'Read'} ${recordsText({ records: repeated, isExact })} again`,
   ];
   const obstacle = moves.every(({ from, to }) => from === to)
     ? 'The group is already there'

@@ -57,8 +57,8 @@ function ExportDialog({ search, rows, isLive }: Props) {
       submit={progress === undefined ? submit : undefined}
     >
       <p>
-        Each line has a whole record with its key, headers and timestamp. <code>flotilla produce --input json</code>{' '}
-        writes such a file to any topic.
+        Each line has a whole record with its key, headers and timestamp.{' '}
+        <code class="nw">flotilla produce --input json</code> writes such a file to any topic.
       </p>
       <div class="fields">
         <Choice

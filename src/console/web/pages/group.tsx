@@ -138,9 +138,9 @@ function Partitions({ partitions, lag: total }: DataOf<'group'>) {
           sortBy: ({ behindMs = 0 }) => behindMs,
         },
         {
-          title: 'Records',
+          title: 'Offset lag',
           class: 'r',
-          width: 80,
+          width: 88,
           cell: ({ lag }) => (lag === undefined ? '–' : short(lag)),
           sortBy: ({ lag = 0 }) => lag,
         },

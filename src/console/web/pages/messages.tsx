@@ -133,7 +133,7 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
           <Field label="Exact key" value={typed.key ?? key} set={(value) => setDraft({ ...typed, key: value })} />
           <Field
             label="JSON field"
-            placeholder="such as user.id = 7"
+            placeholder="user.id = 7"
             value={typed.field ?? field}
             set={(value) => setDraft({ ...typed, field: value })}
           />

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { Word } from '../../../std/command-text.ts';
-import { counted, HOUR_MS, whole } from '../../format.ts';
+import { HOUR_MS, recordsText, whole } from '../../format.ts';
 import { recordLink } from '../../links.ts';
 import { type AnswerOf, type InputOf, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
@@ -93,10 +93,12 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
 }
 
 function effectOf(move: Move) {
-  const { from, to, distance } = move;
+  const { from, to, distance, isExact } = move;
   if (from === null) return 'Begins there';
   if (distance === 0) return 'None';
-  const records = <a href={recordLink(move, Math.min(from, to))}>{counted(Math.abs(distance), 'record')}</a>;
+  const records = (
+    <a href={recordLink(move, Math.min(from, to))}>{recordsText({ records: Math.abs(distance), isExact })}</a>
+  );
   return distance > 0 ? <>This group never processes {records}</> : <>This group processes {records} again</>;
 }
 

@@ -144,7 +144,7 @@ function Abort(row: Row) {
       <Effects
         of={{
           'Its records are discarded in': listed(partitions) || 'no partition that you may see',
-          'Its producer': 'is fenced, and needs a restart',
+          'Its producer': 'must be restarted',
           'Otherwise it times out in': timeLeft(row),
         }}
       />
