@@ -43,6 +43,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
         : `cannot be listened on (${code}): check --host and --port`;
     throw new Error(`${addressOf(options)} ${problem}`);
   });
+  sessions.start();
   const risk =
     mechanism === undefined
       ? `It has no authentication: anyone who can reach it can read${readOnly ? '' : ' and delete'} records`
