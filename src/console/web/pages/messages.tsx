@@ -11,7 +11,7 @@ import { LiveRecords } from './live-records.tsx';
 import type { PageProps } from './page-props.ts';
 import { SearchResults } from './search-results.tsx';
 
-const STARTS = { newest: 'Newest, backwards', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
+const STARTS = { newest: 'Newest', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
 
 export function Messages({ data, query }: PageProps<'messages'>) {
   // Put the default topic into the URL, or the default could change during a search.

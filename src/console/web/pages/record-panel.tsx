@@ -52,7 +52,7 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
     <aside class="one" aria-label="The record">
       <header>
         <strong>
-          Partition {partition}, offset {whole(offset)}
+          Partition {partition}, <span class="nw">offset {whole(offset)}</span>
         </strong>
         {value && (
           <>
