@@ -60,6 +60,13 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
   'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
+  'testing.cjs': {
+    source: 'src/testing/testing.ts',
+    kind: { ...LIBRARY, banner: { js: banner } },
+    types: 'src/testing/testing.d.cts',
+  },
+  'testing-thread.cjs': { source: 'src/testing/thread/testing-thread.ts' },
+  'testing-brokers.cjs': { source: 'src/testing/thread/serve-clusters.ts' },
 };
 
 /** Released paths of programs, which scripts and service files may name. */

@@ -2,6 +2,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import {
   closeSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -160,9 +161,21 @@ describe('the packed package', () => {
     expect(stdout).toBe('0\n');
   });
 
+  it("passes the README's test and the example for node:test, without native modules or other programs", async () => {
+    cpSync(join(installed, 'examples/testing/node-test'), join(project, 'example'), { recursive: true });
+    const snippet = /```js\n(import assert.*?)```/s.exec(read('README.md'))![1]!;
+    writeFileSync(join(project, 'example/orders.test.mjs'), snippet);
+    const { stdout } = await run(process.execPath, ['--test'], { cwd: join(project, 'example'), env });
+    expect(stdout).toMatch(/ pass 2$/m);
+  });
+
   it('has types for ES modules and for CommonJS', async () => {
     const program = `import { Kafka } from 'kafkajs';
       import { createSocketFactory } from 'flotilla/kafkajs';
+      import { startCluster } from 'flotilla/testing';
+      startCluster().then(({ brokers }) => new Kafka({ brokers }));
+      // @ts-expect-error
+      startCluster().then((cluster) => cluster.advanceTime('8 days'));
       new Kafka({ brokers: [], socketFactory: createSocketFactory({ silenceMs: 500 }) });
       // @ts-expect-error
       createSocketFactory({ silenceMs: '500' });`;
@@ -175,7 +188,7 @@ describe('the packed package', () => {
 
   it('keeps every file importable by its path, and by the short forms that require() knows', () => {
     const { resolve } = createRequire(join(project, 'app.cjs'));
-    const files = filesIn(installed);
+    const files = filesIn(installed).filter((file) => !file.endsWith('.bytecode'));
     expect(files).toContain('dist/scripts/cluster.js');
     for (const file of files) {
       const forms = [

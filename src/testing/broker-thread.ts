@@ -12,7 +12,7 @@ export class BrokerThread {
   #lastId = 0;
   #end: Outcome | undefined;
 
-  constructor(program: URL) {
+  constructor(program: string) {
     // The runner's flags would load its hooks and transforms once more.
     this.#worker = new Worker(program, { execArgv: [] });
     this.#worker.on('message', (message: ToCaller) => this.#receive(message));

@@ -27,6 +27,6 @@ export interface FaultHandle {
   readonly hits: Int32Array;
 }
 
-export interface ReadRecord extends LogRecord {
+export interface PartitionRecord extends LogRecord {
   readonly partition: number;
 }

@@ -1,5 +1,5 @@
 import type { BrokerThread } from './broker-thread.ts';
-import type { FaultHandle, Method, ReadRecord } from './messages.ts';
+import type { FaultHandle, Method, PartitionRecord } from './messages.ts';
 import type { Cluster, ClusterOptions, Fault, Read, StoredRecord, Wait } from './testing.d.cts';
 
 /** Node 20 defines the symbol only outside of sandboxes. */
@@ -39,7 +39,7 @@ function clusterIn(thread: BrokerThread, cluster: number, brokers: string[]): Cl
 
   async function read<V>(method: Method, input: object, options: Read<V> & Wait = {}): Promise<StoredRecord<V>[]> {
     const { decode = (bytes) => bytes.toString() as V } = options;
-    return Array.from(await wait<ReadRecord[]>(method, input, options), (record) => storedRecord(record, decode));
+    return Array.from(await wait<PartitionRecord[]>(method, input, options), (record) => storedRecord(record, decode));
   }
 
   async function inject(method: Method, input: object): Promise<Fault> {
@@ -87,7 +87,7 @@ function clusterIn(thread: BrokerThread, cluster: number, brokers: string[]): Cl
   };
 }
 
-function storedRecord<V>(record: ReadRecord, decode: (bytes: Buffer) => V): StoredRecord<V> {
+function storedRecord<V>(record: PartitionRecord, decode: (bytes: Buffer) => V): StoredRecord<V> {
   const { partition, offset, timestamp, key, value, headers } = record;
   return {
     partition,

@@ -3,6 +3,8 @@
  * fake and globals may belong to a test runner's sandbox. So they use no timers, and build all results and errors
  * themselves. The brokers run in a worker thread.
  */
+
+import { builtProgram } from '../node/built-program.ts';
 import { BrokerThread } from './broker-thread.ts';
 import { openCluster } from './open-cluster.ts';
 import type { Cluster, ClusterOptions, Options } from './testing.d.cts';
@@ -21,7 +23,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 
 /** Clusters share a thread, so only the first one pays for loading the broker. */
 function runningThread(): BrokerThread {
-  if (thread === undefined || thread.hasEnded)
-    thread = new BrokerThread(new URL('testing-thread.cjs', import.meta.url));
+  if (thread === undefined || thread.hasEnded) thread = new BrokerThread(builtProgram('testing-thread.cjs'));
   return thread;
 }

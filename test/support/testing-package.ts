@@ -9,11 +9,10 @@ import { commitOffsets } from '../../src/client/group-positions.ts';
 import type * as Testing from '../../src/testing/testing.d.cts';
 
 // The script builds what is out of date.
-if (!process.env.NOBUILD)
-  execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help'], {
-    env: { ...process.env, FLOTILLA_NO_INSTALL: '1' },
-    stdio: 'pipe',
-  });
+execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help'], {
+  env: { ...process.env, FLOTILLA_NO_INSTALL: '1' },
+  stdio: 'pipe',
+});
 
 export const TESTING_BUNDLE = fileURLToPath(new URL('../../dist/src/testing.cjs', import.meta.url));
 export const { startBroker, startCluster } = createRequire(import.meta.url)(TESTING_BUNDLE) as typeof Testing;

@@ -1,7 +1,7 @@
 /** Installs the last commit as docs/install.md says, with each package manager, and runs a cluster from it. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -28,6 +28,9 @@ interface Manager {
   readonly gitFiles?: Readonly<Record<string, string>>;
 }
 
+const IN_PROCESS = `import { startBroker } from 'flotilla/testing';
+  await using cluster = await startBroker({ topics: { orders: 1 } });
+  console.log('leader ' + await cluster.leader('orders'));`;
 const NPX = ['exec', '--no', '--'];
 const MANAGERS: Readonly<Record<string, Manager>> = {
   'npm 11': { program: 'npm11/bin/npm-cli.js', runner: NPX },
@@ -58,7 +61,10 @@ async function run(cwd: string, program: string, ...args: readonly string[]): Pr
 
 function createProject(files: Readonly<Record<string, string>> = {}): string {
   const project = mkdtempSync(join(folder, 'my project-'));
-  for (const [name, text] of Object.entries({ 'package.json': '{ "private": true }', ...files }))
+  for (const [name, text] of Object.entries({
+    'package.json': '{ "private": true, "scripts": { "broker": "node broker.mjs" } }',
+    ...files,
+  }))
     writeFileSync(join(project, name), text);
   return project;
 }
@@ -99,6 +105,8 @@ describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = ur
     const manager = (...args: readonly string[]) => run(project, join(TOOLS, program), ...args);
     const flotilla = (...args: readonly string[]) => manager(...runner, 'flotilla', ...args);
     await manager('add', ...(isGit ? [...gitFlags, `flotilla@${gitUrl}`] : [tarball]));
+    writeFileSync(join(project, 'broker.mjs'), IN_PROCESS);
+    expect(await manager('run', 'broker')).toContain('leader 1');
     const started = await flotilla('local', 'start');
     onTestFinished(async () => void (await flotilla('local', 'wipe')));
     expect(started).toContain(join(folder, 'home/flotilla'));
@@ -108,6 +116,13 @@ describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = ur
     await flotilla('produce', 'orders');
     expect(await flotilla('consume', 'orders', '--from', 'earliest', '--limit', '1')).toBe('first\n');
   });
+});
+
+test.each(['vitest', 'jest', 'node-test', 'nestjs'])('the example for %s passes', async (name) => {
+  const project = createProject();
+  cpSync(join(clone, 'examples/testing', name), project, { recursive: true });
+  await run(project, 'npm', 'install', '--save-dev', tarball);
+  await run(project, 'npm', 'test');
 });
 
 describe('an installed package', () => {

@@ -6,7 +6,7 @@ import { expectNone } from '../../client/request-error.ts';
 import { noSuchPartition } from '../../client/topic-partition.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { counted } from '../../std/counted.ts';
-import type { ReadRecord } from '../messages.ts';
+import type { PartitionRecord } from '../messages.ts';
 import type { Topic } from '../testing.d.cts';
 import type { TestBrokers } from './test-brokers.ts';
 import { TopicReader } from './topic-reader.ts';
@@ -54,16 +54,20 @@ export class TestTopics {
     return written;
   }
 
-  async records(topic: string, uncommitted: boolean): Promise<ReadRecord[]> {
-    const pieces: ReadRecord[][] = [];
+  async records(topic: string, uncommitted: boolean): Promise<PartitionRecord[]> {
+    const pieces: PartitionRecord[][] = [];
     for await (const piece of new TopicReader(this.#client, topic, uncommitted).read()) pieces.push(piece);
     return inOrder(pieces);
   }
 
   /** `check` reads on, and says how many records are missing. The topic need not exist yet. */
-  follow(topic: string, count: number, uncommitted: boolean): { check(): Promise<Obstacle>; records(): ReadRecord[] } {
+  follow(
+    topic: string,
+    count: number,
+    uncommitted: boolean,
+  ): { check(): Promise<Obstacle>; records(): PartitionRecord[] } {
     const reader = new TopicReader(this.#client, topic, uncommitted);
-    const pieces: ReadRecord[][] = [];
+    const pieces: PartitionRecord[][] = [];
     let found = 0;
     return {
       async check() {
@@ -127,6 +131,6 @@ function newTopic(name: string, topic: Topic): NewTopic {
   };
 }
 
-function inOrder(pieces: readonly ReadRecord[][]): ReadRecord[] {
+function inOrder(pieces: readonly PartitionRecord[][]): PartitionRecord[] {
   return pieces.flat().sort((a, b) => a.partition - b.partition);
 }

@@ -2,7 +2,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { type Isolation, requireOffsets } from '../../client/list-offsets.ts';
 import { readPartitions } from '../../client/read-partitions.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
-import type { ReadRecord } from '../messages.ts';
+import type { PartitionRecord } from '../messages.ts';
 
 /** Reads a topic up to its current end, and continues from there the next time. */
 export class TopicReader {
@@ -18,7 +18,7 @@ export class TopicReader {
     this.#isolation = uncommitted ? 'read_uncommitted' : 'read_committed';
   }
 
-  async *read(): AsyncGenerator<ReadRecord[]> {
+  async *read(): AsyncGenerator<PartitionRecord[]> {
     const client = this.#client;
     const options = { isolation: this.#isolation };
     const partitions = await partitionsOf(client, this.#topic);

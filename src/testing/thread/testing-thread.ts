@@ -2,11 +2,12 @@
  * The entry point of the thread in which the brokers of `flotilla/testing` run. Compiling them takes most of a first
  * start, and test runners start a process for each file. So the first run saves V8's bytecode beside the bundle.
  */
-import { fileURLToPath } from 'node:url';
+
+import { builtProgram } from '../../node/built-program.ts';
 import { CompiledProgram } from '../../node/tuning/compiled-program.ts';
 import type { serveClusters } from './serve-clusters.ts';
 
-const program = new CompiledProgram(fileURLToPath(new URL('testing-brokers.cjs', import.meta.url)));
+const program = new CompiledProgram(builtProgram('testing-brokers.cjs'));
 let needsSaving = !program.isPrecompiled;
 
 (program.run() as { serveClusters: typeof serveClusters }).serveClusters(() => {
