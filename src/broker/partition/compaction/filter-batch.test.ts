@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
-import { filterBatch } from './filter-batch.ts';
+import { filterBatch, MissingCodecError } from './filter-batch.ts';
 
 const BASE_TIMESTAMP_AT = 27;
 const MAX_TIMESTAMP_AT = 35;
@@ -25,3 +25,17 @@ test('a filtered batch keeps any base timestamp, even one in nanoseconds', () =>
     }),
     { seed: 1, examples: [[1_798_000_000_000_000_000n]] },
   ));
+
+test('a batch is not passed over as unreadable when only this broker lacks its codec', async () => {
+  const compression = { codec: 7 as never, compress: (bytes: Uint8Array) => bytes };
+  const batch = encodeRecordBatch([{ timestamp: 0, key: Buffer.from('a') }], { compression });
+  await expect(
+    filterBatch(
+      batch,
+      0,
+      () => false,
+      () => undefined,
+      2,
+    ),
+  ).rejects.toThrow(MissingCodecError);
+});

@@ -5,7 +5,7 @@
  * and the batch ends at the last of them, because some clients wait for the last offset in the header. A compressed
  * batch becomes gzip, which every client reads (uncompressed under rules 1).
  */
-import { Codec, decompress } from '../../../kafka-protocol/compression.ts';
+import { Codec, canDecompress, decompress } from '../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
 import {
   boundedTime,
@@ -107,9 +107,16 @@ export async function eachKey(
   return true;
 }
 
+export class MissingCodecError extends Error {
+  override name = 'MissingCodecError';
+}
+
 /** Undefined for a control batch or an unreadable one: a producer may have sent invalid compressed data. */
 function openRecords(batch: RecordBatch): RecordCursor | undefined {
   if (batch.isControl) return undefined;
+  // Other replicas can read it. Keeping its records here would bring keys back once their tombstones are removed.
+  if (!canDecompress(batch.codec))
+    throw new MissingCodecError(`Compression codec ${batch.codec} is not available on this machine`);
   try {
     const records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT);
     const open = (): RecordCursor => new RecordCursor(records, batch.recordCount);

@@ -18,6 +18,7 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { otherBrokers } from '../scrub/partition-repair.ts';
 import { type CleaningCounters, type CleaningTask, cleanLog } from './clean-log.ts';
 import { type CleaningRoom, cleaningRoom } from './cleaning-room.ts';
+import { MissingCodecError } from './filter-batch.ts';
 import type { AdjustLimits, CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
 import { RecordPrice } from './record-price.ts';
 
@@ -199,7 +200,7 @@ export class LogCleaner {
     } catch (error) {
       if (error instanceof PartitionDamageError) onDamage(error, replica.log);
       else if (error instanceof DiskError && !replica.log.isClosed) throw error;
-      else if (!(error instanceof DiskError)) throw error;
+      else if (!(error instanceof DiskError || error instanceof MissingCodecError)) throw error;
       log.warn({ reason: error.message }, 'Failed to compact a partition');
       return false;
     }
