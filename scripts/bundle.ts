@@ -15,7 +15,8 @@ const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join
   peerDependencies: Record<string, string>;
 };
 
-const banner = "const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
+// The directive counts only at the top of the file.
+const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
 const options: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
@@ -30,6 +31,13 @@ const options: BuildOptions = {
   // Libraries in devDependencies are bundled. grpc-js needs proto-loader only for channelz and load reports, which are
   // off. Kerberos is an unused option of the proxy agents.
   external: [...Object.keys({ ...dependencies, ...peerDependencies }), '@grpc/proto-loader', 'kerberos'],
+  plugins: [
+    {
+      name: 'separate-aws-sdk',
+      setup: ({ onResolve }) =>
+        onResolve({ filter: /^\.\/aws-sdk\.ts$/ }, () => ({ path: './aws-sdk.cjs', external: true })),
+    },
+  ],
   // A program that is compiled ahead cannot call import().
   supported: { 'dynamic-import': false },
   // CommonJS has no import.meta.
@@ -56,6 +64,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'main.cjs': { source: 'src/bin/main.ts' },
   'encoder-thread.cjs': { source: 'src/server/node/encoder-thread.ts' },
   'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
+  'aws-sdk.cjs': { source: 'src/node/s3/aws-sdk.ts', kind: { mainFields: ['module', 'main'] } },
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
@@ -73,6 +82,8 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
 const FORWARDERS: Readonly<Record<string, string>> = {
   'dist/src/main.js': "import './main.cjs';",
   'dist/src/bin/main.js': "import '../main.cjs';",
+  'dist/src/bin/flotilla.js': "import '../flotilla.cjs';",
+  'dist/src/bin/flotilla-broker.js': "import '../flotilla-broker.js';",
   'dist/scripts/cluster.js':
     "import { createRequire } from 'node:module';\ncreateRequire(import.meta.url)('../src/local.cjs').runClusterSh();",
   'dist/scripts/demo/demo.js': "import '../../src/local-demo.js';",

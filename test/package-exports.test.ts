@@ -73,7 +73,7 @@ describe('the contents of the package', () => {
   it('fit 3 MB packed and 25 MB installed, without benchmarks or source maps', () => {
     expect(statSync(tarball).size).toBeLessThanOrEqual(3e6);
     const folders = PRODUCTION.map((path) => (path === '' ? installed : join(ROOT, path))).filter(existsSync);
-    const sizes = folders.flatMap((folder) => filesIn(folder).map((file) => statSync(join(folder, file)).size));
+    const sizes = folders.flatMap((folder) => filesIn(folder).map((file) => 512 * statSync(join(folder, file)).blocks));
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(25e6);
     expect(filesIn(installed).filter((file) => /\.map$|\/(bench|soak)\//.test(file))).toEqual([]);
   });
@@ -115,10 +115,13 @@ describe('the installed commands', () => {
     expect(JSON.parse(stdout)).toMatchObject([{ id: 1, alive: true }]);
   });
 
-  it.each(['flotilla-broker.js', 'main.js', 'bin/main.js'])('still start a broker as dist/src/%s', async (file) => {
-    const { stdout } = await run(process.execPath, [join(installed, 'dist/src', file), '--version']);
-    expect(stdout).toBe(`${manifest.version}\n`);
-  });
+  it.each(['flotilla-broker.js', 'main.js', 'bin/main.js', 'bin/flotilla-broker.js', 'bin/flotilla.js'])(
+    'still run as dist/src/%s',
+    async (file) => {
+      const { stdout } = await run(process.execPath, [join(installed, 'dist/src', file), '--version']);
+      expect(stdout).toBe(`${manifest.version}\n`);
+    },
+  );
 
   it('name log.dirs and the fix when the data directory cannot be created', async () => {
     writeFileSync(join(project, 'file'), 'node.id=1\nlog.dirs=file/data\ncontroller.quorum.voters=1@127.0.0.1:9192');

@@ -14,7 +14,7 @@ const IDENTITY = /^(aws_access_key_id|aws_secret_access_key|role_arn|credential_
 
 /** `chosen` is s3.profile. Returns undefined if no profile is named and there is no default one. */
 export async function readAwsProfile(chosen: string | undefined): Promise<AwsProfile | undefined> {
-  const { parseKnownFiles } = await import('@smithy/core/config');
+  const { parseKnownFiles } = await import('./aws-sdk.ts');
   const sections = await parseKnownFiles({ ignoreCache: true });
   const named = chosen || process.env.AWS_PROFILE;
   const name = named || 'default';

@@ -53,8 +53,8 @@ async function createProvider({ profile, region, http }: SdkCredentialsOptions) 
     clientConfig: { requestHandler },
   };
   // The default chain would skip a failing profile, and the broker would silently use the machine's role.
-  if (profile !== undefined) return (await import('@aws-sdk/credential-provider-ini')).fromIni({ ...shared, profile });
-  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  if (profile !== undefined) return (await import('./aws-sdk.ts')).fromIni({ ...shared, profile });
+  const { defaultProvider } = await import('./aws-sdk.ts');
   const roleSessionName = process.env.AWS_ROLE_SESSION_NAME || 'flotilla';
   const withoutFiles = { filepath: devNull, configFilepath: devNull };
   return defaultProvider({ ...shared, ...withoutFiles, roleSessionName, timeout: REQUEST_MS, maxRetries: 1 });
