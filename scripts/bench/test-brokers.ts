@@ -102,6 +102,11 @@ if (![0, 4].includes(Object.keys(peer).length))
   throw new Error('A peer needs --start, --stop, --servers and --pid-file');
 
 for (const brokers of [1, 3]) {
+  const uncached = Array.from({ length: PROCESSES }, () => {
+    rmSync(join(ROOT, 'dist/src/testing-brokers.cjs.bytecode'), { force: true });
+    return measureStarts(brokers);
+  });
+  console.log(`${brokers} in process, without saved bytecode: first start ${spread(uncached, 'firstMs')} ms`);
   const runs = Array.from({ length: PROCESSES }, () => measureStarts(brokers));
   const starts = `first start ${spread(runs, 'firstMs')} ms, second ${spread(runs, 'secondMs')} ms`;
   console.log(`${brokers} in process: ${starts}, ${spread(runs, 'addedMb')} MB`);

@@ -3,6 +3,7 @@ import type { BrokerCore, BrokerModule } from '../broker/module.ts';
 import type { AnyHandler } from '../broker/network/dispatch.ts';
 import type { ReadKeySet } from '../broker/network/sasl-servers.ts';
 import type { DescriptorShares } from '../broker/replicas/descriptor-shares.ts';
+import type { RaftDriverConfig } from '../raft/driver/raft-driver-config.ts';
 import type { PeerNetwork } from '../raft/peer-network.ts';
 import type { RaftGroup } from '../raft/raft-group.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
@@ -26,6 +27,8 @@ export interface BrokerMachine extends Environment {
   readonly descriptors?: DescriptorShares | undefined;
   /** For tests of rolling upgrades: the broker knows no higher feature level. */
   readonly highestFeatureLevel?: number;
+  /** Timings that no property sets, for brokers in one thread. */
+  readonly raftTimings?: Pick<RaftDriverConfig, 'reviewIntervalMs' | 'newsDelayMs'>;
   createModules(core: BrokerCore): readonly BrokerModule[];
   /** Lets the simulation see each replica's state machine before it is used. */
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;

@@ -90,6 +90,7 @@ export function createReplicas(
     readSeed: (group) => partitions.readSeed(group),
     fatal: fail,
     config: {
+      ...machine.raftTimings,
       electionTimeoutMs: config['raft.election.timeout.ms'],
       heartbeatIntervalMs: config['raft.heartbeat.interval.ms'],
       livenessTimeoutMs: config['raft.liveness.timeout.ms'],

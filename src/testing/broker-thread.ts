@@ -18,6 +18,7 @@ export class BrokerThread {
     this.#worker.on('message', (message: ToCaller) => this.#receive(message));
     this.#worker.on('error', (error) => this.#ended(error.stack ?? error.message));
     this.#worker.on('exit', (code) => this.#ended(`exit code ${code}`));
+    this.#worker.unref();
   }
 
   get hasEnded(): boolean {

@@ -9,7 +9,10 @@ import { BrokerThread } from './broker-thread.ts';
 import { openCluster } from './open-cluster.ts';
 import type { Cluster, ClusterOptions, Options } from './testing.d.cts';
 
-let thread: BrokerThread | undefined;
+const PROGRAM = builtProgram('testing-thread.cjs');
+
+/** It starts at once, so that the broker's code loads while the test file still imports its own. */
+let thread = new BrokerThread(PROGRAM);
 
 export async function startBroker(options: Options = {}): Promise<Cluster> {
   if ('brokers' in options) throw new Error('startBroker: options.brokers is an option of startCluster');
@@ -23,6 +26,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 
 /** Clusters share a thread, so only the first one pays for loading the broker. */
 function runningThread(): BrokerThread {
-  if (thread === undefined || thread.hasEnded) thread = new BrokerThread(builtProgram('testing-thread.cjs'));
+  if (thread.hasEnded) thread = new BrokerThread(PROGRAM);
   return thread;
 }

@@ -56,6 +56,10 @@ export async function listInterfaces(): Promise<Interfaces> {
       programs: Object.keys(manifest.bin),
       'npm run': Object.keys(manifest.scripts),
       exports: Object.keys(manifest.exports),
+      'flotilla/testing': matchesIn(
+        ['src/testing/testing.d.cts'],
+        /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm,
+      ),
       'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
       'environment variables': matchesIn(['src', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
       metrics: [...METRICS.values()].flat().map(({ name, type }) => `${name} ${type}`),

@@ -48,6 +48,8 @@ export class TestHost {
       // These brokers have no HTTP port. The console and doctor use the Kafka port.
       http: { listen: async () => ({ port: 0, async close() {} }) },
       log,
+      // Each method of the cluster waits until followers know of commits, and until the ISR shows it.
+      raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       createModules,
       wrapHandler,

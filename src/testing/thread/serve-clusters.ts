@@ -15,6 +15,7 @@ let idleTimer: TimerHandle | undefined;
 
 /** Executes the calls of the thread's parent. `beforeStop` runs while the parent still waits for this thread. */
 export function serveClusters(beforeStop: () => void): void {
+  reportIdleLater();
   parentPort!.on('message', (message: ToBrokers) => {
     if (message.kind === 'cancel') return calls.get(message.id)?.cancelled.abort();
     if (message.method === 'stop') beforeStop();
@@ -38,6 +39,10 @@ async function answer(id: number, call: Call): Promise<void> {
     post({ kind: 'rejected', id, message: messageOf(error) });
   }
   calls.delete(id);
+  reportIdleLater();
+}
+
+function reportIdleLater(): void {
   idleTimer?.cancel();
   if (clusters.size === 0) idleTimer = nodeTimers.after(IDLE_MS, () => post({ kind: 'idle' }));
 }
