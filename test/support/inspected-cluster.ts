@@ -17,6 +17,7 @@ const PROPERTIES = {
   'offsets.topic.num.partitions': 3,
   'transaction.state.log.num.partitions': 3,
   'raft.liveness.timeout.ms': 3000,
+  'raft.election.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 2000,
   'listener.security.protocol.map': 'EXTERNAL:PLAINTEXT',
 };

@@ -178,7 +178,8 @@ export class TestBrokers {
         return `the disk of broker ${id} ${assembly.driver.diskFull ? 'is full' : 'is not yet full'}`;
       }
     }
-    return sides.map(unsettled).find((obstacle) => obstacle !== undefined);
+    const isSlow = (id: number): boolean => this.host(id).diskFaults.isSlow;
+    return sides.map((side) => unsettled(side, isSlow)).find((obstacle) => obstacle !== undefined);
   }
 }
 

@@ -23,7 +23,6 @@ export const TEST_DEFAULTS: Configs = {
   'group.min.session.timeout.ms': 100,
   'raft.heartbeat.interval.ms': 50,
   'raft.liveness.timeout.ms': 300,
-  'raft.election.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 1000,
 };
 

@@ -6,18 +6,20 @@ import type { Obstacle } from './wait-until.ts';
 
 /**
  * What a client of these brokers would still notice of the last change. `side` is a set of running brokers that reach
- * each other, and no others. A group without a majority among them is as settled as it can be.
+ * each other, and no others. A group without a majority among them is as settled as it can be. So is one whose
+ * majority needs a slow disk, because its votes may all arrive too late.
  */
-export function unsettled(side: readonly Assembly[]): Obstacle {
+export function unsettled(side: readonly Assembly[], isSlow: (broker: number) => boolean): Obstacle {
   const ids = new Set(side.map(({ id }) => id));
   for (const { id, driver } of side) {
     const misjudged = [...driver.peers.keys()].find((peer) => driver.isBrokerLive(peer) !== ids.has(peer));
     if (misjudged !== undefined) return `broker ${id} has not noticed the change of broker ${misjudged}`;
   }
   const working = side.filter(({ driver }) => !driver.isDiskStalled);
+  const fast = working.filter(({ id }) => !isSlow(id));
   for (const { driver, stateMachine } of working) {
     for (const group of driver.all()) {
-      const obstacle = unsettledGroup(group, working);
+      const obstacle = isMajorityOf(group, fast) ? unsettledGroup(group, working) : undefined;
       if (obstacle !== undefined) return `${groupName(stateMachine.image, group.groupId)} ${obstacle}`;
     }
   }
@@ -33,7 +35,6 @@ function votersAmong({ membership }: RaftGroup, brokers: readonly Assembly[]): A
 }
 
 function unsettledGroup(group: RaftGroup, side: readonly Assembly[]): Obstacle {
-  if (!isMajorityOf(group, side)) return undefined;
   const { groupId } = group;
   const replicas = votersAmong(group, side);
   const withSpace = replicas.filter(({ driver }) => !driver.diskFull);

@@ -98,6 +98,14 @@ describe('faults of brokers', () => {
     expect(events).toEqual(['end', 'acknowledged']);
   });
 
+  test('kill() does not wait for an election that a slow disk prevents', async () => {
+    const cluster = await clusterForTest({ topics: { orders: 3 }, properties: { 'raft.election.timeout.ms': 300 } });
+    const fault = await cluster.slowDisk(1, '1s');
+    await cluster.kill(3);
+    await fault.end();
+    for (const partition of [0, 1, 2]) expect([1, 2]).toContain(await cluster.leader('orders', partition));
+  });
+
   test('a lone broker with a full disk rejects records until it has space', async () => {
     const cluster = await clusterForTest({ properties: PATIENT, brokers: 1, topics: { orders: 1 } });
     const producer = await connected(kafkaOf(cluster, ONCE).producer());
