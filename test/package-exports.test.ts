@@ -168,8 +168,8 @@ describe('the packed package', () => {
     cpSync(join(installed, 'examples/testing/node-test'), join(project, 'example'), { recursive: true });
     const snippet = /```js\n(import assert.*?)```/s.exec(read('README.md'))![1]!;
     writeFileSync(join(project, 'example/orders.test.mjs'), snippet);
-    const { stdout } = await run(process.execPath, ['--test'], { cwd: join(project, 'example'), env });
-    expect(stdout).toMatch(/ pass 2$/m);
+    const tested = run(process.execPath, ['--test'], { cwd: join(project, 'example'), env });
+    expect((await tested.catch((error: { stdout: string }) => error)).stdout).toMatch(/ pass 2$/m);
   });
 
   it('has types for ES modules and for CommonJS', async () => {
