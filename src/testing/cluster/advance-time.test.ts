@@ -61,3 +61,16 @@ test('the offsets of an empty group and an idle transactional id expire, also wi
   expect(await admin.fetchOffsets({ groupId: 'billing' })).toEqual([]);
   await expect(send()).rejects.toThrow('not currently assigned');
 });
+
+test('it never resolves before the deletions that it has started, even in a busy thread', async () => {
+  const topics = { orders: 1, users: { configs: { 'cleanup.policy': 'compact' } } };
+  const skipRepeatedly = async (brokers: number) => {
+    const cluster = await clusterForTest({ brokers, topics });
+    for (let round = 0; round < 10; round++) {
+      await cluster.produce(round % 2 === 0 ? 'users' : 'orders', [{ key: 'ada', value: `${round}` }]);
+      await cluster.advanceTime('8d');
+      expect([await valuesIn(cluster, 'orders'), await cluster.records('users')]).toMatchObject([[], { length: 1 }]);
+    }
+  };
+  await Promise.all([1, 1, 3].map(skipRepeatedly));
+});

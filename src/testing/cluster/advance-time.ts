@@ -24,9 +24,7 @@ export async function advanceTime(brokers: TestBrokers, skipped: SkippedTime, by
     const side = brokers.majority();
     const before = progressOn(side);
     await Promise.all(side.map((broker) => keepHouse(broker, skipped, atMs)));
-    // Deletions are proposed once the controller has confirmed the topics' configs.
-    await Promise.all(side.map(({ services }) => services.controller.refresh(PATIENCE_MS)));
-    await sleep(nodeTimers, GAP_MS);
+    await Promise.all(side.map(untilProposed));
     await brokers.caughtUp();
     const isCompacting = replicasOn(side.filter(({ driver }) => !driver.diskFull)).some(
       ({ durablyCompactedTo, compaction }) => durablyCompactedTo < compaction.to,
@@ -56,6 +54,12 @@ async function keepHouse({ partitions, coordinators }: Assembly, skipped: Skippe
       lagMaxMs: nowMs - atMs,
     }),
   });
+}
+
+/** Housekeeping waits for the controller to confirm configs, and then for the driver. This queues up behind it. */
+async function untilProposed({ services, driver }: Assembly): Promise<void> {
+  await services.controller.refresh(PATIENCE_MS);
+  await new Promise<void>((resolve) => nodeTimers.soon(() => driver.enqueue(resolve)));
 }
 
 function replicasOn(side: readonly Assembly[]): PartitionStateMachine[] {
