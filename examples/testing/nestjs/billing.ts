@@ -10,7 +10,7 @@ interface Order {
 
 @Controller()
 class BillingController {
-  @EventPattern('orders')
+  @EventPattern<string>('orders')
   async bill(@Payload() { id, prices }: Order, @Ctx() context: KafkaContext): Promise<void> {
     const value = JSON.stringify({ total: prices.reduce((sum, price) => sum + price, 0) });
     await context.getProducer().send({ topic: 'invoices', messages: [{ key: id, value }] });
