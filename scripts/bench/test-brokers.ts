@@ -2,13 +2,12 @@
 import { execFileSync, execSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { builtProgram, PACKAGE_ROOT } from '../../src/node/built-program.ts';
 import { untilFirstRecord } from './first-record.ts';
 import { parseEndpoints } from './raw-client.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const BUNDLE = JSON.stringify(join(ROOT, 'dist/src/testing.cjs'));
+const BUNDLE = JSON.stringify(builtProgram('testing.cjs'));
 const PROCESSES = 15;
 const FILES = 50;
 
@@ -43,7 +42,7 @@ function measureStarts(brokers: number): Starts {
 
 /** Runs test files under vitest's defaults. Each creates a topic, and sends one record through a consumer group. */
 function measureSuite(cluster: string): string {
-  const directory = mkdtempSync(join(ROOT, 'dist/suite-'));
+  const directory = mkdtempSync(join(PACKAGE_ROOT, 'dist/suite-'));
   const file = (name: string): string => `
     import { createRequire } from 'node:module';
     import { Kafka } from 'kafkajs';
@@ -64,7 +63,7 @@ function measureSuite(cluster: string): string {
     for (let at = 0; at < FILES; at++) writeFileSync(join(directory, `${at}.test.js`), file(`orders-${at}`));
     writeFileSync(join(directory, 'vitest.config.js'), 'export default {};');
     const sinceMs = performance.now();
-    execFileSync(join(ROOT, 'node_modules/.bin/vitest'), ['run'], { cwd: directory, stdio: 'pipe' });
+    execFileSync(join(PACKAGE_ROOT, 'node_modules/.bin/vitest'), ['run'], { cwd: directory, stdio: 'pipe' });
     return `${FILES} test files in ${((performance.now() - sinceMs) / 1000).toFixed(1)} s`;
   } finally {
     rmSync(directory, { recursive: true });
@@ -103,7 +102,7 @@ if (![0, 4].includes(Object.keys(peer).length))
 
 for (const brokers of [1, 3]) {
   const uncached = Array.from({ length: PROCESSES }, () => {
-    rmSync(join(ROOT, 'dist/src/testing-brokers.cjs.bytecode'), { force: true });
+    rmSync(builtProgram('testing-brokers.cjs.bytecode'), { force: true });
     return measureStarts(brokers);
   });
   console.log(`${brokers} in process, without saved bytecode: first start ${spread(uncached, 'firstMs')} ms`);

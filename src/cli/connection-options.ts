@@ -1,9 +1,9 @@
 /** The connection options that all commands share, and the client built from them. */
 
-import { fileURLToPath } from 'node:url';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLOSED } from '../client/connection.ts';
 import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
+import { PACKAGE_ROOT } from '../node/built-program.ts';
 import { localClusterPorts } from '../node/local-cluster.ts';
 import { connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
@@ -33,9 +33,7 @@ const DEFAULT_SERVER = `127.0.0.1:${DEFAULT_PORT}`;
 let localBrokers: readonly Endpoint[] | undefined;
 
 function findLocalBrokers(): readonly Endpoint[] {
-  // This code runs from the bundle in dist/src.
-  const root = fileURLToPath(new URL('../..', import.meta.url));
-  return localClusterPorts(process.env, [root, '.']).map((port) => ({ host: '127.0.0.1', port }));
+  return localClusterPorts(process.env, [PACKAGE_ROOT, '.']).map((port) => ({ host: '127.0.0.1', port }));
 }
 
 export function addConnectionOptions(command: Command): Command {

@@ -1,10 +1,9 @@
 /** Writes a file or a stream to a topic. A file is checked first, and every failure reports what was written. */
 
 import { type CompressionName, compressorOf } from '../client/compressor.ts';
-import { describeConfigs } from '../client/configs.ts';
+import { visibleTopicConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { Producer } from '../client/producer.ts';
-import { unlessRejected } from '../client/request-error.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { type Input, openInput } from '../node/open-input.ts';
 import { counted } from '../std/counted.ts';
@@ -60,9 +59,7 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
 
 async function check({ client, producer, input, options }: Job): Promise<void> {
   const { topic, file } = options;
-  // A producer may lack the permission to describe configs.
-  const configs = await describeConfigs(client, { kind: 'topic', name: topic }).catch(unlessRejected);
-  const config = new Map(configs?.map(({ name, value }) => [name, value]));
+  const config = await visibleTopicConfigs(client, topic);
   const bytesMax = Number(config.get('max.message.bytes') ?? BATCH_BYTES_MAX);
   const needsKey = config.get('cleanup.policy')?.includes('compact');
   const meter = progressMeter(client.clock);

@@ -5,7 +5,6 @@
 import { textOf } from '../client/bytes-as-text.ts';
 import { partsOf } from '../client/json-parts.ts';
 import type { OutgoingRecord } from '../client/producer.ts';
-import { recordToJson } from '../client/record-to-json.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { isJson } from '../std/is-json.ts';
 
@@ -17,8 +16,6 @@ const RECORD_FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'headers', 't
 const IGNORED_FIELDS = ['topic', 'partition', 'offset', 'broker', 'tstype'];
 /** The names that `kcat -J` uses. */
 const ALIASES: Readonly<Record<string, string>> = { payload: 'value', ts: 'timestamp' };
-
-export { recordToJson };
 
 /** Throws an error that names the field. */
 export function recordFromJson(line: Uint8Array, nowMs: number): OutgoingRecord {

@@ -3,12 +3,12 @@ import { bufferOf } from '../client/bytes-as-text.ts';
 import type { Piece, ReadRange } from '../client/fetched-pieces.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import type { Isolation } from '../client/list-offsets.ts';
+import { recordToJson } from '../client/record-to-json.ts';
 import { nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { standardOutput } from '../node/standard-output.ts';
 import { counted } from '../std/counted.ts';
 import { progressMeter } from './progress-meter.ts';
-import { recordToJson } from './record-json.ts';
 import { recordLine } from './record-line.ts';
 import { isTerminal, printableLines, printProblem, progress } from './terminal.ts';
 

@@ -1,9 +1,8 @@
 /** `flotilla topics trim`. It deletes up to the offsets that it showed, so records that arrive meanwhile are kept. */
 import { type Command, Option } from 'commander';
-import { describeConfigs } from '../client/configs.ts';
+import { visibleTopicConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { requireOffsets } from '../client/list-offsets.ts';
-import { unlessRejected } from '../client/request-error.ts';
 import { nameOf, partitionsOf } from '../client/topic-partition.ts';
 import { deleteRecords } from '../client/topics.ts';
 import { counted } from '../std/counted.ts';
@@ -92,8 +91,7 @@ async function plan(client: KafkaClient, topic: string, options: TrimOptions): P
 }
 
 async function checkConfigs(client: KafkaClient, topic: string): Promise<void> {
-  const configs = await describeConfigs(client, { kind: 'topic', name: topic }).catch(unlessRejected);
-  const config = new Map(configs?.map(({ name, value }) => [name, value]));
+  const config = await visibleTopicConfigs(client, topic);
   if (config.get('cleanup.policy')?.trim() === 'compact')
     throw new Error(`Topic ${topic} has cleanup.policy=compact. Trimming requires delete or compact,delete`);
   if (config.get('iceberg.enable') === 'true')

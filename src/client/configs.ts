@@ -3,7 +3,7 @@ import { noEffectNoteIn } from '../kafka-protocol/config-note.ts';
 import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
 import { incrementalAlterConfigsApi } from '../kafka-protocol/messages/incremental-alter-configs.ts';
 import type { ClientRequest, KafkaClient } from './kafka-client.ts';
-import { expectNone } from './request-error.ts';
+import { expectNone, unlessRejected } from './request-error.ts';
 
 export interface ConfigResource {
   readonly kind: 'topic' | 'broker';
@@ -97,4 +97,10 @@ function wireForm({ kind, name }: ConfigResource) {
 function subjectOf({ kind, name }: ConfigResource): string {
   if (kind === 'topic') return `Topic ${name}`;
   return name === '' ? 'All brokers' : `Broker ${name}`;
+}
+
+/** A topic's configs by name. Empty if the broker rejects the request, as for a user who may not see them. */
+export async function visibleTopicConfigs(client: KafkaClient, topic: string): Promise<Map<string, string | null>> {
+  const configs = await describeConfigs(client, { kind: 'topic', name: topic }).catch(unlessRejected);
+  return new Map(configs?.map(({ name, value }) => [name, value]));
 }

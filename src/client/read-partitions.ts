@@ -26,7 +26,7 @@ const PARTITION_BYTES = 2 ** 20;
 const RESPONSE_BYTES = 8 * 2 ** 20;
 const WAIT_MS = 500;
 /** The last version that uses topic names instead of ids. */
-const FETCH_VERSION = 12;
+export const FETCH_VERSION = 12;
 /** A placeholder broker id for partitions whose leaders are being looked up. */
 const NO_LEADER = -1;
 

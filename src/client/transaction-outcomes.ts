@@ -11,6 +11,7 @@ import { bufferOf } from './bytes-as-text.ts';
 import { visibilityIn } from './fetched-pieces.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { ISOLATION_LEVELS, type Isolation } from './list-offsets.ts';
+import { FETCH_VERSION } from './read-partitions.ts';
 import { expectNone } from './request-error.ts';
 import { nameOf, type TopicPartition } from './topic-partition.ts';
 import { describeProducers } from './transactions.ts';
@@ -27,8 +28,6 @@ interface Lookup extends TopicPartition {
 
 const FETCH_BYTES = 2 ** 18;
 const MARKER_FETCHES_MAX = 256;
-/** The last version that uses topic names instead of ids. */
-const FETCH_VERSION = 12;
 
 /** An offset is omitted if its record has been deleted, or if its marker is too far away to search for. */
 export async function transactionOutcomes(

@@ -1,9 +1,8 @@
 /** Empties a topic up to the offsets of its dry run, so records that arrive in between are kept. */
 import * as v from 'valibot';
-import { describeConfigs } from '../../client/configs.ts';
+import { visibleTopicConfigs } from '../../client/configs.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
-import { RequestError } from '../../client/request-error.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { deleteRecords } from '../../client/topics.ts';
 import { counted, listed } from '../format.ts';
@@ -28,9 +27,9 @@ export const EMPTY_ACTIONS = {
       .filter(({ from, to }) => from < to);
     const after = (next: (partition: number) => number | undefined): number =>
       sum(spans, ({ partition, from, to }) => Math.max(0, to - Math.max(from, next(partition) ?? to)));
-    const configs = await configsOf(client, topic);
+    const configs = await visibleTopicConfigs(client, topic);
     const exported = picture?.look.exports.find((each) => each.topic === topic);
-    const isExported = exported !== undefined || configs?.get('iceberg.enable') === 'true';
+    const isExported = exported !== undefined || configs.get('iceberg.enable') === 'true';
     const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) => {
       const next = new Map(positions.filter((each) => each.topic === topic).map((each) => [each.partition, each.next]));
       return next.size > 0 && after((partition) => next.get(partition) ?? 0) > 0;
@@ -42,8 +41,8 @@ export const EMPTY_ACTIONS = {
       unreadBy: unread.map(([group]) => group),
       hasOpenTransaction: after((partition) => stableEnds[partition]) > 0,
       /** Undefined if this user may not see the configs. */
-      policy: configs?.get('cleanup.policy')?.trim(),
-      isTiered: configs?.get('remote.storage.enable') === 'true',
+      policy: configs.get('cleanup.policy')?.trim(),
+      isTiered: configs.get('remote.storage.enable') === 'true',
       /** An upper bound. Undefined unless the topic is exported. */
       unexported: isExported ? after((partition) => exported?.next[partition] ?? 0) : undefined,
     };
@@ -70,13 +69,4 @@ export const EMPTY_ACTIONS = {
 
 async function idOf(client: KafkaClient, topic: string): Promise<string> {
   return (await client.metadata([topic])).topics[0]!.topicId;
-}
-
-async function configsOf(client: KafkaClient, name: string): Promise<Map<string, string | null> | undefined> {
-  try {
-    return new Map((await describeConfigs(client, { kind: 'topic', name })).map((each) => [each.name, each.value]));
-  } catch (error) {
-    if (error instanceof RequestError) return undefined;
-    throw error;
-  }
 }

@@ -10,6 +10,7 @@ import { WAIT_MS } from './wait-until.ts';
 
 /** The cluster's own client. It knows which brokers are paused or cut off, and so never waits for one of them. */
 export class ControlClient {
+  readonly endpoints: readonly Endpoint[];
   readonly client: KafkaClient;
   readonly #brokers: TestBrokers;
   /** The port of each connection. A closed one is forgotten once it is garbage. */
@@ -18,8 +19,9 @@ export class ControlClient {
   constructor(brokers: TestBrokers) {
     const { cluster } = brokers;
     this.#brokers = brokers;
+    this.endpoints = cluster.ids.map((id) => ({ host: LOOPBACK, port: cluster.port(id, CONTROL_LISTENER) }));
     this.client = new KafkaClient({
-      bootstrap: cluster.ids.map((id) => ({ host: LOOPBACK, port: cluster.port(id, CONTROL_LISTENER) })),
+      bootstrap: this.endpoints,
       connect: (endpoint, timeoutMs) => this.#connect(endpoint, timeoutMs),
       timers: nodeTimers,
       clock: nodeClock,

@@ -1,4 +1,5 @@
 import { unknownProperties } from '../../broker/config/set-values.ts';
+import { SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import type { Configs } from '../testing.d.cts';
 import { OWN_PROPERTIES } from './embedded-cluster.ts';
 
@@ -8,7 +9,7 @@ export const CLIENT_LISTENER = 'CLIENT';
 export const CONTROL_LISTENER = 'CONTROL';
 
 const ANONYMOUS = 'User:ANONYMOUS';
-const SCRAM = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
+const SCRAM = SCRAM_MECHANISMS.map(({ name }) => name);
 
 /** Short Raft timeouts are safe here: the brokers share a thread, so a busy machine delays them all alike. */
 export const TEST_DEFAULTS: Configs = {

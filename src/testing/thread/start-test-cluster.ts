@@ -8,7 +8,7 @@ import { ControlClient } from '../cluster/control-client.ts';
 import { SkippedTime } from '../cluster/skipped-time.ts';
 import { TestBrokers } from '../cluster/test-brokers.ts';
 import { TestGroups } from '../cluster/test-groups.ts';
-import { CLIENT_LISTENER, CONTROL_LISTENER } from '../cluster/test-properties.ts';
+import { CLIENT_LISTENER } from '../cluster/test-properties.ts';
 import { TestTopics } from '../cluster/test-topics.ts';
 import type { Obstacle } from '../cluster/wait-until.ts';
 import { LOOPBACK } from '../machine/reserve-port.ts';
@@ -87,7 +87,7 @@ function methodsOf(
     expireSession: ({ group, clientId }) => groups.expireSession(group, clientId),
     advanceTime: ({ by }) => advanceTime(brokers, skipped, by),
     async openConsole() {
-      site ??= openConsole(brokers);
+      site ??= openConsole(control);
       return (await site).url;
     },
     async stop() {
@@ -99,10 +99,10 @@ function methodsOf(
   };
 }
 
-function openConsole({ cluster }: TestBrokers): Promise<RunningConsole> {
+function openConsole({ endpoints }: ControlClient): Promise<RunningConsole> {
   const { serveConsole } = createRequire(import.meta.url)('./serve-console.cjs') as ConsoleBundle;
   return serveConsole({
-    bootstrapServer: cluster.ids.map((id) => ({ host: LOOPBACK, port: cluster.port(id, CONTROL_LISTENER) })),
+    bootstrapServer: endpoints,
     name: 'Test cluster',
     host: LOOPBACK,
     port: 0,
