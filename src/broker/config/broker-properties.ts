@@ -52,6 +52,18 @@ export const BROKER_PROPERTIES = {
     documentation: 'Rack of this broker. Replicas of a partition are spread across racks where possible.',
     parse: nonEmpty,
   }),
+  'broker.host': text({
+    allowed: 'the name of a machine',
+    documentation:
+      'Machine of this broker. Brokers with the same value never hold two replicas of one partition, or two metadata votes.',
+    parse: nonEmpty,
+  }),
+  'brokers.per.host': int({
+    default: 1,
+    min: 1,
+    max: 64,
+    documentation: 'Number of broker processes that `flotilla broker` runs from this file.',
+  }),
   listeners: text({
     default: 'PLAINTEXT://127.0.0.1:9092',
     type: CONFIG_TYPE.list,
@@ -379,6 +391,11 @@ export const BROKER_PROPERTIES = {
   }),
 
   // Disk
+  'wal.dir': text({
+    allowed: 'the path of a directory',
+    documentation: 'Directory of the WAL, ideally on a volume of its own. Defaults to the folder wal in log.dirs.',
+    parse: nonEmpty,
+  }),
   'wal.segment.bytes': int({
     default: 32 * MIB,
     min: MIB,
