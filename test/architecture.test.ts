@@ -25,7 +25,8 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'client'],
   testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],
   local: ['std', 'admin-api', 'node', 'kafka-protocol', 'raft', 'broker', 'client', 'cli'],
-  bin: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'server', 'cli', 'console', 'local'],
+  host: ['std', 'node', 'raft', 'broker'],
+  bin: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'server', 'cli', 'console', 'local', 'host'],
 };
 /** Module → the modules that it may import. One that is not listed imports no other. */
 const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
@@ -56,6 +57,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
 const TOUCHES_THE_MACHINE = [
   /^src\/node\//,
   /^src\/local\//,
+  /^src\/host\/node\//,
   /^src\/raft\/grpc\//,
   /^src\/bin\/main\.ts$/,
   /^src\/console\/web\//,

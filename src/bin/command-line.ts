@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 export const USAGE = `Usage: flotilla-broker [--check] FILE.properties
 
 Runs one broker, configured by a properties file (see docs/configuration.md).
+With brokers.per.host, it runs several and restarts those that exit (see docs/hosts.md).
 
   --check    validates the file without starting the broker
   --version  prints the version

@@ -55,7 +55,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .action((file: string) => runBroker('--check', file));
   program
     .command('broker')
-    .description('run a broker, like flotilla-broker')
+    .description('run a broker, or several (brokers.per.host), like flotilla-broker')
     .argument('<FILE>')
     .action((file: string) => runBroker(file));
   addCompletionCommands(program);

@@ -6,6 +6,9 @@ import { BrokerConfigError, refusal } from './broker-property.ts';
 import type { ConfigDefinition } from './config-definition.ts';
 import { withoutEffect } from './config-effects.ts';
 import { type Endpoint, isWildcard } from './endpoint.ts';
+import { hostedId } from './host-layout.ts';
+import { hostProblem } from './host-problem.ts';
+import { hostedValues } from './hosted-values.ts';
 import { lakeProblem } from './lake-properties.ts';
 import { HTTP_LISTENER, type NamedEndpoint, RAFT_LISTENER, refuseProtocol, securityOf } from './listener.ts';
 import { parseListenerPropertyName } from './listener-properties.ts';
@@ -15,18 +18,57 @@ import { openListeners } from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
-import { parseValue, readSetValues } from './set-values.ts';
+import { parseValue, readSetValues, type SetValues } from './set-values.ts';
 import { resolveTopicSettings } from './topic-config.ts';
 
 /**
  * Parses a properties file. Throws {@link BrokerConfigError} for the first invalid property. Warnings are complete
- * sentences. References are resolved from `elsewhere`; without it they are taken literally.
+ * sentences. References are resolved from `elsewhere`; without it they are taken literally. `index` chooses among the
+ * brokers of a host (brokers.per.host).
  */
 export function parseBrokerConfig(
   file: string | Uint8Array,
   elsewhere?: ReferencedValues,
+  index = 0,
 ): { config: BrokerConfig; warnings: string[] } {
-  const { fileValues, references, warnings } = readSetValues(file, elsewhere);
+  const values = readSetValues(file, elsewhere);
+  const first = parseValues(withValues(values, replacedDirectory(values, 0)));
+  if (index === 0) return first;
+  const { config } = first;
+  if (index >= config['brokers.per.host']) {
+    throw new BrokerConfigError(
+      `Broker ${hostedId(config['node.id'], index)} is not one of this file's brokers any more, because brokers.per.host=${config['brokers.per.host']}`,
+    );
+  }
+  return parseValues(
+    withValues(values, { ...hostedValues(config, index), ...replacedDirectory(values, index) }),
+    false,
+  );
+}
+
+/** With several brokers, replaced.directory.id may list an id for each, in their order. */
+function replacedDirectory({ fileValues }: SetValues, index: number): Record<string, string | undefined> {
+  const name = 'replaced.directory.id';
+  const ids = fileValues.get(name)?.split(',') ?? [];
+  const isList = ids.length > 1 && Number(fileValues.get('brokers.per.host')) > 1;
+  return isList ? { [name]: ids[index]?.trim() || undefined } : {};
+}
+
+function withValues(values: SetValues, changes: Readonly<Record<string, string | undefined>>): SetValues {
+  const fileValues = new Map(values.fileValues);
+  const references = new Map(values.references);
+  for (const [name, text] of Object.entries(changes)) {
+    references.delete(name);
+    if (text === undefined) fileValues.delete(name);
+    else fileValues.set(name, text);
+  }
+  return { ...values, fileValues, references };
+}
+
+function parseValues(
+  { fileValues, references, warnings }: SetValues,
+  isFirst = true,
+): { config: BrokerConfig; warnings: string[] } {
   const parsed: Record<string, unknown> = {};
   for (const [name, definition] of Object.entries<ConfigDefinition<unknown>>(BROKER_PROPERTIES)) {
     const text = fileValues.get(name) ?? definition.defaultText;
@@ -54,6 +96,8 @@ export function parseBrokerConfig(
     raftAdvertised: raftAddressOf(properties),
   });
   checkTogether(config);
+  const problem = isFirst ? hostProblem(config) : undefined;
+  if (problem !== undefined) throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
   return {
     config,
     warnings: [
