@@ -1,10 +1,10 @@
 /**
- * The broker's process: reads the properties, locks the data directory, runs one broker and sets the exit code.
+ * The broker's process: reads the properties, locks the directories, runs one broker and sets the exit code.
  *
  * That is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line says why.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
@@ -13,11 +13,10 @@ import { type DescriptorShares, shareDescriptors } from '../broker/replicas/desc
 import {
   checkWritable,
   DataDirectoryError,
-  dataDirectory,
+  type DirectoryProperty,
   explainDirectoryError,
 } from '../node/disk/data-directory.ts';
-import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
-import { NodeDisk } from '../node/disk/node-disk.ts';
+import { DirectoryLockedError } from '../node/disk/directory-lock.ts';
 import { makePrivate } from '../node/disk/private-files.ts';
 import { THREAD_POOL_SIZE, threadPoolSize } from '../node/disk/thread-pool-gate.ts';
 import { LogFile } from '../node/log-file.ts';
@@ -25,12 +24,11 @@ import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
 import { IdentityError } from '../raft/identity/identity-error.ts';
-import { Store } from '../raft/identity/store.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
+import { BrokerDirectories } from '../server/node/broker-directories.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
 import { openNodeMachine } from '../server/node/node-machine.ts';
-import { brokerId } from '../std/brands.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { VERSION } from '../std/version.ts';
@@ -69,32 +67,28 @@ async function main(): Promise<void> {
 async function check(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
   warnings.push(...(await checkKeys(config, path)));
-  const directory = dataDirectory(config['log.dirs']);
+  const directories = new BrokerDirectories(config);
+  // Only warnings, because the broker may run as another user.
   try {
-    await checkDirectory(directory, config);
-    checkWritable(directory);
+    await directories.check();
+    for (const directory of directories.all) warnings.push(...unwritable(directory.path, directory.property));
   } catch (error) {
     if (error instanceof IdentityError) throw error;
-    // Only a warning, because the broker may run as another user.
-    const explained = explainDirectoryError(directory, error);
-    const preface = explained === error ? `The data directory ${directory} was not checked: ` : '';
-    warnings.push(preface + messageOf(explained));
+    const preface =
+      error instanceof DataDirectoryError ? '' : `The data directory ${directories.data} was not checked: `;
+    warnings.push(preface + messageOf(error));
   }
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
-  process.stdout.write(`${path} is valid: broker ${config['node.id']} with its data in ${directory}\n`);
+  const wal = directories.wal === undefined ? '' : ` and its WAL in ${directories.wal.path}`;
+  process.stdout.write(`${path} is valid: broker ${config['node.id']} with its data in ${directories.data}${wal}\n`);
 }
 
-/** Before anything in it is locked or made private: it may be somebody's project or home. */
-async function checkDirectory(directory: string, config: BrokerConfig): Promise<void> {
-  if (existsSync(directory)) await Store.check(await NodeDisk.open(directory), brokerId(config['node.id']));
-}
-
-async function lockDirectory(directory: string, config: BrokerConfig): Promise<DirectoryLock> {
+function unwritable(directory: string, property: DirectoryProperty): string[] {
   try {
-    await checkDirectory(directory, config);
-    return await DirectoryLock.acquire(directory);
+    checkWritable(directory);
+    return [];
   } catch (error) {
-    throw explainDirectoryError(directory, error);
+    return [messageOf(explainDirectoryError(directory, error, property))];
   }
 }
 
@@ -131,10 +125,10 @@ async function run(path: string): Promise<void> {
   }
   const descriptorLimit = descriptorsMax();
   const descriptors = readDescriptorShares(descriptorLimit, config, log);
-  const directory = dataDirectory(config['log.dirs']);
-  const lock = await lockDirectory(directory, config);
+  const directories = new BrokerDirectories(config);
+  const locks = await directories.lock();
   log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Starting Flotilla ${VERSION}`);
-  if (lock.warning !== undefined) log.warn(lock.warning);
+  for (const { warning } of locks) if (warning !== undefined) log.warn(warning);
   for (const warning of runtimeWarnings()) log.warn(warning);
   let isEnding = false;
   const end = (code: number, fields: object, message: string): void => {
@@ -151,7 +145,7 @@ async function run(path: string): Promise<void> {
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
 
-  const open = await makePrivate(directory);
+  const open = (await Promise.all(directories.all.map((directory) => makePrivate(directory.path)))).flat();
   if (open.length > 0)
     log.warn({ paths: open.slice(0, 10) }, 'Other users of this machine may have access to the data');
   const machine = await openNodeMachine(config, {
@@ -179,7 +173,7 @@ async function run(path: string): Promise<void> {
     ).unref();
     broker
       .stop()
-      .then(() => lock.release())
+      .then(() => Promise.all(locks.map((lock) => lock.release())))
       .then(() => end(EXIT.stopped, {}, 'Stopped'), fail);
   };
   for (const signal of STOP_SIGNALS) process.on(signal, stop);

@@ -31,6 +31,7 @@ import { memoryPools, observeBroker } from './observe-broker.ts';
 import { Shutdown } from './shutdown.ts';
 import type { StartContext } from './start-context.ts';
 import { takePart } from './take-part.ts';
+import { WalVolume } from './wal-volume.ts';
 
 export class BrokerInstance {
   readonly #context: StartContext;
@@ -45,6 +46,12 @@ export class BrokerInstance {
     const machine = { ...given, disk: new RetryingDisk(rawDisk, timers, log) };
     const front = new ClientFront({ config, machine, onFailure: fail });
     this.#eventLoop = new EventLoopMonitor(clock, timers);
+    const isDiskFull = (): boolean => space.refusesProduce || walVolume?.space.refusesProduce === true;
+    const onSpaceChange = (): void => {
+      if (this.#assembly !== undefined) this.#assembly.driver.diskFull = isDiskFull();
+    };
+    const directory = given.walDirectory;
+    const walVolume = directory && new WalVolume({ config, machine: given, directory, onSpaceChange, fail });
     const space = new SpaceWatcher({
       disk: rawDisk,
       timers,
@@ -54,18 +61,19 @@ export class BrokerInstance {
       isWriteWaiting: () => machine.disk.isWaiting,
       intervalMs: config['disk.check.interval.ms'],
       onChange: (refusesProduce) => {
-        if (this.#assembly === undefined) return;
-        this.#assembly.driver.diskFull = refusesProduce;
-        if (refusesProduce) this.#assembly.partitions.makeRoom();
+        onSpaceChange();
+        if (refusesProduce) this.#assembly?.partitions.makeRoom();
       },
       onFailure: fail,
     });
     const processSources: ProcessSources = {
       process: () => ({ ...machine.processFacts(), eventLoopDelayMs: this.#eventLoop.delayMs }),
       disk: () => space,
+      walDisk: () => walVolume?.facts,
       isReady: () => this.#observer !== undefined && this.#observer.admin.reasonNotReady() === undefined,
     };
-    this.#context = { config, machine, rawDisk, space, front, processSources, shutdown: new Shutdown(), fail };
+    const shutdown = new Shutdown();
+    this.#context = { config, machine, rawDisk, space, walVolume, isDiskFull, front, processSources, shutdown, fail };
   }
 
   /** For tests that watch several brokers. */
@@ -89,13 +97,15 @@ export class BrokerInstance {
   /** Resolves when clients are served. A new cluster first waits for its other voters. */
   async start(): Promise<void> {
     const context = this.#context;
-    const { config, machine, space, shutdown } = context;
+    const { config, machine, space, walVolume, shutdown } = context;
     this.#eventLoop.start();
     shutdown.defer(() => this.#eventLoop.stop());
     shutdown.defer(() => this.#observer?.stop());
     shutdown.defer(() => space.stop());
+    if (walVolume !== undefined) shutdown.defer(() => walVolume.space.stop());
     const http = await machine.http.listen(httpAddress(config), (request) => this.#answerHttp(request));
     shutdown.defer(() => http.close());
+    if (walVolume !== undefined) await walVolume.start();
     await space.start();
     this.#membership = await Membership.open(context);
     const assembly = assemble(context, await this.#membership.join());
@@ -140,13 +150,14 @@ export class BrokerInstance {
   }
 
   async #leave({ services, partitions, driver }: Assembly): Promise<void> {
-    const { config, machine, front } = this.#context;
+    const { config, machine, walVolume, front } = this.#context;
     services.stop();
     partitions.stop();
     await driver.transferAll(config['shutdown.transfer.timeout.ms']);
     await front.close();
     // The next start writes any checkpoint that finds no space now.
     machine.disk.giveUp();
+    walVolume?.disk.giveUp();
     await driver.close();
   }
 

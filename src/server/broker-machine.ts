@@ -7,13 +7,22 @@ import type { RaftDriverConfig } from '../raft/driver/raft-driver-config.ts';
 import type { PeerNetwork } from '../raft/peer-network.ts';
 import type { RaftGroup } from '../raft/raft-group.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
+import type { Disk } from '../std/disk.ts';
 import type { Environment } from '../std/environment.ts';
 import type { HttpServer } from '../std/http.ts';
 import type { Log } from '../std/log.ts';
 import type { Network } from '../std/network.ts';
 
+export interface WalDirectory {
+  readonly disk: Disk;
+  /** It is the WAL's usual folder in the data directory, so there is nothing to move. */
+  readonly isInDataDirectory: boolean;
+}
+
 /** Everything that a broker gets from outside: from Node in server/node, or from the simulation. */
 export interface BrokerMachine extends Environment {
+  /** `wal.dir`. Without it, the WAL is a folder on `disk`. */
+  readonly walDirectory?: WalDirectory | undefined;
   readonly network: Network;
   /** For this broker alone, and not listening yet. */
   readonly peers: PeerNetwork;

@@ -28,7 +28,7 @@ export interface Replicas {
 }
 
 export function createReplicas(
-  { config, machine, space, fail }: StartContext,
+  { config, machine, space, isDiskFull, fail }: StartContext,
   { id, membership, formed, wal }: Member,
   { refresh, coordinatorOf }: Pick<PartitionsOptions, 'refresh' | 'coordinatorOf'>,
 ): Replicas {
@@ -112,6 +112,6 @@ export function createReplicas(
     registeredBrokers: () => stateMachine.image.brokers.values(),
   });
   partitions.useDriver(driver, time);
-  driver.diskFull = space.refusesProduce;
+  driver.diskFull = isDiskFull();
   return { driver, partitions, stateMachine, time, events };
 }

@@ -10,6 +10,7 @@ import { ClusterFormation } from '../raft/identity/formation.ts';
 import { PeerSessionFile } from '../raft/identity/peer-session-file.ts';
 import { Store } from '../raft/identity/store.ts';
 import { examining, StoreRetiredError } from '../raft/identity/store-claim.ts';
+import { WAL_FOLDER } from '../raft/identity/wal-directory.ts';
 import { WalWitness } from '../raft/identity/wal-witness.ts';
 import { isSamePlace } from '../raft/transport.ts';
 import { BackgroundTask } from '../std/background-task.ts';
@@ -20,7 +21,6 @@ import { usualSegmentBytes } from '../wal/segment-size.ts';
 import { Wal } from '../wal/wal.ts';
 import type { StartContext } from './start-context.ts';
 
-const WAL_DIRECTORY = 'wal';
 const WAL_POSITION_INTERVAL_MS = 10_000;
 
 export class Membership {
@@ -42,7 +42,9 @@ export class Membership {
     if (files > 0) log.warn({ files }, 'Removed index files to start on a full disk; they are rebuilt when needed');
     const store = await Store.open(disk, random, brokerId(context.config['node.id']));
     const sessions = await PeerSessionFile.open(disk);
-    return new Membership(context, store, sessions, await WalWitness.open(context.rawDisk, store));
+    const witness = await WalWitness.open(context.rawDisk, store);
+    if (context.walVolume !== undefined) await context.walVolume.prepare(store, witness.durableLsn);
+    return new Membership(context, store, sessions, witness);
   }
 
   private constructor(context: StartContext, store: Store, sessions: PeerSessionFile, witness: WalWitness) {
@@ -103,27 +105,30 @@ export class Membership {
   }
 
   async #openWal(): Promise<Wal> {
-    const { config, machine, fail } = this.#context;
+    const { config, machine, walVolume, fail } = this.#context;
     const { store, witness } = this;
     const { disk, clock, timers, log } = machine;
     const wal = await Wal.open({
-      disk,
+      disk: walVolume?.disk ?? disk,
       clock,
       timers,
       log,
-      directory: WAL_DIRECTORY,
+      directory: walVolume === undefined ? WAL_FOLDER : '.',
       storeId: fromHex(store.storeId),
       segmentBytes: usualSegmentBytes(config['wal.segment.bytes']),
-      bytesLimit: config['wal.max.bytes'],
+      bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
+      otherStallMs: walVolume && (() => walVolume.dataStallMs()),
       check: (lastLsn) => witness.check(lastLsn),
     });
-    const run = (): Promise<void> => witness.record(wal.flushedLsn);
+    if (walVolume !== undefined) await walVolume.opened(wal);
+    const run = (): Promise<void> => walVolume?.record(witness, wal.flushedLsn) ?? witness.record(wal.flushedLsn);
     await run();
     const task = new BackgroundTask({ timers, intervalMs: WAL_POSITION_INTERVAL_MS, run, fail });
     task.start();
     this.#closeWal = async () => {
       task.stop();
       disk.giveUp();
+      walVolume?.disk.giveUp();
       await wal.close();
       await run();
     };

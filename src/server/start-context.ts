@@ -6,6 +6,7 @@ import type { Disk } from '../std/disk.ts';
 import type { BrokerMachine } from './broker-machine.ts';
 import type { ClientFront } from './client-front.ts';
 import type { Shutdown } from './shutdown.ts';
+import type { WalVolume } from './wal-volume.ts';
 
 /** What all phases of a broker's start share. */
 export interface StartContext {
@@ -13,7 +14,12 @@ export interface StartContext {
   /** Writes to its disk wait for free space. Those to `rawDisk` fail instead. */
   readonly machine: BrokerMachine & { readonly disk: RetryingDisk };
   readonly rawDisk: Disk;
+  /** Watches the data directory, which is the only place where deleting records frees space. */
   readonly space: SpaceWatcher;
+  /** Undefined without `wal.dir`. */
+  readonly walVolume: WalVolume | undefined;
+  /** One of the volumes is too full to accept records. */
+  isDiskFull(): boolean;
   readonly front: ClientFront;
   readonly processSources: ProcessSources;
   readonly shutdown: Shutdown;

@@ -49,6 +49,11 @@ export class SegmentAllocator {
     return this.#lacksSpace && this.#wake !== undefined;
   }
 
+  /** The segment being prepared has been taken already. */
+  get isAwaited(): boolean {
+    return this.busy && this.#prepared?.sequence === this.#wanted;
+  }
+
   /** The file of segment `sequence`, its header durable. Begins to prepare the one after it. */
   take(sequence: number): Promise<DiskFile> {
     this.#wanted = sequence;

@@ -7,12 +7,17 @@ import { type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
 import { BLOCK_BYTES } from './layout.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';
 
-const SUFFIX = '.wal';
-const UNFINISHED_SUFFIX = '.new';
+export const SEGMENT_SUFFIX = '.wal';
+export const UNFINISHED_SUFFIX = '.new';
 /** Zeros are written in pieces of this size. */
 const FILL_BYTES = 1024 * 1024;
 /** How many corrupt segments and torn flushes are kept for inspection. */
 const KEPT_FILES_MAX = 8;
+
+/** Whether a WAL's directory may hold this name. */
+export function isWalFile(name: string): boolean {
+  return /^(\d+\.wal(\.new)?|damaged|torn)$/.test(name);
+}
 
 export class SegmentFiles {
   readonly #disk: Disk;
@@ -54,7 +59,7 @@ export class SegmentFiles {
     const files: DiskFile[] = [];
     for (const name of await this.#disk.list(this.#directory)) {
       if (name.endsWith(UNFINISHED_SUFFIX)) await this.#disk.removeFile(this.#path(name));
-      if (!name.endsWith(SUFFIX)) continue;
+      if (!name.endsWith(SEGMENT_SUFFIX)) continue;
       const number = Number.parseInt(name, 10);
       if (Number.isInteger(number)) this.#nextNumber = Math.max(this.#nextNumber, number + 1);
       const file = await this.#disk.openFile(this.#path(name), { direct: true, priority: 'wal' });
@@ -89,12 +94,12 @@ export class SegmentFiles {
   /** Sets a corrupt segment aside for inspection. */
   async putAside(file: DiskFile, sequence: number): Promise<void> {
     await this.#forget(file);
-    const directory = `${this.#directory}/damaged`;
+    const directory = this.#path('damaged');
     if (!(await ifThereIsSpace(() => this.#disk.makeDirectory(directory, { failsWithoutSpace: true })))) {
       await this.#disk.removeFile(file.path);
       return this.#disk.syncDirectory(this.#directory);
     }
-    await this.#disk.rename(file.path, `${directory}/${String(sequence).padStart(10, '0')}${SUFFIX}`);
+    await this.#disk.rename(file.path, `${directory}/${String(sequence).padStart(10, '0')}${SEGMENT_SUFFIX}`);
     await this.#disk.syncDirectory(directory);
     await this.#disk.syncDirectory(this.#directory);
     await this.#forgetOld(directory);
@@ -102,7 +107,7 @@ export class SegmentFiles {
 
   /** Keeps a copy of a torn extent that recovery cuts. */
   async keepTorn(sequence: number, position: number, bytes: Uint8Array): Promise<void> {
-    const directory = `${this.#directory}/torn`;
+    const directory = this.#path('torn');
     const name = `${String(sequence).padStart(10, '0')}-${String(position).padStart(10, '0')}`;
     await ifThereIsSpace(async () => {
       await this.#disk.makeDirectory(directory, { failsWithoutSpace: true });
@@ -119,7 +124,7 @@ export class SegmentFiles {
 
   async #make(sizeBytes: number): Promise<DiskFile> {
     const number = this.#nextNumber++;
-    const path = this.#path(`${String(number).padStart(8, '0')}${SUFFIX}`);
+    const path = this.#path(`${String(number).padStart(8, '0')}${SEGMENT_SUFFIX}`);
     const unfinished = path + UNFINISHED_SUFFIX;
     try {
       await this.#fill(unfinished, sizeBytes);
@@ -186,6 +191,6 @@ export class SegmentFiles {
   }
 
   #path(name: string): string {
-    return `${this.#directory}/${name}`;
+    return this.#directory === '.' ? name : `${this.#directory}/${name}`;
   }
 }

@@ -45,13 +45,13 @@ const DEFAULT_IDLE_MS = 100;
 const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 const REASON_CHARACTERS_MAX = 500;
 /** One segment is written, one is ready, one is being released, one holds the rest. */
-const SEGMENTS_MIN = 4;
+export const SEGMENTS_MIN = 4;
 
 export interface WalOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Holds nothing but the WAL; relative to the data directory. */
+  /** Holds nothing but the WAL; relative to `disk`. */
   readonly directory: string;
   /** 16 random bytes, made when the store was formatted. Segments of another store are refused. */
   readonly storeId: Uint8Array;
@@ -63,6 +63,8 @@ export interface WalOptions {
   readonly cacheBytes?: number;
   /** After this long, an idle WAL writes an empty flush to prove that the last one was synced. */
   readonly idleMs?: number;
+  /** How long another volume of the broker has been stalled. That counts like a flush that waits. */
+  readonly otherStallMs?: (() => number) | undefined;
   /** Gets the last LSN of an intact WAL (0 if empty) before anything is appended. May throw to reject the WAL. */
   readonly check?: (lastLsn: number) => void;
 }
@@ -91,6 +93,7 @@ export class Wal implements ReplicaStorage {
   readonly #files: SegmentFiles;
   readonly #chain: SegmentChain;
   readonly #segmentBytes: number;
+  readonly #otherStallMs: (() => number) | undefined;
   /** The replica table for the segment being started. */
   #table: EncodedTable;
   /** The LSN of the last moved entries, and the reads that wait for their flush, in order. */
@@ -152,6 +155,7 @@ export class Wal implements ReplicaStorage {
     this.#cache = new EntryCache(options.cacheBytes ?? DEFAULT_CACHE_BYTES);
     this.#files = files;
     this.#segmentBytes = segmentBytes;
+    this.#otherStallMs = options.otherStallMs;
     this.#table = parts.table;
     this.storeDamage = recovery.storeDamage;
     this.recovered = [...recovery.logs.values()].map(describe);
@@ -252,6 +256,11 @@ export class Wal implements ReplicaStorage {
 
   get isReclaiming(): boolean {
     return this.#reclaimer.running;
+  }
+
+  /** Appends wait for a segment, and the disk has no room for one. */
+  get isWaitingForSpace(): boolean {
+    return this.#allocator.isStarved && this.#allocator.isAwaited;
   }
 
   /** Only unflushed entries can take the cache above its budget. */
@@ -411,7 +420,7 @@ export class Wal implements ReplicaStorage {
   }
 
   oldestFlushWaitMs(): number {
-    return this.#flusher.oldestFlushWaitMs();
+    return Math.max(this.#flusher.oldestFlushWaitMs(), this.#otherStallMs?.() ?? 0);
   }
 
   pinnedBytes(replicaId: ReplicaId): number {

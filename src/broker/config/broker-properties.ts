@@ -393,7 +393,8 @@ export const BROKER_PROPERTIES = {
   // Disk
   'wal.dir': text({
     allowed: 'the path of a directory',
-    documentation: 'Directory of the WAL, ideally on a volume of its own. Defaults to the folder wal in log.dirs.',
+    documentation:
+      'Directory of the WAL, ideally on a volume of its own. Defaults to the folder wal in log.dirs. A WAL that is still there is moved at the next start.',
     parse: nonEmpty,
   }),
   'wal.segment.bytes': int({
@@ -407,7 +408,8 @@ export const BROKER_PROPERTIES = {
   'wal.max.bytes': long({
     default: 256 * MIB,
     min: 4 * MIB,
-    documentation: 'Maximum WAL size, which bounds how much a restart replays.',
+    documentation:
+      'Maximum WAL size, which bounds how much a restart replays. With wal.dir, capped at half of its volume.',
   }),
   'log.tail.cache.bytes': long({
     default: 32 * MIB,
@@ -425,7 +427,7 @@ export const BROKER_PROPERTIES = {
     default: 64 * MIB,
     min: 0,
     documentation:
-      'Size of a reserve file that is released when the disk fills up, so that checkpoints and recovery can continue.',
+      'Size of a reserve file that is released when the disk fills up, so that checkpoints and recovery can continue. wal.dir has its own, of at most two WAL segments.',
   }),
   'disk.check.interval.ms': int({
     default: 1000,

@@ -5,10 +5,10 @@ import { advise } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
-import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
+import type { Activity, MetricSources, WalDiskFacts } from '../metrics/metric-sources.ts';
 import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
 
-type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled'>;
+type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled' | 'walDisk'>;
 
 // Lower counts per minute are normal on a busy machine.
 const SLOW_FLUSHES_MIN = 20;
@@ -26,10 +26,16 @@ const PRODUCE_REMEDIES: Readonly<Record<string, Advice>> = {
   ),
 };
 
-export function* activityFindings({ cluster, process, lastMinute, isDiskStalled }: Sources): Generator<Finding> {
+export function* activityFindings({
+  cluster,
+  process,
+  lastMinute,
+  isDiskStalled,
+  walDisk,
+}: Sources): Generator<Finding> {
   const { brokerId } = cluster;
   const activity = lastMinute();
-  const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled())];
+  const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled(), walDisk?.())];
   const own = [
     ...(ofMachine.length > 0 ? ofMachine : slowReplication(activity, brokerId)),
     ...lossFindings(activity, brokerId, process().isLogBlocked === true),
@@ -57,17 +63,23 @@ function* unprotectedProducers({ counts }: Activity, featureLevel: number): Gene
   };
 }
 
-function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boolean): Generator<Finding> {
+function* machineFindings(
+  { counts }: Activity,
+  id: number,
+  isDiskStalled: boolean,
+  walDisk: WalDiskFacts | undefined,
+): Generator<Finding> {
   const { slowFlushes = 0, stalls = 0 } = counts;
   const advice = advise(
     'Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it',
     `flotilla drain ${id}`,
   );
+  const flushed = walDisk === undefined ? 'disk' : 'WAL volume (wal.dir)';
   if (isDiskStalled) {
     yield {
       code: 'disk-stalled',
       severity: 'warning',
-      problem: `The disk of broker ${id} has stalled`,
+      problem: `The ${walDisk?.isDataStalled === true ? 'data volume (log.dirs)' : flushed} of broker ${id} has stalled`,
       cause: 'A flush has been waiting for longer than raft.disk.stall.limit.ms',
       consequence: 'The broker leads no partitions, and its replicas do not count toward a quorum',
       ...advice,
@@ -76,7 +88,7 @@ function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boole
     yield {
       code: 'slow-flushes',
       severity: 'warning',
-      problem: `The disk of broker ${id} is slow`,
+      problem: `The ${flushed} of broker ${id} is slow`,
       cause: `${slowFlushes} flushes took more than ${SLOW_FLUSH_MS} ms in the last minute`,
       consequence:
         'Producers wait that long for the partitions that it leads, and for its other partitions once a second broker is slow or offline',

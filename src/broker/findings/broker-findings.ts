@@ -11,7 +11,16 @@ import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<
   MetricSources,
-  'cluster' | 'disk' | 'process' | 'time' | 'scrub' | 'barredReplicas' | 'listeners' | 'plaintextLinks' | 'cleaner'
+  | 'cluster'
+  | 'disk'
+  | 'walDisk'
+  | 'process'
+  | 'time'
+  | 'scrub'
+  | 'barredReplicas'
+  | 'listeners'
+  | 'plaintextLinks'
+  | 'cleaner'
 >;
 
 const DISK_SHARE_MIN = 0.1;
@@ -23,20 +32,28 @@ const COMPACTION_MS_MAX = 3_600_000;
 
 export function* brokerFindings(sources: Sources): Generator<Finding> {
   const broker = sources.cluster.brokerId;
-  for (const find of [diskFindings, damageFindings, clockFindings, certificateFindings, processFindings]) {
+  for (const find of [
+    diskFindings,
+    walDiskFindings,
+    damageFindings,
+    clockFindings,
+    certificateFindings,
+    processFindings,
+  ]) {
     for (const finding of find(sources, broker)) yield { ...finding, broker };
   }
   yield* disagreeingClocks(sources);
 }
 
-function* diskFindings({ disk, cluster }: Sources, broker: number): Generator<Finding> {
+function* diskFindings({ disk, walDisk, cluster }: Sources, broker: number): Generator<Finding> {
   const { freeBytes, totalBytes, refusesProduce } = disk();
   const free = `${sizeText(freeBytes)} of ${sizeText(totalBytes)} are free`;
+  const name = walDisk?.() === undefined ? 'disk' : 'data volume (log.dirs)';
   if (refusesProduce) {
     yield {
       code: 'disk-full',
       severity: 'critical',
-      problem: `The disk of broker ${broker} is full`,
+      problem: `The ${name} of broker ${broker} is full`,
       cause: `${free}, less than disk.free.min.bytes`,
       consequence: 'The broker hands over its leaderships. If a second disk fills up, writes are rejected',
       ...waysToSpace(cluster),
@@ -45,10 +62,33 @@ function* diskFindings({ disk, cluster }: Sources, broker: number): Generator<Fi
     yield {
       code: 'disk-nearly-full',
       severity: 'warning',
-      problem: `The disk of broker ${broker} is nearly full`,
+      problem: `The ${name} of broker ${broker} is nearly full`,
       cause: free,
       consequence: 'When it is full, this broker stops leading partitions',
       ...waysToSpace(cluster),
+    };
+  }
+}
+
+function* walDiskFindings({ walDisk }: Sources, broker: number): Generator<Finding> {
+  const volume = walDisk?.();
+  if (volume?.refusesProduce === true) {
+    yield {
+      code: 'wal-disk-full',
+      severity: 'critical',
+      problem: `The WAL volume (wal.dir) of broker ${broker} is full`,
+      cause: `${sizeText(volume.freeBytes)} of ${sizeText(volume.totalBytes)} are free, less than the WAL may still need`,
+      consequence: 'The broker hands over its leaderships. If a second disk fills up, writes are rejected',
+      remedy: 'Delete other files on that volume, or enlarge it. Retention and deleting topics free no space there',
+    };
+  } else if (volume?.isTooSmall === true) {
+    yield {
+      code: 'wal-disk-small',
+      severity: 'notice',
+      problem: `The WAL volume (wal.dir) of broker ${broker} is too small for wal.max.bytes`,
+      cause: `It has ${sizeText(volume.totalBytes)}, and under load the WAL may grow to twice its limit`,
+      consequence: 'The broker keeps a smaller WAL and checkpoints more often, which can lower its throughput',
+      remedy: 'Enlarge the volume to twice wal.max.bytes or more, or lower wal.max.bytes. Then restart the broker',
     };
   }
 }

@@ -52,6 +52,14 @@ export interface DiskFacts {
   readonly refusesProduce: boolean;
 }
 
+/** The volume of `wal.dir`. */
+export interface WalDiskFacts extends DiskFacts {
+  /** The WAL keeps to less than `wal.max.bytes`. */
+  readonly isTooSmall: boolean;
+  /** The other volume, that of `log.dirs`, does not complete writes. */
+  readonly isDataStalled: boolean;
+}
+
 export interface ScrubFacts {
   readonly metrics: ScrubMetrics;
   /** Replicas with unrepaired corruption. */
@@ -106,7 +114,10 @@ export interface Activity {
 /** Available from the very start, before the broker has joined its cluster. */
 export interface ProcessSources {
   process(): ProcessFacts;
+  /** The volume of the data directory. */
   disk(): DiskFacts;
+  /** Undefined without `wal.dir`. */
+  walDisk?(): WalDiskFacts | undefined;
   isReady(): boolean;
 }
 

@@ -7,7 +7,7 @@ import type { ProcessSources } from './metric-sources.ts';
 const SECONDS_PER_MS = 0.001;
 
 export function registerProcessMetrics(registry: Registry, sources: ProcessSources): void {
-  const { process, disk, isReady } = sources;
+  const { process, disk, walDisk, isReady } = sources;
   registerGauge(
     registry,
     {
@@ -95,7 +95,21 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
       help: '1 while low disk space makes this broker reject records and hand over leaderships where it can',
       watch: '1',
     },
-    () => Number(disk().refusesProduce),
+    () => Number(disk().refusesProduce || walDisk?.()?.refusesProduce === true),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'wal_disk_free_bytes',
+      help: 'Free space on the file system of the WAL',
+      watch: 'little is needed once the WAL has reached `wal.max.bytes`',
+    },
+    () => (walDisk?.() ?? disk()).freeBytes,
+  );
+  registerGauge(
+    registry,
+    { name: 'wal_disk_total_bytes', help: 'Size of the file system of the WAL' },
+    () => (walDisk?.() ?? disk()).totalBytes,
   );
   registerStandard(registry, sources);
 }

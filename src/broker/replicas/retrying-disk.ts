@@ -19,14 +19,16 @@ export class RetryingDisk implements Disk {
   readonly #disk: Disk;
   readonly #timers: Timers;
   readonly #log: Log;
+  readonly #name: string;
   /** Wake-up callbacks of the waiting operations. */
   readonly #waiting = new Set<() => void>();
   #isPatient = true;
 
-  constructor(disk: Disk, timers: Timers, log: Log) {
+  constructor(disk: Disk, timers: Timers, log: Log, name = 'The disk') {
     this.#disk = disk;
     this.#timers = timers;
     this.#log = log;
+    this.#name = name;
   }
 
   /** An operation is blocked, whatever free space the file system reports. */
@@ -91,7 +93,8 @@ export class RetryingDisk implements Disk {
         return await operation();
       } catch (error) {
         if (!this.#isPatient || !(error instanceof DiskError) || !codes.has(error.code)) throw error;
-        if (attempts === 0 && !this.isWaiting) this.#log.warn({ error: error.message }, sentenceOf(error.code));
+        if (attempts === 0 && !this.isWaiting)
+          this.#log.warn({ error: error.message }, sentenceOf(error.code, this.#name));
         await this.#pause();
       }
     }
@@ -111,9 +114,9 @@ export class RetryingDisk implements Disk {
   }
 }
 
-function sentenceOf(code: string): string {
+function sentenceOf(code: string, name: string): string {
   return NO_SPACE.has(code)
-    ? 'The disk is full: writes are waiting for space'
+    ? `${name} is full: writes are waiting for space`
     : 'Too many files and connections are open: waiting for a free file descriptor';
 }
 

@@ -1,5 +1,5 @@
 /**
- * Watches the data directory's free space. Below the threshold, the broker hands over its leaderships and stores no
+ * Watches the free space of one volume. Below the threshold, the broker hands over its leaderships and stores no
  * records. If no quorum has space, Produce gets a retriable error, while deletions, retention, config changes and
  * elections continue. Normal operation resumes a margin above the threshold, to avoid flapping.
  *
@@ -14,12 +14,30 @@ import type { Log } from '../../std/log.ts';
 const RESERVE_PATH = 'reserve';
 const WRITE_BYTES = 1024 * 1024;
 
+const VOLUMES = {
+  data: {
+    name: 'The disk',
+    full: { event: 'disk-full' },
+    hasSpace: { event: 'disk-has-space' },
+    released: { event: 'disk-reserve-released' },
+  },
+  wal: {
+    name: 'The WAL volume (wal.dir)',
+    full: { event: 'wal-disk-full' },
+    hasSpace: { event: 'wal-disk-has-space' },
+    released: { event: 'wal-disk-reserve-released' },
+  },
+} as const;
+
 export interface SpaceWatcherOptions {
   readonly disk: Disk;
+  readonly volume?: keyof typeof VOLUMES;
   readonly timers: Timers;
   readonly log: Log;
   /** disk.free.min.bytes */
   readonly freeMinBytes: number;
+  /** Lowers the threshold to what the volume's files can still grow. */
+  readonly neededBytes?: () => number;
   readonly reserveBytes: number;
   /** A write is blocked, whatever free space the file system reports. */
   readonly isWriteWaiting: () => boolean;
@@ -30,6 +48,7 @@ export interface SpaceWatcherOptions {
 
 export class SpaceWatcher {
   readonly #options: SpaceWatcherOptions;
+  readonly #volume: (typeof VOLUMES)[keyof typeof VOLUMES];
   #timer: TimerHandle | undefined;
   #stopped = false;
   #hasReserve = false;
@@ -39,6 +58,7 @@ export class SpaceWatcher {
 
   constructor(options: SpaceWatcherOptions) {
     this.#options = options;
+    this.#volume = VOLUMES[options.volume ?? 'data'];
   }
 
   /** Call before any other write: it releases the reserve on a full disk. A missing reserve is created later. */
@@ -54,33 +74,40 @@ export class SpaceWatcher {
   }
 
   async check({ makesReserve } = { makesReserve: true }): Promise<void> {
-    const { disk, freeMinBytes, reserveBytes, isWriteWaiting, log, onChange } = this.#options;
+    const { disk, neededBytes, reserveBytes, isWriteWaiting, log, onChange } = this.#options;
     const { freeBytes, totalBytes } = await disk.space();
     this.freeBytes = freeBytes;
     this.totalBytes = totalBytes;
-    const resumeAtBytes = freeMinBytes + Math.floor(freeMinBytes / 8);
-    const refuses = freeBytes < (this.refusesProduce ? resumeAtBytes : freeMinBytes) || isWriteWaiting();
+    const freeMinBytes = Math.min(this.#options.freeMinBytes, neededBytes?.() ?? Number.POSITIVE_INFINITY);
+    const refuses = freeBytes < (this.refusesProduce ? withMargin(freeMinBytes) : freeMinBytes) || isWriteWaiting();
     if (refuses !== this.refusesProduce) {
       this.refusesProduce = refuses;
+      const { name, full, hasSpace } = this.#volume;
       log.warn(
-        { event: refuses ? 'disk-full' : 'disk-has-space', freeBytes, freeMinBytes },
+        { ...(refuses ? full : hasSpace), freeBytes, freeMinBytes },
         refuses
-          ? 'The disk is full: this broker is handing over its leaderships and accepts no records until there is space'
-          : 'The disk has space again: this broker can lead and accept records',
+          ? `${name} is full: this broker is handing over its leaderships and accepts no records until there is space`
+          : `${name} has space again: this broker can lead and accept records`,
       );
       onChange(refuses);
     }
     if (this.#hasReserve && freeBytes < reserveBytes) await this.#giveUpReserve();
-    else if (makesReserve && !this.#hasReserve && reserveBytes > 0 && freeBytes > resumeAtBytes + 2 * reserveBytes) {
+    else if (makesReserve && !this.#hasReserve && reserveBytes > 0 && this.#canSpare(freeBytes, reserveBytes)) {
       // Other writes may take the space first. The reserve is optional.
       if (!(await ifThereIsSpace(() => this.#makeReserve())) && this.#hasReserve) await this.#giveUpReserve();
     }
   }
 
+  /** Always by the threshold for records, because a data directory may share the file system. */
+  #canSpare(freeBytes: number, unwrittenBytes: number): boolean {
+    const { freeMinBytes, reserveBytes } = this.#options;
+    return freeBytes - unwrittenBytes > withMargin(freeMinBytes) + reserveBytes;
+  }
+
   async #giveUpReserve(): Promise<void> {
     this.#options.log.warn(
-      { event: 'disk-reserve-released', reserveBytes: this.#options.reserveBytes },
-      'The disk is almost out of space: releasing the reserve file',
+      { ...this.#volume.released, reserveBytes: this.#options.reserveBytes },
+      `${this.#volume.name} is almost out of space: releasing the reserve file`,
     );
     this.#hasReserve = false;
     await this.#options.disk.removeFile(RESERVE_PATH);
@@ -91,14 +118,21 @@ export class SpaceWatcher {
     const file = await disk.openFile(RESERVE_PATH, { create: true });
     this.#hasReserve = true;
     const zeros = new Uint8Array(WRITE_BYTES);
+    let isCrowded = false;
     try {
       for (let position = 0; position < reserveBytes && !this.#stopped; position += WRITE_BYTES) {
+        // Brokers that share the disk see the same free space, and their reserves together could fill it.
+        isCrowded = position > 0 && !this.#canSpare((await disk.space()).freeBytes, reserveBytes - position);
+        if (isCrowded) break;
         await file.write(position, [zeros.subarray(0, Math.min(WRITE_BYTES, reserveBytes - position))]);
       }
       await file.sync();
     } finally {
       await file.close();
     }
+    if (!isCrowded) return;
+    this.#hasReserve = false;
+    await disk.removeFile(RESERVE_PATH);
   }
 
   #schedule(): void {
@@ -112,4 +146,8 @@ export class SpaceWatcher {
       );
     });
   }
+}
+
+function withMargin(bytes: number): number {
+  return bytes + Math.floor(bytes / 8);
 }

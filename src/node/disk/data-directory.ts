@@ -6,15 +6,22 @@ export class DataDirectoryError extends Error {
   override name = 'DataDirectoryError';
 }
 
-/** Resolves `log.dirs` and expands `~`. Throws {@link DataDirectoryError} for other shell syntax. */
-export function dataDirectory(text: string): string {
+export type DirectoryProperty = 'log.dirs' | 'wal.dir';
+
+/** The subject of a message about the directory. */
+export function directoryText(path: string, property: DirectoryProperty): string {
+  return `The ${property === 'wal.dir' ? 'WAL' : 'data'} directory ${path} (${property})`;
+}
+
+/** Resolves the property's value and expands `~`. Throws {@link DataDirectoryError} for other shell syntax. */
+export function dataDirectory(text: string, property: DirectoryProperty = 'log.dirs'): string {
   const literal = resolve(text);
   // Earlier releases took every name literally, and may have created this directory.
   if (existsSync(literal)) return literal;
   if (text === '~' || text.startsWith('~/')) return join(homedir(), text.slice(1));
   if (/^[~"']|\$/.test(text)) {
     throw new DataDirectoryError(
-      `Property log.dirs=${text} is not allowed: Shell syntax is not expanded here. Allowed: a path without quotes or variables`,
+      `Property ${property}=${text} is not allowed: Shell syntax is not expanded here. Allowed: a path without quotes or variables`,
     );
   }
   return literal;
@@ -29,11 +36,15 @@ const UNUSABLE: Readonly<Record<string, string>> = {
 };
 
 /** Converts an error that a restart would not fix into a {@link DataDirectoryError}. Returns others unchanged. */
-export function explainDirectoryError(directory: string, error: unknown): unknown {
+export function explainDirectoryError(
+  directory: string,
+  error: unknown,
+  property: DirectoryProperty = 'log.dirs',
+): unknown {
   const reason = UNUSABLE[(error as NodeJS.ErrnoException).code ?? ''];
   if (reason === undefined) return error;
   return new DataDirectoryError(
-    `The data directory ${directory} (log.dirs) cannot be written: ${reason}. Create it for the user that runs the broker, or set log.dirs to another directory`,
+    `${directoryText(directory, property)} cannot be written: ${reason}. Create it for the user that runs the broker, or set ${property} to another directory`,
   );
 }
 

@@ -7,6 +7,7 @@
 import { closeSync, mkdirSync, statSync, unlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { type DirectoryProperty, directoryText } from './data-directory.ts';
 import { tryLockFile } from './file-lock.ts';
 
 /** A data directory that contains this file still counts as empty. */
@@ -17,8 +18,8 @@ const SOCKET_PATH_BYTES_MAX = 103;
 export class DirectoryLockedError extends Error {
   override name = 'DirectoryLockedError';
 
-  constructor(path: string, holder: string) {
-    super(`The data directory ${path} (log.dirs) is in use by another process${holder === '' ? '' : `: ${holder}`}`);
+  constructor(subject: string, holder: string) {
+    super(`${subject} is in use by another process${holder === '' ? '' : `: ${holder}`}`);
   }
 }
 
@@ -35,17 +36,26 @@ export class DirectoryLock {
   }
 
   /** Creates the directory if needed. Rejects with {@link DirectoryLockedError} if it is locked. */
-  static async acquire(path: string, platform: NodeJS.Platform = process.platform): Promise<DirectoryLock> {
+  static async acquire(
+    path: string,
+    platform: NodeJS.Platform = process.platform,
+    property: DirectoryProperty = 'log.dirs',
+  ): Promise<DirectoryLock> {
+    const subject = directoryText(path, property);
     mkdirSync(path, { recursive: true });
     const lock = tryLockFile(join(path, LOCK_FILE), { platform });
-    if (lock.kind === 'held') throw new DirectoryLockedError(path, lock.holder);
+    if (lock.kind === 'held') throw new DirectoryLockedError(subject, lock.holder);
     const fd = lock.kind === 'locked' ? lock.fd : undefined;
     const warning =
       lock.kind === 'unavailable'
-        ? `The data directory ${path} (log.dirs) cannot be locked against other containers and machines: ${lock.reason}. Make sure that no other broker uses it`
+        ? `${subject} cannot be locked against other containers and machines: ${lock.reason}. Make sure that no other broker uses it`
         : undefined;
     try {
-      return new DirectoryLock(platform === 'win32' ? undefined : await listenAlone(path, platform), fd, warning);
+      return new DirectoryLock(
+        platform === 'win32' ? undefined : await listenAlone(path, platform, subject),
+        fd,
+        warning,
+      );
     } catch (error) {
       if (fd !== undefined) closeSync(fd);
       throw error;
@@ -59,7 +69,7 @@ export class DirectoryLock {
   }
 }
 
-async function listenAlone(path: string, platform: NodeJS.Platform): Promise<Server> {
+async function listenAlone(path: string, platform: NodeJS.Platform, subject: string): Promise<Server> {
   const { dev, ino } = statSync(path);
   const isLinux = platform === 'linux';
   const inside = join(path, '.lock');
@@ -71,7 +81,7 @@ async function listenAlone(path: string, platform: NodeJS.Platform): Promise<Ser
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
   }
-  if (isLinux || (await answers(name))) throw new DirectoryLockedError(path, '');
+  if (isLinux || (await answers(name))) throw new DirectoryLockedError(subject, '');
   // Left by a killed process. The file lock keeps two processes from cleaning up at once.
   unlinkSync(name);
   return listen(name);

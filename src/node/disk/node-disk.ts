@@ -51,6 +51,11 @@ export class NodeDisk implements Disk {
     return new NodeDisk(directory);
   }
 
+  /** For reading a directory that may not exist. */
+  static at(directory: string): NodeDisk {
+    return new NodeDisk(directory);
+  }
+
   async openFile(path: string, options: OpenOptions = {}): Promise<DiskFile> {
     const { create = false, exclusive = false, direct = false, priority = 'bulk' } = options;
     const flags = O_RDWR | (create || exclusive ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);

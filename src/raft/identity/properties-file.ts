@@ -16,9 +16,10 @@ const FILE_BYTES_MAX = 4 * 2 ** 20;
 
 /** Undefined if the file is missing. If it is corrupt, throws an {@link IdentityError} that ends with `remedy`. */
 export async function readProperties(
-  disk: Disk,
+  disk: Pick<Disk, 'sizeOf' | 'openFile'>,
   path: string,
   remedy: string,
+  place = 'the data directory (log.dirs)',
 ): Promise<Map<string, string> | undefined> {
   const size = await disk.sizeOf(path);
   if (size === undefined) return undefined;
@@ -30,7 +31,7 @@ export async function readProperties(
     properties?.delete(CHECKSUM);
     if (properties !== undefined && stored === checksumOf(properties)) return properties;
     const what = properties === undefined ? 'it is not a properties file' : mismatch(properties, stored);
-    throw new IdentityError(`${path} in the data directory (log.dirs) is corrupt: ${what}. ${remedy}`);
+    throw new IdentityError(`${path} in ${place} is corrupt: ${what}. ${remedy}`);
   } finally {
     await file.close();
   }

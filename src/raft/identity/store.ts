@@ -43,6 +43,14 @@ const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$/;
 
 const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
 
+export interface StoredIdentity {
+  readonly storeId: string;
+  /** The number of the last start. */
+  readonly session: number;
+  /** It belongs to a cluster. */
+  readonly isBound: boolean;
+}
+
 export class Store {
   readonly brokerId: BrokerId;
   /** Hex of 16 bytes. */
@@ -124,6 +132,21 @@ export class Store {
   }
 }
 
+/** Undefined if the directory is not formatted. Writes nothing. */
+export async function storedIdentity(disk: Pick<Disk, 'sizeOf' | 'openFile'>): Promise<StoredIdentity | undefined> {
+  const properties = await readProperties(disk, META_FILE, REMEDY);
+  if (properties === undefined) return undefined;
+  return { storeId: storeIdIn(properties), session: sessionIn(properties), isBound: properties.has(KEY.clusterId) };
+}
+
+export function isIgnored(name: string): boolean {
+  return IGNORED.test(name);
+}
+
+export function someNames(names: readonly string[]): string {
+  return names.slice(0, 5).join(', ') + (names.length > 5 ? ', …' : '');
+}
+
 /** Undefined: the directory is empty. */
 async function readOwn(disk: Disk, brokerId: BrokerId): Promise<ReadonlyMap<string, string> | undefined> {
   const properties = await readProperties(disk, META_FILE, REMEDY);
@@ -135,18 +158,17 @@ async function readOwn(disk: Disk, brokerId: BrokerId): Promise<ReadonlyMap<stri
 async function refuseForeignData(disk: Disk): Promise<void> {
   const found: string[] = [];
   for (const name of await disk.list('.')) {
-    if (!IGNORED.test(name) && !(await isEmptyVolume(disk, name))) found.push(name);
+    if (!isIgnored(name) && !(await isEmptyVolume(disk, name))) found.push(name);
   }
   if (found.length === 0) return;
-  const names = found.slice(0, 5).join(', ') + (found.length > 5 ? ', …' : '');
   throw new IdentityError(
-    `The data directory (log.dirs) has no ${META_FILE} but holds ${names}. The owner of this data is unknown, and formatting would discard it. Restore ${META_FILE} or use an empty directory`,
+    `The data directory (log.dirs) has no ${META_FILE} but holds ${someNames(found)}. The owner of this data is unknown, and formatting would discard it. Restore ${META_FILE} or use an empty directory`,
   );
 }
 
-/** True for a mounted volume that contains at most `lost+found`. */
+/** True for a mounted volume that holds no data. */
 async function isEmptyVolume(disk: Disk, name: string): Promise<boolean> {
-  return MOUNT_POINTS.has(name) && (await disk.list(name)).every((inner) => inner === 'lost+found');
+  return MOUNT_POINTS.has(name) && (await disk.list(name)).every(isIgnored);
 }
 
 function refuseOther(properties: ReadonlyMap<string, string>, brokerId: BrokerId): void {

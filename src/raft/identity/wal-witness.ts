@@ -18,6 +18,16 @@ const REMEDY = 'Delete it if the wal directory is the one that this broker last 
 /** The recorded position is only a lower bound, so a broker that is short of these skips the write. */
 const SHORTAGES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE']);
 
+export function isShortage(error: unknown): boolean {
+  return error instanceof DiskError && !error.operation.startsWith('sync') && SHORTAGES.has(error.code);
+}
+
+/** The position that a data directory has recorded, if any. */
+export async function recordedLsn(disk: Pick<Disk, 'sizeOf' | 'openFile'>): Promise<number | undefined> {
+  const properties = await readProperties(disk, WAL_POSITION_FILE, REMEDY);
+  return properties && Number(properties.get(FLUSHED_LSN));
+}
+
 type PeerStart = Pick<LinkInfo, 'storeId' | 'session' | 'openedLsn'>;
 
 interface PeerPosition {
@@ -53,6 +63,11 @@ export class WalWitness {
     return witness;
   }
 
+  /** The position that is durable in the data directory. */
+  get durableLsn(): number {
+    return this.#flushedLsn;
+  }
+
   /** Throws an {@link IdentityError} if this broker's WAL, which ends at `lastLsn`, has lost flushed frames. */
   check(lastLsn: number): void {
     this.openedLsn = lastLsn;
@@ -62,7 +77,7 @@ export class WalWitness {
         ? 'its write-ahead log is gone (the wal directory has no segment)'
         : `its write-ahead log is older than the rest (it ends at frame ${lastLsn}, and had reached frame ${this.#flushedLsn})`;
     throw new IdentityError(
-      `The data directory (log.dirs) belongs to a cluster but ${what}, so its votes and acknowledgements are lost. If wal is a separate volume, mount the right one. Otherwise use an empty directory; the broker then gets its data from its peers`,
+      `The data directory (log.dirs) belongs to a cluster but ${what}, so its votes and acknowledgements are lost. If the WAL is on a separate volume, mount the right one and check wal.dir. Otherwise use an empty directory, also for wal.dir if it is set; the broker then gets its data from its peers`,
     );
   }
 
@@ -98,8 +113,7 @@ export class WalWitness {
       await writeProperties(this.#disk, WAL_POSITION_FILE, properties);
       this.#flushedLsn = flushedLsn;
     } catch (error) {
-      const isShortage = error instanceof DiskError && !error.operation.startsWith('sync') && SHORTAGES.has(error.code);
-      if (!isShortage) throw error;
+      if (!isShortage(error)) throw error;
       this.#hasPeerMoved = true;
     }
   }

@@ -1,6 +1,5 @@
 /** A broker's machine on Node, for the broker's own process and for tests that run brokers in theirs. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { dataDirectory } from '../../node/disk/data-directory.ts';
 import { NodeDisk } from '../../node/disk/node-disk.ts';
 import { NodeHttpServer } from '../../node/http/node-http.ts';
 import { readKeySet } from '../../node/http/read-key-set.ts';
@@ -10,6 +9,7 @@ import { nodeRandom } from '../../node/node-random.ts';
 import { ClosableTimers, nodeClock } from '../../node/node-time.ts';
 import { GrpcPeerNetwork } from '../../raft/grpc/grpc-peer-network.ts';
 import type { BrokerMachine, ClosableMachine } from '../broker-machine.ts';
+import { BrokerDirectories } from './broker-directories.ts';
 import { openModules } from './open-modules.ts';
 import { openPeerSecurity } from './open-peer-security.ts';
 
@@ -24,7 +24,9 @@ export type MachineOverrides = Pick<BrokerMachine, 'log'> &
 export async function openNodeMachine(config: BrokerConfig, overrides: MachineOverrides): Promise<NodeMachine> {
   const { log, descriptors } = overrides;
   const timers = new ClosableTimers();
-  const disk = await NodeDisk.open(dataDirectory(config['log.dirs']));
+  const { data, wal } = new BrokerDirectories(config);
+  const disk = await NodeDisk.open(data);
+  const walDirectory = wal && { disk: await NodeDisk.open(wal.path), isInDataDirectory: wal.isInDataDirectory };
   const { security, files } = await openPeerSecurity(config, log, { clock: nodeClock, timers });
   const peers = new GrpcPeerNetwork(security, timers, log, files);
   const network = new NodeNetwork(log);
@@ -34,6 +36,7 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
     random: nodeRandom,
     timers,
     disk,
+    walDirectory,
     peers,
     network,
     http,
@@ -45,7 +48,7 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
       await Promise.all([network.checkCertificates(), http.checkCertificate(), files?.check()]);
     },
     async close() {
-      await Promise.all([timers, disk, peers, files, network, http].map((part) => part?.close()));
+      await Promise.all([timers, disk, walDirectory?.disk, peers, files, network, http].map((part) => part?.close()));
     },
   };
 }
