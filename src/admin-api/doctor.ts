@@ -49,6 +49,8 @@ export interface RegisteredBroker {
   /** The address of its first listener. */
   readonly host: string;
   readonly port: number;
+  /** broker.host, if it has registered one. */
+  readonly brokerHost?: string | undefined;
   /** It holds replicas or votes on the metadata, so its absence costs something. */
   readonly isNeeded: boolean;
 }

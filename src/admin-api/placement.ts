@@ -2,7 +2,7 @@
 
 import { placementApi } from '../kafka-protocol/command-api.ts';
 import { as, defineCommand } from './command.ts';
-import { integer } from './options.ts';
+import { integer, text } from './options.ts';
 
 const COMMON = { api: placementApi, at: 'controller', result: as<PlacementStatus>() } as const;
 
@@ -10,6 +10,8 @@ export const PLACEMENT = {
   status: defineCommand({ ...COMMON, name: 'status', needs: 'describe', options: {} }),
   drain: defineCommand({ ...COMMON, name: 'drain', needs: 'alter', options: { broker: integer } }),
   undrain: defineCommand({ ...COMMON, name: 'undrain', needs: 'alter', options: { broker: integer } }),
+  drainHost: defineCommand({ ...COMMON, name: 'drain-host', needs: 'alter', options: { host: text } }),
+  undrainHost: defineCommand({ ...COMMON, name: 'undrain-host', needs: 'alter', options: { host: text } }),
   rebalance: defineCommand({ ...COMMON, name: 'rebalance', needs: 'alter', options: {} }),
 };
 
@@ -23,6 +25,8 @@ export interface PlacementStatus {
 
 export interface BrokerPlacement {
   readonly broker: number;
+  /** broker.host, if it has registered one. */
+  readonly brokerHost?: string | undefined;
   readonly state: 'active' | 'busy' | 'leaving';
   readonly isLive: boolean;
   /** Once the moves under way are done. */

@@ -1,6 +1,7 @@
 /** The second phase of the start: creates the core and the modules. Nothing runs yet. */
 
 import { ClusterServices } from '../broker/cluster/cluster-services.ts';
+import { hostCount } from '../broker/cluster/hosts.ts';
 import { StoreClaims } from '../broker/cluster/store-claims.ts';
 import { createAuthorizer } from '../broker/config/authorizer-properties.ts';
 import { hasLake } from '../broker/config/lake-properties.ts';
@@ -90,6 +91,7 @@ function createServices(
       raftHost: config.raftAdvertised.host,
       raftPort: config.raftAdvertised.port,
       rack: config['broker.rack'] ?? null,
+      brokerHost: config['broker.host'] ?? null,
     },
     raft: driver,
     stateMachine,
@@ -100,7 +102,7 @@ function createServices(
     defaults: {
       partitionCount: config['num.partitions'],
       get replicationFactor() {
-        return replicationFactor(config, 'default.replication.factor', stateMachine.image.brokers.size);
+        return replicationFactor(config, 'default.replication.factor', hostCount(stateMachine.image));
       },
       allowsTopicDeletion: config['delete.topic.enable'],
       fileValues: config.fileValues,

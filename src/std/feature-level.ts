@@ -34,6 +34,8 @@ export const LEVEL = {
   kafkaConfigs: 10,
   /** Tables have chosen names, declared columns, decimals, and partitions by a field. */
   typedTables: 11,
+  /** Registrations carry broker.host. */
+  hosts: 12,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

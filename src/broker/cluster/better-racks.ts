@@ -1,4 +1,5 @@
 import type { BrokerId } from '../../std/brands.ts';
+import type { Hosts } from './hosts.ts';
 import type { PartitionPlacement } from './metadata-image.ts';
 
 /**
@@ -9,6 +10,7 @@ export function betterRacks(
   { replicas }: PartitionPlacement,
   active: readonly BrokerId[],
   racks: ReadonlyMap<BrokerId, string | null>,
+  hosts: Hosts,
 ): { readonly from: readonly BrokerId[]; readonly to: readonly BrokerId[] } | undefined {
   const holders = replicas.map(({ brokerId }) => brokerId);
   const onRackOf = (broker: BrokerId): number =>
@@ -16,6 +18,6 @@ export function betterRacks(
       .length;
   const most = Math.max(...holders.map(onRackOf));
   if (most < 2) return undefined;
-  const to = active.filter((id) => !holders.includes(id) && onRackOf(id) <= most - 2);
+  const to = active.filter((id) => !hosts.isTaken(id, holders) && onRackOf(id) <= most - 2);
   return to.length === 0 ? undefined : { from: holders.filter((id) => onRackOf(id) === most), to };
 }

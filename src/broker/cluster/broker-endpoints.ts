@@ -12,6 +12,8 @@ export interface BrokerEndpoints {
   readonly raftHost: string;
   readonly raftPort: number;
   readonly rack: string | null;
+  /** broker.host, or null without one. Undefined in a registration from before the feature level that stores it. */
+  readonly brokerHost?: string | null | undefined;
 }
 
 export function writeEndpoints(writer: ByteWriter, broker: BrokerEndpoints): void {
@@ -35,4 +37,12 @@ export function readEndpoints(reader: ByteReader): BrokerEndpoints {
     raftPort: reader.int32(),
     rack: reader.bool() ? reader.compactString() : null,
   };
+}
+
+export function writeBrokerHost(writer: ByteWriter, brokerHost: string | null): void {
+  writer.compactString(brokerHost ?? '');
+}
+
+export function readBrokerHost(reader: ByteReader): string | null {
+  return reader.compactString() || null;
 }

@@ -3,15 +3,19 @@
  * a broker that is not an initial voter.
  */
 
+import { allMembers } from '../../raft/core/membership.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import { claimProblem, StoreRefusedError } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import { type ChangeClient, SERVICE } from './change-client.ts';
+import { hostObstacle, type KnownBroker } from './host-obstacle.ts';
 import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { BrokerRegistration } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
@@ -29,6 +33,8 @@ interface LeaderView {
   readonly membership: Membership | null;
   /** The registered brokers. Omitted by a controller that is not ready or runs an older version. */
   readonly brokers?: readonly number[];
+  /** Omitted below the feature level that stores hosts. */
+  readonly hosts?: readonly KnownBroker[];
 }
 
 export interface BrokerRegistrarOptions {
@@ -39,6 +45,7 @@ export interface BrokerRegistrarOptions {
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly timers: Timers;
+  readonly log: Log;
   /** Stops the broker, on a {@link StoreReplacedError} or an unexpected error. */
   fail(error: unknown): void;
 }
@@ -46,6 +53,7 @@ export interface BrokerRegistrarOptions {
 export class BrokerRegistrar {
   readonly task: BackgroundTask;
   readonly #options: BrokerRegistrarOptions;
+  #obstacle: string | undefined;
 
   constructor(options: BrokerRegistrarOptions) {
     this.#options = options;
@@ -59,8 +67,10 @@ export class BrokerRegistrar {
     raft.serve(SERVICE.membership, () => {
       const group = raft.get(METADATA_GROUP_ID);
       const membership = group?.role === 'leader' ? group.membership : null;
-      const brokers = group?.isReady ? [...options.stateMachine.image.brokers.keys()] : undefined;
-      return Promise.resolve(encodeMessage({ membership, brokers }));
+      const { image } = options.stateMachine;
+      const brokers = group?.isReady ? [...image.brokers.keys()] : undefined;
+      const hosts = image.featureLevel < LEVEL.hosts ? undefined : [...image.brokers.values()];
+      return Promise.resolve(encodeMessage({ membership, brokers, hosts }));
     });
   }
 
@@ -68,7 +78,13 @@ export class BrokerRegistrar {
   get isRegistered(): boolean {
     const { broker, stateMachine } = this.#options;
     const known = stateMachine.image.brokers.get(broker.brokerId);
-    return known !== undefined && sameEndpoints(known, broker);
+    if (known === undefined || !sameEndpoints(known, broker)) return false;
+    return stateMachine.image.featureLevel < LEVEL.hosts || known.brokerHost === broker.brokerHost;
+  }
+
+  /** Tells the operator why this broker does not register, if it waits on purpose. */
+  get obstacle(): string | undefined {
+    return this.#obstacle;
   }
 
   async #run(): Promise<void> {
@@ -76,6 +92,7 @@ export class BrokerRegistrar {
     if (stateMachine.image.retiredStores.has(broker.storeId)) throw this.#replaced();
     const hasReplica = raft.get(METADATA_GROUP_ID) !== undefined;
     if (hasReplica && this.isRegistered) return this.#checkStillKnown();
+    if (!hasReplica && typeof broker.brokerHost === 'string' && !(await this.#mayJoinWithHost())) return;
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
     if (executed.kind === 'timedOut') return;
@@ -83,6 +100,20 @@ export class BrokerRegistrar {
     if (claim !== undefined) throw new StoreRefusedError(claimProblem(broker.brokerId, claim));
     if (metadataReplicaId === undefined) throw this.#replaced();
     if (!hasReplica) await this.#join(metadataReplicaId);
+  }
+
+  /** Decided here, because a controller of an older version would register the broker without its host. */
+  async #mayJoinWithHost(): Promise<boolean> {
+    const { broker, log } = this.#options;
+    const { membership = null, brokers, hosts } = (await this.#askLeader()) ?? {};
+    // A new cluster has no feature level before its first registration.
+    if (membership === null || brokers?.length === 0) return false;
+    if (hosts !== undefined && brokers === undefined) return false;
+    const isKnown = allMembers(membership).some(({ brokerId }) => brokerId === broker.brokerId);
+    const obstacle = isKnown ? undefined : hostObstacle(broker, hosts);
+    if (obstacle !== undefined && obstacle !== this.#obstacle) log.warn({}, obstacle);
+    this.#obstacle = obstacle;
+    return obstacle === undefined;
   }
 
   #replaced(): StoreReplacedError {

@@ -27,9 +27,10 @@ export class BrokerStandings {
 
   all(): readonly BrokerStanding[] {
     const { brokers } = this.#options.image();
-    return Array.from(brokers.values(), ({ brokerId, rack }) => ({
+    return Array.from(brokers.values(), ({ brokerId, rack, brokerHost }) => ({
       brokerId,
       rack,
+      brokerHost,
       state: this.#stateOf(brokerId),
       isLive: this.#isLive(brokerId),
     }));

@@ -153,6 +153,7 @@ export class ClusterServices {
     this.registrar = new BrokerRegistrar({
       broker,
       replaces: options.replaces,
+      log: options.log,
       raft,
       stateMachine,
       changes,

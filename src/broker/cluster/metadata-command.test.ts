@@ -177,6 +177,7 @@ const STORED: {
     { kind: 'ownerFound', owner: { number: 1, clusterId: 'c', sinceMs: 1_700_000_000_000 } },
     '011e0102630000018bcfe56800',
   ],
+  drainHost: [{ kind: 'drainHost', host: 'a', isDrained: true }, '013c026101'],
   drainBroker: [{ kind: 'drainBroker', brokerId: brokerId(300), isDrained: true }, '0128ac0201'],
   retireStores: [{ kind: 'retireStores', storeIds: ['a1'], skipsIds: true }, '01320103613101'],
   backupTakenOver: [

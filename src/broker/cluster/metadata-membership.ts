@@ -1,14 +1,16 @@
 /**
  * Maintains the metadata group's membership. It has as many voters as formed the cluster, and at least three if there
- * are enough brokers. All other brokers are learners. A voter's new data directory inherits its seat, and a drained or
- * long-offline voter is replaced. A new controller continues where the last one stopped.
+ * are enough hosts. All other brokers are learners. A voter's new data directory inherits its seat. A voter is replaced
+ * if it is drained, long offline, or on the host of another. A new controller continues where the last one stopped.
  */
+
 import type { Member, Membership } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
-import { METADATA_GROUP_ID } from '../../std/brands.ts';
+import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { BrokerStandings } from './broker-standings.ts';
+import { hostsOf } from './hosts.ts';
 import type { BrokerRegistration, MetadataImage } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { BrokerStanding } from './next-moves.ts';
@@ -48,38 +50,44 @@ export function desiredMembership(
   return isRight ? undefined : { voters, learners };
 }
 
-function withActiveVoters(
+export function withActiveVoters(
   voters: readonly Member[],
   { brokers }: Pick<MetadataImage, 'brokers'>,
   standings: readonly BrokerStanding[],
   founders: number,
-): Member[] {
-  const leaving = new Set(standings.filter(({ state }) => state === 'leaving').map(({ brokerId }) => brokerId));
-  const staying = voters.filter(({ brokerId }) => !leaving.has(brokerId));
-  const free = standings.filter(
-    ({ brokerId, state }) => state === 'active' && voters.every((voter) => voter.brokerId !== brokerId),
-  );
-  const count = voterCount(voters.length, staying.length + free.length, founders);
+): readonly Member[] {
+  const hosts = hostsOf({ brokers });
+  const idsOf = (some: readonly { readonly brokerId: BrokerId }[]): BrokerId[] => some.map(({ brokerId }) => brokerId);
+  const leaving = idsOf(standings.filter(({ state }) => state === 'leaving'));
+  const live = idsOf(standings.filter(({ isLive }) => isLive));
+  const absence = ({ brokerId }: Member): number => (live.includes(brokerId) ? 0 : 1);
+  const liveFirst = voters.toSorted((some, other) => absence(some) - absence(other));
+  const apart = hosts.onePerHost(idsOf(liveFirst).filter((id) => !leaving.includes(id)));
+  const staying = liveFirst.filter(({ brokerId }) => apart.includes(brokerId));
+  // An initial voter votes before it has registered, and could be on any host.
+  const areHostsKnown = voters.every(({ brokerId }) => brokers.has(brokerId));
+  let free = standings
+    .filter(({ brokerId, state }) => state === 'active' && !hosts.isTaken(brokerId, apart))
+    .filter(({ brokerId }) => areHostsKnown || hosts.nameOf(brokerId) === undefined)
+    .sort((some, other) => hosts.laneOf(some.brokerId) - hosts.laneOf(other.brokerId));
+  const count = voterCount(voters.length, staying.length + hosts.count(idsOf(free)), founders);
   const missing = count - staying.length;
-  if (missing < 0) {
-    const live = new Set(standings.filter(({ isLive }) => isLive).map(({ brokerId }) => brokerId));
-    const absence = ({ brokerId }: Member): number => (live.has(brokerId) ? 0 : 1);
-    return staying.toSorted((some, other) => absence(some) - absence(other)).slice(0, count);
-  }
-  const racks = new Set(
-    standings.filter(({ brokerId }) => staying.some((voter) => voter.brokerId === brokerId)).map(({ rack }) => rack),
-  );
+  if (missing < 0) return staying.slice(0, count);
+  const racks = new Set(standings.filter(({ brokerId }) => apart.includes(brokerId)).map(({ rack }) => rack));
   const isOnNewRack = ({ rack }: BrokerStanding): boolean => rack === null || !racks.has(rack);
   const added: Member[] = [];
   while (added.length < missing && free.length > 0) {
     const chosen = free.find(isOnNewRack) ?? free[0]!;
-    free.splice(free.indexOf(chosen), 1);
+    free = free.filter(({ brokerId }) => !hosts.isTaken(brokerId, [chosen.brokerId]));
     racks.add(chosen.rack);
     added.push(memberOf(brokers.get(chosen.brokerId)!));
   }
-  // A leaving broker stays a voter if there is no replacement.
-  const kept = new Set(voters.filter(({ brokerId }) => leaving.has(brokerId)).slice(0, missing - added.length));
-  return [...voters.filter((voter) => staying.includes(voter) || kept.has(voter)), ...added];
+  // A broker stays a voter if there is no replacement.
+  const kept = voters
+    .filter((voter) => !staying.includes(voter) && !hosts.isTaken(voter.brokerId, idsOf(added)))
+    .slice(0, missing - added.length);
+  if (added.length + kept.length < missing) return voters;
+  return [...voters.filter((voter) => staying.includes(voter) || kept.includes(voter)), ...added];
 }
 
 /** Prefers an odd number, because one more voter tolerates no more failures. */

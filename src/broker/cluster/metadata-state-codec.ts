@@ -8,7 +8,7 @@ import { assert } from '../../std/assert.ts';
 import { type BrokerId, groupId, type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
-import { readEndpoints, writeEndpoints } from './broker-endpoints.ts';
+import { readBrokerHost, readEndpoints, writeBrokerHost, writeEndpoints } from './broker-endpoints.ts';
 import { readBrokerIds, writeBrokerIds } from './changes/partition-brokers.ts';
 import { readConfigs, writeConfigs } from './config-entries.ts';
 import { assertKnownLevel } from './known-level.ts';
@@ -39,6 +39,9 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   writeList(writer, byNumber(state.registrations), ([, broker]) => {
     writeEndpoints(writer, broker);
     writer.int64(broker.metadataReplicaId);
+    if (state.featureLevel < LEVEL.hosts) return;
+    writer.bool(broker.brokerHost !== undefined);
+    if (broker.brokerHost !== undefined) writeBrokerHost(writer, broker.brokerHost);
   });
   writeList(writer, [...state.retiredStores].sort(), (storeId) => writer.compactString(storeId));
   writeList(writer, state.deletedTopicIds, (topicId) => writer.uuid(topicId));
@@ -108,7 +111,8 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   const clusterTimeMs = reader.bool() ? reader.int64() : undefined;
   const registrations = readList(reader, (): [BrokerId, BrokerRegistration] => {
     const broker = { ...readEndpoints(reader), metadataReplicaId: replicaId(reader.int64()) };
-    return [broker.brokerId, broker];
+    const hasHost = featureLevel >= LEVEL.hosts && reader.bool();
+    return [broker.brokerId, hasHost ? { ...broker, brokerHost: readBrokerHost(reader) } : broker];
   });
   const retiredStores = readList(reader, () => reader.compactString());
   const deletedTopicIds = readList(reader, () => reader.uuid());

@@ -1,16 +1,19 @@
 /**
- * Chooses the next reassignments. In order of priority, they empty leaving brokers, add replicas to internal topics,
- * improve rack spread, and balance replica counts. A balancing move changes one replica and never reduces rack spread.
- * Pure, so every controller gets the same result.
+ * Chooses the next reassignments. In order of priority, they empty leaving brokers and separate replicas that share a
+ * host, add replicas to internal topics, improve rack spread, bring partitions into one lane, and balance replica
+ * counts. No move undoes the work of an earlier kind, so the moves end. Pure, so every controller gets the same result.
  */
+
 import type { BrokerId } from '../../std/brands.ts';
 import { betterRacks } from './better-racks.ts';
+import { brokersOf } from './brokers-of.ts';
+import { type HostedBroker, Hosts } from './hosts.ts';
 import { isMoving } from './is-moving.ts';
+import { Lanes } from './lanes.ts';
 import type { PartitionPlacement, TopicImage } from './metadata-image.ts';
 import { loadOf, loadOfTopic, type PlacementLoad } from './placement.ts';
 
-export interface BrokerStanding {
-  readonly brokerId: BrokerId;
+export interface BrokerStanding extends HostedBroker {
   readonly rack: string | null;
   /** active: may get more replicas. busy: keeps its replicas. leaving: must give them all up. */
   readonly state: 'active' | 'busy' | 'leaving';
@@ -30,7 +33,7 @@ export interface MovesOptions {
   readonly brokers: readonly BrokerStanding[];
   /** A partition without a leader cannot move. */
   hasLeader(partition: PartitionPlacement): boolean;
-  /** Also rebalance across racks and active brokers. */
+  /** Also rebalance across racks, lanes and active brokers. */
   readonly isSpreading: boolean;
   /** How many replicas a topic should grow to by itself; undefined for all but internal topics. */
   replicasWanted?(topic: TopicImage): number | undefined;
@@ -59,6 +62,8 @@ class Planner {
   readonly #load: PlacementLoad;
   readonly #topicLoads = new Map<TopicImage, PlacementLoad>();
   readonly #racks: ReadonlyMap<BrokerId, string>;
+  readonly #hosts: Hosts;
+  readonly #lanes: Lanes;
   readonly #active: readonly BrokerId[];
   readonly #staying: ReadonlySet<BrokerId>;
   readonly #moves: Move[] = [];
@@ -74,6 +79,8 @@ class Planner {
       options.brokers.filter(({ state }) => state === wanted).map(({ brokerId }) => brokerId);
     this.#active = inState('active');
     this.#staying = new Set([...this.#active, ...inState('busy')]);
+    this.#hosts = new Hosts(options.brokers);
+    this.#lanes = new Lanes(this.#hosts, this.#staying);
   }
 
   plan(): NextMoves {
@@ -91,6 +98,7 @@ class Planner {
     if (isFree()) for (const [topic, partition] of resting) this.#grow(topic, partition);
     if (this.#options.isSpreading && this.#stuck.length === 0) {
       if (isFree()) for (const [topic, partition] of resting) this.#spreadOverRacks(topic, partition);
+      if (isFree()) for (const [topic, partition] of resting) this.#alignInLane(topic, partition);
       if (isFree()) this.#spread(resting);
     }
     return { moves: this.#moves, moving: this.#moving, stuck: this.#stuck };
@@ -101,16 +109,20 @@ class Planner {
   }
 
   #evacuate(topic: TopicImage, partition: PartitionPlacement): void {
-    const before = partition.replicas.map(({ brokerId }) => brokerId);
+    const before = brokersOf(partition);
     const staying = before.filter((id) => this.#staying.has(id));
-    if (staying.length === before.length) return;
+    if (staying.length === before.length && this.#hosts.sharedBy(before) === undefined) return;
     const ofTopic = this.#loadOf(topic);
-    const after = [...staying];
+    const apart = this.#hosts.onePerHost([...staying.filter((id) => this.#active.includes(id)), ...staying]);
+    const after = staying.filter((id) => apart.includes(id));
     while (after.length < before.length) {
       const next = this.#best(after, ofTopic, partition);
       if (next === undefined) break;
       after.push(next);
     }
+    // With too few hosts, a second replica on one host is still better than none.
+    after.push(...staying.filter((id) => !apart.includes(id)).slice(0, before.length - after.length));
+    if (before.every((id) => after.includes(id))) return;
     if (after.length < before.length) this.#stuck.push(partition);
     // A move to a lost broker already holds a slot and would never free it, so redirect it regardless.
     else if (!this.#isFull || isMoving(partition)) this.#move(topic, partition, this.#withLeader(after, before[0]!));
@@ -120,7 +132,7 @@ class Planner {
   #grow(topic: TopicImage, partition: PartitionPlacement): void {
     const wanted = this.#options.replicasWanted?.(topic) ?? 0;
     if (wanted < GROWN_REPLICAS_MIN || partition.replicas.length >= wanted || this.#isFull) return;
-    const after = partition.replicas.map(({ brokerId }) => brokerId);
+    const after = brokersOf(partition);
     while (after.length < wanted) {
       const next = this.#best(after, this.#loadOf(topic), partition);
       if (next === undefined) return;
@@ -130,12 +142,12 @@ class Planner {
   }
 
   #spreadOverRacks(topic: TopicImage, partition: PartitionPlacement): void {
-    const better = this.#isFull ? undefined : betterRacks(partition, this.#active, this.#racks);
+    const better = this.#isFull ? undefined : betterRacks(partition, this.#active, this.#racks, this.#hosts);
     if (better === undefined) return;
-    const held = (id: BrokerId): number => this.#load.replicas.get(id) ?? 0;
-    const before = partition.replicas.map(({ brokerId }) => brokerId);
-    const from = least(better.from, (id) => [Number(id === before[0]), -held(id), id]);
-    const to = least(better.to, (id) => [held(id), id])!;
+    const before = brokersOf(partition);
+    const from = least(better.from, (id) => [Number(id === before[0]), -this.#held(id), id]);
+    const others = before.filter((id) => id !== from);
+    const to = least(better.to, (id) => [this.#inOtherLanes(id, others), this.#held(id), id])!;
     this.#move(
       topic,
       partition,
@@ -143,12 +155,22 @@ class Planner {
     );
   }
 
-  /** Picks a broker to join `others`. Prefers a new rack, then an outgoing replica, then the lowest load. */
+  #alignInLane(topic: TopicImage, partition: PartitionPlacement): void {
+    const before = brokersOf(partition);
+    if (this.#isFull || this.#lanes.isInLane(before)) return;
+    const choices = this.#lanes.choices(before).filter((after) => this.#isAllowed(before, after));
+    const copies = (after: readonly BrokerId[]): number => after.filter((id) => !before.includes(id)).length;
+    const best = least(choices, (after) => [copies(after), this.#unevenness(before, after)]);
+    if (best !== undefined) this.#move(topic, partition, best);
+  }
+
+  /** Picks a broker on a new host. Prefers a new rack, then an outgoing replica, the same lane, and the lowest load. */
   #best(others: readonly BrokerId[], ofTopic: PlacementLoad, { removing }: PartitionPlacement): BrokerId | undefined {
-    const candidates = this.#active.filter((id) => !others.includes(id));
+    const candidates = this.#active.filter((id) => !this.#hosts.isTaken(id, others));
     const cost = (id: BrokerId): readonly number[] => [
       others.filter((other) => this.#racks.get(other) === this.#racks.get(id)).length,
       removing.some(({ brokerId }) => brokerId === id) ? 0 : 1,
+      this.#inOtherLanes(id, others),
       ofTopic.replicas.get(id) ?? 0,
       this.#load.replicas.get(id) ?? 0,
       id,
@@ -165,39 +187,82 @@ class Planner {
   }
 
   #spread(resting: readonly [TopicImage, PartitionPlacement][]): void {
-    const held = (id: BrokerId): number => this.#load.replicas.get(id) ?? 0;
-    const mean = this.#active.reduce((sum, id) => sum + held(id), 0) / this.#active.length;
-    const moved = new Set<PartitionPlacement>();
-    while (!this.#isFull) {
-      const to = least(this.#active, (id) => [held(id), id]);
-      if (to === undefined) return;
-      const givers = this.#active.filter((id) => held(id) - held(to) > Math.max(1, UNEVEN_SHARE * mean));
-      givers.sort((some, other) => held(other) - held(some) || some - other);
-      const found = givers.some((from) => {
-        const candidates = resting.filter(([, each]) => !moved.has(each) && this.#canReplace(each, from, to));
-        const shouldLead = (this.#load.leaders.get(to) ?? 0) < (this.#load.leaders.get(from) ?? 0);
-        const chosen = least(candidates, ([topic, { partition, replicas }]) => {
-          const ofTopic = this.#loadOf(topic).replicas;
-          const isLed = replicas[0]!.brokerId === from;
-          return [(ofTopic.get(to) ?? 0) - (ofTopic.get(from) ?? 0), isLed === shouldLead ? 0 : 1, partition];
-        });
-        if (chosen === undefined) return false;
-        const [topic, partition] = chosen;
-        moved.add(partition);
-        const after = partition.replicas.map(({ brokerId }) => (brokerId === from ? to : brokerId));
-        this.#move(topic, partition, after);
-        return true;
+    const mean = this.#active.reduce((sum, id) => sum + this.#held(id), 0) / this.#active.length;
+    const unmoved = new Map(
+      resting.map(([topic, partition]) => [partition, { topic, key: brokersOf(partition).join() }]),
+    );
+    // Thousands of partitions have few different lists of brokers, so each list is examined once.
+    const lists = new Map(Array.from(unmoved, ([partition, { key }]) => [key, brokersOf(partition)]));
+    const moveOne = (from: BrokerId, to: BrokerId): boolean => {
+      const targets = new Map<string, readonly BrokerId[]>();
+      for (const [key, before] of lists) {
+        const after = this.#replaced(before, from, to);
+        if (after !== undefined) targets.set(key, after);
+      }
+      if (targets.size === 0) return false;
+      const candidates = [...unmoved].filter(([, { key }]) => targets.has(key));
+      const chosen = least(candidates, ([{ partition }, { topic, key }]) => {
+        const ofTopic = this.#loadOf(topic).replicas;
+        const leading = this.#leaderCost(lists.get(key)!, targets.get(key)!, from, to);
+        return [(ofTopic.get(to) ?? 0) - (ofTopic.get(from) ?? 0), leading, partition];
       });
-      if (!found) return;
+      if (chosen === undefined) return false;
+      const [partition, { topic, key }] = chosen;
+      unmoved.delete(partition);
+      this.#move(topic, partition, targets.get(key)!);
+      return true;
+    };
+    const fill = (to: BrokerId): boolean =>
+      this.#active
+        .filter((id) => this.#held(id) - this.#held(to) > Math.max(1, UNEVEN_SHARE * mean))
+        .sort((some, other) => this.#held(other) - this.#held(some) || some - other)
+        .some((from) => moveOne(from, to));
+    while (!this.#isFull) {
+      const takers = this.#active.toSorted((some, other) => this.#held(some) - this.#held(other) || some - other);
+      // The emptiest broker may be on a host that has every partition already.
+      if (!(this.#hosts.areShared ? takers : takers.slice(0, 1)).some(fill)) return;
     }
   }
 
-  /** False if the move would reduce the partition's rack spread. */
-  #canReplace({ replicas }: PartitionPlacement, from: BrokerId, to: BrokerId): boolean {
-    const brokerIds = replicas.map(({ brokerId }) => brokerId);
-    if (!brokerIds.includes(from) || brokerIds.includes(to)) return false;
-    const racks = brokerIds.filter((id) => id !== from).map((id) => this.#racks.get(id));
-    return !racks.includes(this.#racks.get(to)) || racks.includes(this.#racks.get(from));
+  /** The brokers after `to` took the place of `from`, with the others in its lane if need be. Undefined if no better. */
+  #replaced(before: readonly BrokerId[], from: BrokerId, to: BrokerId): readonly BrokerId[] | undefined {
+    if (!before.includes(from) || before.includes(to)) return undefined;
+    const swapped = before.map((id) => (id === from ? to : id));
+    const after = this.#lanes.isInLane(swapped) ? swapped : this.#lanes.shifted(swapped, this.#hosts.laneOf(to));
+    return this.#isAllowed(before, after) && this.#unevenness(before, after) < 0 ? after : undefined;
+  }
+
+  /** Lower for the partition whose move evens out the preferred leaders. */
+  #leaderCost(before: readonly BrokerId[], after: readonly BrokerId[], from: BrokerId, to: BrokerId): number {
+    const leads = (id: BrokerId): number => this.#load.leaders.get(id) ?? 0;
+    const changesLane = after.some((id) => id !== to && !before.includes(id));
+    if (changesLane) return leads(after[0]!) - leads(before[0]!);
+    return (before[0] === from) === leads(to) < leads(from) ? 0 : 1;
+  }
+
+  /** An optional move uses only active brokers, keeps the hosts apart, and does not crowd the racks. */
+  #isAllowed(before: readonly BrokerId[], after: readonly BrokerId[]): boolean {
+    const pairs = (ids: readonly BrokerId[]): number =>
+      ids.reduce((sum, id) => sum + ids.filter((other) => this.#racks.get(other) === this.#racks.get(id)).length, 0);
+    return (
+      this.#hosts.count(after) === after.length &&
+      after.every((id) => before.includes(id) || this.#active.includes(id)) &&
+      pairs(after) <= pairs(before)
+    );
+  }
+
+  /** How a move changes the sum of the squares of all replica counts. */
+  #unevenness(before: readonly BrokerId[], after: readonly BrokerId[]): number {
+    const gained = after.filter((id) => !before.includes(id)).reduce((sum, id) => sum + 2 * this.#held(id) + 1, 0);
+    return before.filter((id) => !after.includes(id)).reduce((sum, id) => sum - 2 * this.#held(id) + 1, gained);
+  }
+
+  #inOtherLanes(broker: BrokerId, others: readonly BrokerId[]): number {
+    return others.filter((id) => this.#hosts.laneOf(id) !== this.#hosts.laneOf(broker)).length;
+  }
+
+  #held(broker: BrokerId): number {
+    return this.#load.replicas.get(broker) ?? 0;
   }
 
   #move(topic: TopicImage, { partition, version, replicas }: PartitionPlacement, after: readonly BrokerId[]): void {

@@ -27,10 +27,11 @@ export function placementStatus(
     isMoving: moving > 0 || moves.length > 0,
     moving,
     stuck: stuck.length,
-    brokers: options.brokers.map(({ brokerId, state, isLive }) => {
+    brokers: options.brokers.map(({ brokerId, brokerHost, state, isLive }) => {
       const isOwn = (member: { readonly brokerId: BrokerId }): boolean => member.brokerId === brokerId;
       return {
         broker: brokerId,
+        brokerHost: brokerHost ?? undefined,
         state,
         isLive,
         replicas: replicas.get(brokerId) ?? 0,

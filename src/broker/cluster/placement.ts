@@ -1,18 +1,20 @@
 /**
- * Places new replicas: by rack spread first, then evenly within the topic, then by total load. Preferred leaders are
- * also balanced within the topic first, or a new, empty broker would get all the work of every new topic. Deterministic
- * for a given random sequence.
+ * Places new replicas, never two on one host: by rack spread first, then in one lane, then evenly within the topic,
+ * then by total load. Preferred leaders are also balanced within the topic first, or a new, empty broker would get all
+ * the work of every new topic. Deterministic for a given random sequence.
  */
+
 import { assert } from '../../std/assert.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Random } from '../../std/environment.ts';
+import type { Hosts } from './hosts.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 
 export interface PlacementBroker {
   readonly brokerId: BrokerId;
   /** A broker without a rack counts as its own rack. */
   readonly rack: string | null;
-  /** Gets a replica only when every live broker has one, and is never the preferred leader. */
+  /** Gets a replica only when every live host has one, and is never the preferred leader. */
   readonly isOffline?: boolean;
 }
 
@@ -53,14 +55,18 @@ export function placePartitions(
   replicationFactor: number,
   load: PlacementLoad,
   random: Random,
+  hosts: Hosts,
   ofTopic: PlacementLoad = { replicas: new Map(), leaders: new Map() },
 ): BrokerId[][] {
   assert(replicationFactor >= 1, 'A replication factor must be at least 1');
-  assert(replicationFactor <= brokers.length, 'There are fewer brokers than replicas');
+  assert(
+    replicationFactor <= hosts.count(brokers.map(({ brokerId }) => brokerId)),
+    'There are fewer hosts than replicas',
+  );
   const loads: Loads = { all: load, topic: ofTopic };
   const placed: BrokerId[][] = [];
   for (let i = 0; i < partitionCount; i++) {
-    const chosen = chooseReplicas(brokers, replicationFactor, loads, random);
+    const chosen = chooseReplicas(brokers, hosts, replicationFactor, loads, random);
     for (const { replicas } of [load, ofTopic]) for (const id of chosen) add(replicas, id, 1);
     for (const { leaders } of [load, ofTopic]) add(leaders, chosen[0] as BrokerId, 1);
     placed.push(chosen);
@@ -79,53 +85,94 @@ interface Loads {
 interface Candidate {
   readonly id: BrokerId;
   readonly rack: string;
+  readonly lane: number;
   readonly isOffline: boolean;
   readonly topicReplicas: number;
   readonly replicas: number;
-  /** Replicas per broker of its rack. */
-  rackLoad: number;
+  /** Replicas per broker of its rack, its host and its lane. */
+  readonly rackLoad: number;
+  readonly hostLoad: number;
+  readonly laneLoad: number;
+  readonly laneTopicLoad: number;
   readonly tieBreak: number;
 }
 
 /** Picks the least loaded brokers from the least used racks. The one with the fewest leaderships comes first. */
 function chooseReplicas(
   brokers: readonly PlacementBroker[],
+  hosts: Hosts,
   count: number,
-  { all, topic }: Loads,
+  loads: Loads,
   random: Random,
 ): BrokerId[] {
+  const { all, topic } = loads;
   const usesOfRack = new Map<string, number>();
-  const racks = new Map<string, { brokers: number; replicas: number }>();
-  const candidates: Candidate[] = brokers.map((broker) => {
-    // A broker without a rack counts as its own rack. No configured name starts with '\0'.
-    const rack = broker.rack ?? `\0${broker.brokerId}`;
-    const id = broker.brokerId;
-    const replicas = all.replicas.get(id) ?? 0;
-    const sum = racks.get(rack) ?? { brokers: 0, replicas: 0 };
-    racks.set(rack, { brokers: sum.brokers + 1, replicas: sum.replicas + replicas });
-    const topicReplicas = topic.replicas.get(id) ?? 0;
-    const isOffline = broker.isOffline === true;
-    return { id, rack, isOffline, topicReplicas, replicas, rackLoad: 0, tieBreak: random.next() };
-  });
-  for (const candidate of candidates) {
-    const sum = racks.get(candidate.rack);
-    candidate.rackLoad = sum === undefined ? 0 : sum.replicas / sum.brokers;
-  }
+  let candidates = candidatesOf(brokers, hosts, loads, random);
   const chosen: Candidate[] = [];
   while (chosen.length < count) {
     let best: Candidate | undefined;
     for (const candidate of candidates) {
-      if (chosen.includes(candidate)) continue;
-      if (best === undefined || compare(candidate, best, usesOfRack) < 0) best = candidate;
+      if (best === undefined || compare(candidate, best, usesOfRack, chosen[0]?.lane) < 0) best = candidate;
     }
     assert(best !== undefined, 'No broker is left to choose');
     chosen.push(best);
     usesOfRack.set(best.rack, (usesOfRack.get(best.rack) ?? 0) + 1);
+    const taken = hosts.lanesOf(best.id);
+    candidates = candidates.filter(({ id }) => !taken.includes(id));
   }
   const leads = ({ id }: Candidate): number => topic.leaders.get(id) ?? 0;
   const cost = ({ id, replicas }: Candidate): number => costOfOneMore(all.leaders.get(id) ?? 0, replicas + 1);
-  chosen.sort((a, b) => liveFirst(a, b) || leads(a) - leads(b) || cost(a) - cost(b) || a.tieBreak - b.tieBreak);
+  const siblingsLead = ({ leaders }: PlacementLoad, { id }: Candidate): number =>
+    hosts.lanesOf(id).reduce((sum, other) => sum + (other === id ? 0 : (leaders.get(other) ?? 0)), 0);
+  chosen.sort(
+    (a, b) =>
+      liveFirst(a, b) ||
+      leads(a) - leads(b) ||
+      cost(a) - cost(b) ||
+      siblingsLead(topic, a) - siblingsLead(topic, b) ||
+      siblingsLead(all, a) - siblingsLead(all, b) ||
+      a.tieBreak - b.tieBreak,
+  );
   return chosen.map(({ id }) => id);
+}
+
+function candidatesOf(
+  brokers: readonly PlacementBroker[],
+  hosts: Hosts,
+  { all, topic }: Loads,
+  random: Random,
+): Candidate[] {
+  const places = brokers.map(({ brokerId: id, rack, isOffline = false }) => ({
+    id,
+    // A broker without a rack counts as its own rack. No configured name starts with '\0'.
+    rack: rack ?? `\0${id}`,
+    host: hosts.lanesOf(id)[0]!,
+    lane: hosts.laneOf(id),
+    isOffline,
+  }));
+  const meansBy = (group: 'rack' | 'host' | 'lane', { replicas }: PlacementLoad): number[] => {
+    const sums = new Map<string | number, { brokers: number; replicas: number }>();
+    for (const place of places) {
+      const sum = sums.get(place[group]) ?? { brokers: 0, replicas: 0 };
+      sums.set(place[group], { brokers: sum.brokers + 1, replicas: sum.replicas + (replicas.get(place.id) ?? 0) });
+    }
+    return places.map((place) => sums.get(place[group])!).map((sum) => sum.replicas / sum.brokers);
+  };
+  const [ofRack, ofHost, ofLane] = [meansBy('rack', all), meansBy('host', all), meansBy('lane', all)];
+  const topicOfLane = meansBy('lane', topic);
+  return places.map(({ id, rack, lane, isOffline }, at) => ({
+    id,
+    rack,
+    lane,
+    isOffline,
+    topicReplicas: topic.replicas.get(id) ?? 0,
+    replicas: all.replicas.get(id) ?? 0,
+    rackLoad: ofRack[at]!,
+    hostLoad: ofHost[at]!,
+    laneLoad: ofLane[at]!,
+    laneTopicLoad: topicOfLane[at]!,
+    tieBreak: random.next(),
+  }));
 }
 
 /** The increase of leaders² / replicas. Minimizing that sum makes leaderships proportional to replicas. */
@@ -137,15 +184,25 @@ function liveFirst(a: Candidate, b: Candidate): number {
   return Number(a.isOffline) - Number(b.isOffline);
 }
 
-function compare(a: Candidate, b: Candidate, usesOfRack: ReadonlyMap<string, number>): number {
+/** The first replica chooses the `lane` for the others. */
+function compare(
+  a: Candidate,
+  b: Candidate,
+  usesOfRack: ReadonlyMap<string, number>,
+  lane: number | undefined,
+): number {
   const byRack = (usesOfRack.get(a.rack) ?? 0) - (usesOfRack.get(b.rack) ?? 0);
   // Ties go to the emptier rack. Rack spread limits its replicas per partition, so it could not catch up later.
   return (
     liveFirst(a, b) ||
     byRack ||
+    Number(b.lane === lane) - Number(a.lane === lane) ||
     a.topicReplicas - b.topicReplicas ||
+    a.laneTopicLoad - b.laneTopicLoad ||
     a.replicas - b.replicas ||
+    a.laneLoad - b.laneLoad ||
     a.rackLoad - b.rackLoad ||
+    a.hostLoad - b.hostLoad ||
     a.tieBreak - b.tieBreak
   );
 }

@@ -6,6 +6,7 @@
  * - A leader reports only a committed configuration, and only after a quorum has confirmed its leadership.
  * - A leader refreshes its metadata before any change, so it never pursues a target older than a report.
  */
+
 import type { Member } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -15,6 +16,7 @@ import type { PartitionLog } from '../partition/partition-log.ts';
 import type { ChangeClient } from './change-client.ts';
 import type { PartitionVersion } from './changes/partition-version.ts';
 import type { Cluster } from './cluster.ts';
+import { hostsOf } from './hosts.ts';
 import { isMoving } from './is-moving.ts';
 import type { PartitionPlacement, ReplicaPlacement } from './metadata-image.ts';
 import { sameReplicas } from './metadata-membership.ts';
@@ -97,10 +99,14 @@ export class Reassignment {
     return isThere && (!isMoving(target) || reachable !== target.replicas) ? undefined : target;
   }
 
-  /** While the target includes a retired directory, all surviving replicas vote and the reassignment stays open. */
+  /** While the target includes a retired directory, a survivor on each host votes and the reassignment stays open. */
   #reachable({ replicas, removing }: PartitionPlacement): readonly ReplicaPlacement[] {
-    const exists = ({ storeId }: ReplicaPlacement): boolean => !this.#options.cluster.image.retiredStores.has(storeId);
-    return replicas.every(exists) ? replicas : [...replicas, ...removing].filter(exists);
+    const { image } = this.#options.cluster;
+    const exists = ({ storeId }: ReplicaPlacement): boolean => !image.retiredStores.has(storeId);
+    if (replicas.every(exists)) return replicas;
+    const survivors = [...replicas, ...removing].filter(exists);
+    const apart = hostsOf(image).onePerHost(survivors.map(({ brokerId }) => brokerId));
+    return survivors.filter((each) => replicas.includes(each) || apart.includes(each.brokerId));
   }
 
   async #drive({ group, groupId, topicId, partition }: PartitionLog, target: PartitionPlacement): Promise<void> {

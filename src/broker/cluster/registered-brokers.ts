@@ -10,10 +10,11 @@ export function registeredBrokers(cluster: Cluster, raft: RaftGroups): Registere
   for (const { partitions } of topics.values()) {
     for (const { replicas } of partitions) for (const replica of replicas) needed.add(replica.brokerId);
   }
-  return [...brokers.values()].map(({ brokerId, host, port }) => ({
+  return [...brokers.values()].map(({ brokerId, host, port, brokerHost }) => ({
     id: brokerId,
     host,
     port,
+    brokerHost: brokerHost ?? undefined,
     isNeeded: needed.has(brokerId),
   }));
 }

@@ -1,6 +1,6 @@
 /**
- * The controller's automatic reassignments: off drained or lost brokers, and onto new, nearly empty ones. It plans a
- * few moves at a time from the current state, so that a new controller can continue.
+ * The controller's automatic reassignments: off drained or lost brokers and shared hosts, and onto new, nearly empty
+ * brokers. It plans a few moves at a time from the current state, so that a new controller can continue.
  */
 
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
@@ -16,7 +16,11 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { betterRacks } from './better-racks.ts';
+import { brokersOf } from './brokers-of.ts';
 import type { ChangeClient } from './change-client.ts';
+import { crowdedPartitions } from './crowded-partitions.ts';
+import { hostsOf } from './hosts.ts';
+import { Lanes } from './lanes.ts';
 import { movesLevelRefusal } from './level-refusals.ts';
 import type { TopicImage } from './metadata-image.ts';
 import { desiredMembership, type MembershipFacts } from './metadata-membership.ts';
@@ -46,7 +50,7 @@ export class ReplicaMover {
   readonly task: BackgroundTask;
   readonly #options: ReplicaMoverOptions;
   #active: ReadonlySet<BrokerId> = new Set();
-  /** Brokers that arrived under half full, or on an underused rack. Tracked on all brokers, as any may lead next. */
+  /** Brokers that arrived under half full, or can improve racks or lanes. Tracked on all brokers, as any may lead next. */
   readonly #newcomers = new Set<BrokerId>();
   #isAskedToSpread = false;
 
@@ -66,13 +70,18 @@ export class ReplicaMover {
       serve(PLACEMENT.status, () => this.#statusAfter(() => {}), rules),
       serve(PLACEMENT.drain, ({ broker }) => this.#statusAfter(() => this.#setDrained(broker, true)), rules),
       serve(PLACEMENT.undrain, ({ broker }) => this.#statusAfter(() => this.#setDrained(broker, false)), rules),
+      serve(PLACEMENT.drainHost, ({ host }) => this.#statusAfter(() => this.#setDrained(host, true)), rules),
+      serve(PLACEMENT.undrainHost, ({ host }) => this.#statusAfter(() => this.#setDrained(host, false)), rules),
       serve(PLACEMENT.rebalance, () => this.#statusAfter(() => this.#spread()), rules),
     ];
   }
 
-  async #setDrained(broker: number, isDrained: boolean): Promise<void> {
-    const change = { kind: 'drainBroker', brokerId: brokerId(broker), isDrained } as const;
-    const executed = await this.#options.changes.execute<'drainBroker'>(change, TIMEOUT_MS);
+  async #setDrained(brokerOrHost: number | string, isDrained: boolean): Promise<void> {
+    const change =
+      typeof brokerOrHost === 'string'
+        ? ({ kind: 'drainHost', host: brokerOrHost, isDrained } as const)
+        : ({ kind: 'drainBroker', brokerId: brokerId(brokerOrHost), isDrained } as const);
+    const executed = await this.#options.changes.execute<'drainBroker' | 'drainHost'>(change, TIMEOUT_MS);
     if (executed.kind === 'timedOut') throw new CommandRefusal(executed.reason);
     if (executed.result.errorCode !== ErrorCode.NONE) throw new CommandRefusal(executed.result.errorMessage!);
   }
@@ -102,7 +111,9 @@ export class ReplicaMover {
     this.#isAskedToSpread &&= this.#isLeader;
     const situation = this.#situation();
     this.#noteNewcomers(situation.brokers);
-    const isEvacuating = this.#isLeader && situation.brokers.some(({ state }) => state === 'leaving');
+    const isEvacuating =
+      this.#isLeader &&
+      (situation.brokers.some(({ state }) => state === 'leaving') || crowdedPartitions(stateMachine.image).length > 0);
     const isOutgrown = (topic: TopicImage): boolean =>
       topic.isInternal &&
       topic.partitions.some(({ replicas }) => replicas.length < (this.#options.replicasWanted(topic) ?? 0));
@@ -140,8 +151,14 @@ export class ReplicaMover {
     const mean = active.reduce((sum, id) => sum + (replicas.get(id) ?? 0), 0) / active.length;
     const racks = new Map(brokers.map((broker) => [broker.brokerId, broker.rack]));
     const placements = [...this.#options.stateMachine.image.topics.values()].flatMap(({ partitions }) => partitions);
+    const hosts = hostsOf(this.#options.stateMachine.image);
+    const lanes = new Lanes(hosts, this.#active);
+    const completesLane = (id: BrokerId): boolean =>
+      hosts.lanesOf(id).length > 1 &&
+      placements.map(brokersOf).some((ids) => hosts.isTaken(id, ids) && !ids.includes(id) && !lanes.isInLane(ids));
     const relievesRack = (id: BrokerId): boolean =>
-      racks.get(id) !== null && placements.some((each) => betterRacks(each, [id], racks) !== undefined);
-    for (const id of arrived) if ((replicas.get(id) ?? 0) < mean / 2 || relievesRack(id)) this.#newcomers.add(id);
+      racks.get(id) !== null && placements.some((each) => betterRacks(each, [id], racks, hosts) !== undefined);
+    for (const id of arrived)
+      if ((replicas.get(id) ?? 0) < mean / 2 || relievesRack(id) || completesLane(id)) this.#newcomers.add(id);
   }
 }

@@ -11,7 +11,7 @@ export function isReplicationFactor(name: string): name is ReplicationFactorName
   return (REPLICATION_FACTORS as readonly string[]).includes(name);
 }
 
-/** The number of metadata voters or registered brokers, whichever is greater, up to {@link FACTOR_MAX}. */
+/** The number of metadata voters or hosts of registered brokers, whichever is greater, up to {@link FACTOR_MAX}. */
 export function defaultReplicationFactor(
   config: { readonly 'controller.quorum.voters': readonly unknown[] },
   registered = 0,

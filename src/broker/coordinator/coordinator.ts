@@ -10,6 +10,7 @@ import type { Environment, TimerHandle } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { BrokerAddress, Cluster } from '../cluster/cluster.ts';
 import type { ClusterTime } from '../cluster/cluster-time.ts';
+import { hostCount } from '../cluster/hosts.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { ReplicationFactorName } from '../config/replication-factor.ts';
@@ -86,7 +87,7 @@ export abstract class Coordinator<
   /** The factor that the topic would get now. It grows with the cluster. */
   get replicationFactor(): number {
     const { config, cluster } = this.core;
-    return replicationFactor(config, this.definition.replicationFactor, cluster.image.brokers.size);
+    return replicationFactor(config, this.definition.replicationFactor, hostCount(cluster.image));
   }
 
   start(): void {

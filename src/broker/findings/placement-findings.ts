@@ -7,6 +7,7 @@ import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
+import { hostsOf } from '../cluster/hosts.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { aboutPartitions, named } from './named.ts';
@@ -53,7 +54,7 @@ function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sou
   const active = [...racks.keys()].filter((id) => raft.isBrokerLive(id) && !image.drained.has(id));
   const names = [...image.topics.values()].flatMap(({ name, partitions }) =>
     partitions
-      .filter((each) => !isMoving(each) && betterRacks(each, active, racks) !== undefined)
+      .filter((each) => !isMoving(each) && betterRacks(each, active, racks, hostsOf(image)) !== undefined)
       .map(({ partition }) => `${name}-${partition}`),
   );
   if (names.length === 0) return;

@@ -1,6 +1,8 @@
 /** Builds the config entries of DescribeConfigs and CreateTopics responses. */
+
 import { withNoEffectNote } from '../../kafka-protocol/config-note.ts';
 import type { DescribeConfigsResponse } from '../../kafka-protocol/messages/describe-configs.ts';
+import { hostCount } from '../cluster/hosts.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-properties.ts';
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
@@ -45,7 +47,7 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
     const set = writtenValue(config, name);
     if (set !== undefined) candidates.push({ name, value: set, source: CONFIG_SOURCE.brokerFile });
     const inherited = isReplicationFactor(name)
-      ? `${defaultReplicationFactor(config, cluster.image.brokers.size)}`
+      ? `${defaultReplicationFactor(config, hostCount(cluster.image))}`
       : BROKER_PROPERTIES[name].defaultText;
     if (inherited !== null) candidates.push({ name, value: inherited, source: CONFIG_SOURCE.default });
     return toEntry(name, BROKER_PROPERTIES[name], candidates, {

@@ -20,7 +20,9 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
+import { brokersOf } from '../cluster/brokers-of.ts';
 import type { ChangeClient } from '../cluster/change-client.ts';
+import { hostsOf } from '../cluster/hosts.ts';
 import { isController } from '../cluster/is-controller.ts';
 import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
@@ -302,14 +304,16 @@ export class Recovery {
     }
   }
 
-  /** One broker per replica. Lost brokers stay assigned if there are too few live ones. */
+  /** One host per replica. Lost brokers stay assigned if there are too few live ones. */
   #liveBrokersFor({ groupId, replicas }: PartitionPlacement): BrokerId[] {
     const { stateMachine, raft } = this.#options;
     const { brokers, drained } = stateMachine.image;
     const live = [...brokers.values()].filter((each) => raft.liveStoreOf(each.brokerId) === each.storeId);
     const inTurn = live.map((_, at) => live[(groupId + at) % live.length]!.brokerId);
     inTurn.sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
-    return [...new Set([...inTurn, ...replicas.map((replica) => replica.brokerId)])].slice(0, replicas.length);
+    return hostsOf(stateMachine.image)
+      .onePerHost([...inTurn, ...brokersOf({ replicas })])
+      .slice(0, replicas.length);
   }
 }
 

@@ -87,6 +87,7 @@ function encodePresence(presence: Presence): PresenceMessage {
     candidateClusterId: presence.candidateClusterId,
     raftHost: presence.address?.host ?? '',
     raftPort: presence.address?.port ?? 0,
+    brokerHost: presence.brokerHost ?? '',
     replacedStoreId: fromHex(presence.replaces ?? ''),
     ...(presence.claim === undefined ? {} : { claim: encodeClaim(presence.claim) }),
   });
@@ -143,6 +144,7 @@ function decodePresence(message: PresenceMessage | undefined): Presence {
     votersDigest: message.votersDigest,
     candidateClusterId: message.candidateClusterId,
     ...(message.raftHost === '' ? {} : { address: { host: message.raftHost, port: message.raftPort } }),
+    ...(message.brokerHost === '' ? {} : { brokerHost: message.brokerHost }),
     ...(message.replacedStoreId.length === 0 ? {} : { replaces: toHex(message.replacedStoreId) }),
     ...(message.claim === undefined ? {} : { claim: decodeClaim(message.claim) }),
   };

@@ -37,6 +37,8 @@ export interface Presence {
   readonly candidateClusterId: string;
   /** Where other brokers reach it; undefined if it does not say. */
   readonly address?: HostPort;
+  /** broker.host */
+  readonly brokerHost?: string;
   /** The lost store that an operator told this one to replace. Hex. */
   readonly replaces?: string;
   /** Set in a response if the caller's broker id belongs to another store. */
@@ -72,6 +74,7 @@ export interface ClusterFormationOptions {
   readonly voters: readonly VoterAddress[];
   /** This broker's advertised Raft address. */
   readonly address?: HostPort;
+  readonly brokerHost?: string | undefined;
   readonly network: FormationNetwork;
   /** See {@link Presence.replaces}. */
   readonly replaces?: string | undefined;
@@ -132,8 +135,9 @@ export class ClusterFormation {
   }
 
   presence(): Presence {
-    const { store, address, replaces } = this.#options;
+    const { store, address, replaces, brokerHost } = this.#options;
     return {
+      ...(brokerHost === undefined ? {} : { brokerHost }),
       ...(address === undefined ? {} : { address }),
       ...(replaces === undefined ? {} : { replaces }),
       brokerId: store.brokerId,
@@ -159,6 +163,8 @@ export class ClusterFormation {
   get obstacle(): string | undefined {
     if (this.#options.store.cluster !== undefined) return undefined;
     if (this.#obstacle !== undefined) return this.#obstacle;
+    const crowded = this.#crowdedHost();
+    if (crowded !== undefined) return crowded;
     const missing = this.#others.filter((voter) => !this.#seen.has(voter.brokerId));
     const places = missing.map(({ brokerId, host, port }) => `${brokerId}@${host}:${port}`).join(', ');
     if (places === '') return 'The broker is joining its cluster';
@@ -344,12 +350,24 @@ export class ClusterFormation {
     this.#formIfAgreed();
   }
 
+  #crowdedHost(): string | undefined {
+    const voters = sortVoters([this.presence(), ...this.#seen.values()]);
+    for (const { brokerHost } of voters) {
+      const ids = voters.filter((voter) => voter.brokerHost === brokerHost).map((voter) => voter.brokerId);
+      if (brokerHost === undefined || ids.length === 1) continue;
+      return `Voters ${ids.join(', ')} have the same broker.host, ${brokerHost}; no cluster forms until controller.quorum.voters lists at most one broker of each host`;
+    }
+    return undefined;
+  }
+
   #updateCandidate(): void {
     const { store } = this.#options;
     const seen = [...this.#seen.values()];
     // One voter that has listened is enough, so a cluster forms at once when the last of its voters starts late.
     const hasListened = this.#hasListened || seen.some(({ candidateClusterId }) => candidateClusterId !== '');
-    const mayForm = this.#isVoter && hasListened && !this.#knowsOfCluster && !this.#mayBeCopy;
+    const crowded = this.#crowdedHost();
+    if (crowded !== undefined) this.#warnOnce(crowded);
+    const mayForm = crowded === undefined && this.#isVoter && hasListened && !this.#knowsOfCluster && !this.#mayBeCopy;
     const candidate = mayForm && seen.length === this.#others.length ? deriveClusterId([store, ...seen]) : '';
     if (candidate === this.#candidate) return;
     this.#candidate = candidate;

@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { applyMetadataCommand } from '../apply-metadata-command.ts';
+import { Hosts } from '../hosts.ts';
 import type { MetadataCommand } from '../metadata-command.ts';
 import { MetadataState } from '../metadata-state.ts';
 import { loadOf, placePartitions } from '../placement.ts';
@@ -35,7 +36,7 @@ function choose({ racks, offline, drained = [] }: Setup, factor: number) {
 function place(setup: Setup, factor: number): number[][] {
   const brokers = choose(setup, factor);
   if ('errorCode' in brokers) throw new Error(`${brokers.errorMessage}`);
-  return placePartitions(brokers, 12, factor, loadOf(MetadataState.initial('c')), new SeededRandom(1));
+  return placePartitions(brokers, 12, factor, loadOf(MetadataState.initial('c')), new SeededRandom(1), new Hosts([]));
 }
 
 /** How many partitions each broker has at this position of the replica list. */

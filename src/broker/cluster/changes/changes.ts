@@ -10,6 +10,7 @@ import { createPartitions } from './create-partitions.ts';
 import { createTopics } from './create-topics.ts';
 import { deleteTopics } from './delete-topics.ts';
 import { drainBroker } from './drain-broker.ts';
+import { drainHost } from './drain-host.ts';
 import { featureLevel, raiseFeatureLevel } from './feature-level.ts';
 import { foundSecurity } from './found-security.ts';
 import { movePartitions } from './move-partitions.ts';
@@ -42,6 +43,7 @@ export const CHANGES = [
   setReplicas,
   movePartitions,
   drainBroker,
+  drainHost,
   replicasFinal,
   clusterTime,
   featureLevel,

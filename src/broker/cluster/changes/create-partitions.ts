@@ -3,6 +3,7 @@ import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
+import { hostsOf } from '../hosts.ts';
 import { readList, writeList } from '../list-codec.ts';
 import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../placement.ts';
 import type { ItemOutcome } from './applied.ts';
@@ -134,7 +135,15 @@ function placeMorePartitions(
   } else {
     const brokers = brokersForNew(context, factor);
     if ('errorCode' in brokers) return brokers;
-    partitions = placePartitions(brokers, count, factor, load, context.random, loadOfTopic(topic));
+    partitions = placePartitions(
+      brokers,
+      count,
+      factor,
+      load,
+      context.random,
+      hostsOf(context.state),
+      loadOfTopic(topic),
+    );
   }
   budget.partitionsLeft -= count;
   return { topicId: topic.topicId, firstPartition: current, partitions };

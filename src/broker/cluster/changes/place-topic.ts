@@ -6,6 +6,7 @@ import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
 import type { NewTopic } from '../change-requests.ts';
 import type { ConfigEntries } from '../config-entries.ts';
+import { hostsOf } from '../hosts.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import { type PlacementLoad, placePartitions } from '../placement.ts';
 import { brokersForNew } from './brokers-for-new.ts';
@@ -58,7 +59,7 @@ export function placeTopic(
     const factor = topic.replicationFactor === -1 ? context.defaults.replicationFactor : topic.replicationFactor;
     const brokers = brokersForNew(context, factor);
     if ('errorCode' in brokers) return brokers;
-    partitions = placePartitions(brokers, partitionCount, factor, load, context.random);
+    partitions = placePartitions(brokers, partitionCount, factor, load, context.random, hostsOf(context.state));
   }
   budget.partitionsLeft -= partitionCount;
   return {

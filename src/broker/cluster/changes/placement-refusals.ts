@@ -3,8 +3,9 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
+import { hostsOf } from '../hosts.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import type { PlacementBroker } from '../placement.ts';
+import type { PlanContext } from './plan.ts';
 
 /** Kafka's limit. A larger command would delay all other changes. */
 export const PARTITIONS_PER_REQUEST_MAX = 10_000;
@@ -18,27 +19,31 @@ export function brokersRefusal(
   for (const brokers of partitions) {
     let problem: string | undefined;
     const stranger = brokers.find((id) => !state.brokers.has(brokerId(id)));
+    const shared = hostsOf(state).sharedBy(brokers.map(brokerId));
     if (brokers.length === 0) problem = 'The manual assignment has a partition without replicas';
     else if (new Set(brokers).size !== brokers.length)
       problem = 'The manual assignment has a broker twice in one partition';
     else if (brokers.length !== replicationFactor) problem = 'All partitions must have the same number of replicas';
     else if (stranger !== undefined) problem = `The manual assignment has broker ${stranger}, which is not registered`;
+    else if (shared !== undefined)
+      problem = `The manual assignment has brokers ${shared.brokers.join(', ')} in one partition, which are on the same host, ${shared.name} (broker.host)`;
     if (problem !== undefined) return refuse(ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
   }
   return undefined;
 }
 
-/** A restored topic needs a live broker for each replica. */
+/** A restored topic needs a live host for each replica. */
 export function restoredFactorRefusal(
-  liveBrokers: readonly PlacementBroker[],
+  { state, liveBrokers }: Pick<PlanContext, 'state' | 'liveBrokers'>,
   topic: string,
   factor: number,
 ): Outcome | undefined {
-  const live = liveBrokers.length;
+  const hosts = hostsOf(state);
+  const live = hosts.count(liveBrokers.map((broker) => broker.brokerId));
   if (factor <= live) return undefined;
   return refuse(
     ErrorCode.INVALID_REPLICATION_FACTOR,
-    `Topic ${topic} has ${factor} replicas, but only ${live} brokers are live: start more, or use --replication-factor ${live}`,
+    `Topic ${topic} has ${factor} replicas, but only ${live} ${hosts.areShared ? 'hosts' : 'brokers'} are live: start more, or use --replication-factor ${live}`,
   );
 }
 

@@ -1,6 +1,13 @@
 import type { StoreClaim } from '../../../raft/identity/store-claim.ts';
 import { type BrokerId, type ReplicaId, replicaId } from '../../../std/brands.ts';
-import { type BrokerEndpoints, readEndpoints, writeEndpoints } from '../broker-endpoints.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import {
+  type BrokerEndpoints,
+  readBrokerHost,
+  readEndpoints,
+  writeBrokerHost,
+  writeEndpoints,
+} from '../broker-endpoints.ts';
 import type { ReplicaPlacement, TopicImage } from '../metadata-image.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -33,9 +40,18 @@ export const registerBroker: CommandDefinition<RegisterBroker> &
   write(writer, { broker, metadataReplicaId }) {
     writeEndpoints(writer, broker);
     writer.int64(metadataReplicaId);
+    if (broker.brokerHost !== undefined) writeBrokerHost(writer, broker.brokerHost);
   },
-  read: (reader) => ({ broker: readEndpoints(reader), metadataReplicaId: replicaId(reader.int64()) }),
-  plan({ membership: { voters, votersOutgoing, learners } }, { broker }) {
+  read(reader) {
+    const broker = readEndpoints(reader);
+    const metadataReplicaId = replicaId(reader.int64());
+    return {
+      broker: reader.remaining === 0 ? broker : { ...broker, brokerHost: readBrokerHost(reader) },
+      metadataReplicaId,
+    };
+  },
+  plan({ state, membership: { voters, votersOutgoing, learners } }, change) {
+    const broker = state.featureLevel < LEVEL.hosts ? { ...change.broker, brokerHost: undefined } : change.broker;
     const member = [...voters, ...votersOutgoing, ...learners].find(
       (candidate) => candidate.brokerId === broker.brokerId && candidate.storeId === broker.storeId,
     );

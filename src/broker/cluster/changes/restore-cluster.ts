@@ -2,6 +2,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../change-outcomes.ts';
+import { hostsOf } from '../hosts.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
 import { loadOf, placePartitions } from '../placement.ts';
@@ -104,9 +105,9 @@ function place(
   const placed: PartitionBrokers[] = [];
   for (const { name, partitions } of topicsToRestore(captured)) {
     const factor = replicationFactor ?? Math.max(...partitions.map(({ replicas }) => replicas.length));
-    const refusal = restoredFactorRefusal(liveBrokers, name, factor);
+    const refusal = restoredFactorRefusal({ state, liveBrokers }, name, factor);
     if (refusal !== undefined) return refusal;
-    placed.push(placePartitions(liveBrokers, partitions.length, factor, load, random));
+    placed.push(placePartitions(liveBrokers, partitions.length, factor, load, random, hostsOf(state)));
   }
   return placed.flat();
 }

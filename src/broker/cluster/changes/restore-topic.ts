@@ -50,7 +50,7 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
     }
     const placed =
       topicNameRefusal(context, topic.name, false, new CollisionCheck(state)) ??
-      restoredFactorRefusal(context.liveBrokers, source.name, topic.replicationFactor) ??
+      restoredFactorRefusal(context, source.name, topic.replicationFactor) ??
       placeTopic(context, topic, loadOf(state), { partitionsLeft: PARTITIONS_PER_REQUEST_MAX });
     if ('errorCode' in placed) return done(placed);
     if (validateOnly) return done(OK);

@@ -1,6 +1,7 @@
 import { type BrokerId, replicaId } from '../../../std/brands.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../change-outcomes.ts';
+import { hostsOf } from '../hosts.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ReplicaPlacement } from '../metadata-image.ts';
 import type { ItemOutcome } from './applied.ts';
@@ -41,6 +42,10 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
       if (topic === undefined || placement === undefined) return 'unknownTopic';
       if (placement.version !== version) return 'conflict';
       if (brokerIds.length === 0 || new Set(brokerIds).size < brokerIds.length) return 'conflict';
+      // The mover plans outside the controller's queue, so a broker may have registered another host since.
+      const isNew = (id: BrokerId): boolean => placement.replicas.every((replica) => replica.brokerId !== id);
+      const isCrowding = (id: BrokerId, at: number): boolean => hostsOf(state).isTaken(id, brokerIds.toSpliced(at, 1));
+      if (brokerIds.some((id, at) => isNew(id) && isCrowding(id, at))) return 'conflict';
       let nextReplicaId = next.nextReplicaId;
       // An outgoing replica still exists, and is reused if its broker is assigned again.
       const existing = [...placement.replicas, ...placement.removing];
