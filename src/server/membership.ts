@@ -56,6 +56,7 @@ export class Membership {
       store,
       voters: this.voters,
       address: config.raftAdvertised,
+      brokerHost: config['broker.host'],
       replaces: config['replaced.directory.id'],
       network: machine.peers.formation,
       judge: (asker) => (this.claims === undefined ? examining(asker.storeId) : this.claims.judge(asker)),
