@@ -4,6 +4,7 @@
  */
 
 import type { Finding } from '../admin-api/finding.ts';
+import { hostsAmong } from '../client/broker-hosts.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { type Visit, visitBrokers } from '../client/visit-brokers.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
@@ -13,6 +14,8 @@ export interface BrokerView {
   readonly id: number;
   /** Undefined if the broker is offline and the others are too old to report its address. */
   readonly host: string | undefined;
+  /** broker.host */
+  readonly brokerHost?: string | undefined;
   readonly isController: boolean;
   /** Undefined if the broker is offline or too old to report it. */
   readonly version: string | undefined;
@@ -28,7 +31,9 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
   const { brokers, topics, controllerId } = await client.metadata(null);
   const visits = await visitBrokers(client, brokers);
   const partitions = topics.flatMap((topic) => topic.partitions);
-  const needed = visits.flatMap(({ status }) => status?.brokers ?? []).filter(({ isNeeded }) => isNeeded);
+  const registered = visits.flatMap(({ status }) => status?.brokers ?? []);
+  const hosts = hostsAmong(registered);
+  const needed = registered.filter(({ isNeeded }) => isNeeded);
   const live = brokers.map(({ nodeId }) => nodeId);
   const ids = new Set([...live, ...needed.map(({ id }) => id), ...partitions.flatMap((each) => each.replicaNodes)]);
   return [...ids]
@@ -39,6 +44,7 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
       return {
         id,
         host: (visit ?? needed.find((each) => each.id === id))?.host,
+        brokerHost: hosts.get(id),
         isController: id === controllerId,
         version: visit && versionOf(visit),
         session: visit?.status?.session,

@@ -1,10 +1,14 @@
 import type { Command } from 'commander';
+import { PLACEMENT } from '../admin-api/placement.ts';
+import { brokerHosts } from '../client/broker-hosts.ts';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { runCommand } from '../client/run-command.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { counted } from '../std/counted.ts';
+import { LEVEL } from '../std/feature-level.ts';
+import { actOnBrokerOrHost } from './broker-or-host.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { wholeNumber } from './option-values.ts';
 import { addPlacementCommands } from './placement.ts';
 import { type Column, print, style, table } from './terminal.ts';
 import { unregister } from './unregister.ts';
@@ -12,6 +16,8 @@ import { unregister } from './unregister.ts';
 interface Broker {
   readonly id: number;
   readonly address: string;
+  /** broker.host */
+  readonly host: string | null;
   readonly rack: string | null;
   readonly leaders: number;
   readonly replicas: number;
@@ -19,9 +25,11 @@ interface Broker {
   readonly outOfSync: number;
 }
 
+const HOST: Column<Broker> = { title: 'HOST', text: ({ host }) => host ?? '-' };
 const COLUMNS: readonly Column<Broker>[] = [
   { title: 'BROKER', align: 'right', text: ({ id }) => `${id}` },
   { title: 'ADDRESS', text: ({ address }) => address },
+  HOST,
   { title: 'RACK', text: ({ rack }) => rack ?? '-' },
   { title: 'LEADS', align: 'right', text: ({ leaders }) => `${leaders}` },
   { title: 'REPLICAS', align: 'right', text: ({ replicas }) => `${replicas}` },
@@ -47,17 +55,28 @@ export function addClusterCommands(program: Command): void {
       .command('raise')
       .description('raise the feature level to the highest that all brokers support; cannot be undone'),
   ).action((options: ConnectionOptions) => withClient(options, raise));
-  addConnectionOptions(
-    cluster.command('unregister').description('unregister a broker that holds no replicas and will not return'),
-  )
-    .argument('<BROKER>', 'broker id', wholeNumber(0))
-    .action((brokerId: number, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        await unregister(client, brokerId);
-        print(`Broker ${brokerId} is unregistered`);
-      }),
-    );
+  actOnBrokerOrHost(
+    addConnectionOptions(
+      cluster
+        .command('unregister')
+        .description('unregister a broker or a host that holds no replicas and will not return'),
+    ),
+    async (client, { ids, host, name }) => {
+      if (host !== undefined) await refuseIfNeeded(client, ids);
+      for (const id of ids) await unregister(client, id);
+      print(`${name} is unregistered`);
+    },
+  );
   addPlacementCommands(program, cluster);
+}
+
+/** Checked for all brokers first, so that a host is not left half unregistered. */
+async function refuseIfNeeded(client: KafkaClient, ids: readonly number[]): Promise<void> {
+  for (const { broker, isLive, held, votes } of (await runCommand(client, PLACEMENT.status, {})).brokers) {
+    if (!ids.includes(broker)) continue;
+    if (isLive) throw new Error(`Broker ${broker} is running. Stop it first`);
+    if (held > 0 || votes) throw new Error(`Broker ${broker} holds replicas or a metadata vote. Drain its host first`);
+  }
 }
 
 async function raise(client: KafkaClient): Promise<void> {
@@ -71,6 +90,8 @@ async function raise(client: KafkaClient): Promise<void> {
 async function status(client: KafkaClient, options: { json: boolean }): Promise<void> {
   const { clusterId, controllerId, brokers, topics } = await client.ask({ api: metadataApi, body: { topics: null } });
   const { before: featureLevel, highest } = await readFeatureLevel(client);
+  // A user without DESCRIBE on the cluster still gets the rest.
+  const hosts = featureLevel < LEVEL.hosts ? undefined : await brokerHosts(client).catch(() => undefined);
   const partitions = topics.flatMap((topic) => topic.partitions);
   const count = (holds: (partition: (typeof partitions)[number]) => boolean): number => partitions.filter(holds).length;
   const ids = [
@@ -83,6 +104,7 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
       return {
         id,
         address: broker === undefined ? 'away' : `${broker.host}:${broker.port}`,
+        host: hosts?.get(id) ?? null,
         rack: broker?.rack ?? null,
         leaders: count(({ leaderId }) => leaderId === id),
         replicas: count(({ replicaNodes }) => replicaNodes.includes(id)),
@@ -97,7 +119,16 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
     print(JSON.stringify({ ...facts, leaderless, underReplicated, brokers: rows }));
     return;
   }
-  print(table(COLUMNS, rows));
+  const hasHosts = rows.some(({ host }) => host !== null);
+  const byHost = rows.toSorted((some, other) =>
+    (some.host ?? '').localeCompare(other.host ?? '', 'en', { numeric: true }),
+  );
+  print(
+    table(
+      COLUMNS.filter((column) => hasHosts || column !== HOST),
+      byHost,
+    ),
+  );
   print();
   print(
     `Cluster ${clusterId}, controller ${controllerId}: ${counted(topics.length, 'topic')}, ${counted(partitions.length, 'partition')}`,

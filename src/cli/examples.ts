@@ -64,6 +64,7 @@ export const EXAMPLES: readonly string[] = [
   'flotilla cluster throttle 50',
   'flotilla cluster throttle off',
   'flotilla drain 4',
+  'flotilla drain --host east',
   'flotilla undrain 4',
   'flotilla decommission 4',
   'flotilla rebalance',

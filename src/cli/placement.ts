@@ -1,4 +1,5 @@
 /** Replica placement: `drain`, `undrain`, `decommission`, `rebalance`, `cluster throttle` and `partitions move`. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import { type BrokerPlacement, PLACEMENT } from '../admin-api/placement.ts';
@@ -11,6 +12,7 @@ import { nodeTimers } from '../node/node-time.ts';
 import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
+import { actOnBrokerOrHost, type BrokerOrHost } from './broker-or-host.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
 import { brokers, print, progress } from './terminal.ts';
@@ -41,59 +43,76 @@ export function addPlacementCommands(program: Command, cluster: Command): void {
 function addBrokerCommands(parent: Command): void {
   const command = (name: string, description: string): Command =>
     addConnectionOptions(parent.command(name).description(description));
-  const forBroker = (name: string, description: string, act: (client: KafkaClient, id: number) => Promise<void>) =>
-    command(name, description)
-      .argument('<BROKER>', 'broker id', wholeNumber(0))
-      .action((id: number, options: ConnectionOptions) => withClient(options, (client) => act(client, id)));
 
-  forBroker('drain', 'move all replicas off a broker', async (client, id) => {
-    await drain(client, id);
-    print(`Broker ${id} is drained. It gets no partitions until you run: flotilla undrain ${id}`);
+  actOnBrokerOrHost(command('drain', 'move all replicas off a broker or a host'), async (client, target) => {
+    await drain(client, target);
+    print(`${target.name} is drained. It gets no partitions until you run: flotilla undrain ${target.words}`);
   });
-  forBroker('undrain', 'let a drained broker hold partitions again', async (client, id) => {
-    await runCommand(client, PLACEMENT.undrain, { broker: id });
-    print(`Broker ${id} can hold partitions again`);
-  });
-  forBroker('decommission', 'drain a broker, wait for you to stop it, and unregister it', decommission);
+  actOnBrokerOrHost(
+    command('undrain', 'let a drained broker or host hold partitions again'),
+    async (client, { ids, host, name }) => {
+      if (host === undefined) await runCommand(client, PLACEMENT.undrain, { broker: ids[0]! });
+      else await runCommand(client, PLACEMENT.undrainHost, { host });
+      print(`${name} can hold partitions again`);
+    },
+  );
+  actOnBrokerOrHost(
+    command('decommission', 'drain a broker or a host, wait for you to stop it, and unregister it'),
+    decommission,
+  );
   command('rebalance', 'even out the number of replicas per broker').action((options: ConnectionOptions) =>
     withClient(options, rebalance),
   );
 }
 
-async function drain(client: KafkaClient, id: number): Promise<void> {
-  await runCommand(client, PLACEMENT.drain, { broker: id });
-  await waitForBroker(client, id, ({ held, stuck, leaderless }) => {
-    if (held === 0) return undefined;
-    const waitsFor = `Broker ${id} still holds ${counted(held, 'partition')}`;
-    if (stuck + leaderless < held) return { waitsFor };
+async function drain(client: KafkaClient, target: BrokerOrHost): Promise<void> {
+  const { ids, host, name } = target;
+  if (host === undefined) await runCommand(client, PLACEMENT.drain, { broker: ids[0]! });
+  else await runCommand(client, PLACEMENT.drainHost, { host });
+  await waitForBrokers(client, target, (each) => {
+    const total = (key: 'held' | 'stuck' | 'leaderless'): number => each.reduce((sum, broker) => sum + broker[key], 0);
+    if (total('held') === 0) return undefined;
+    const waitsFor = `${name} still holds ${counted(total('held'), 'partition')}`;
+    if (total('stuck') + total('leaderless') < total('held')) return { waitsFor };
     const why =
-      stuck > 0
-        ? 'no other broker can take them. Start another one, or lower the replication factor'
+      total('stuck') > 0
+        ? `no other ${unitOf(each)} can take them. Start another one, or lower the replication factor`
         : 'they have no leader. Run flotilla doctor to see why';
-    return { waitsFor, obstacle: `Broker ${id} still holds ${counted(held, 'partition')}: ${why}` };
+    return { waitsFor, obstacle: `${waitsFor}: ${why}` };
   });
 }
 
-async function decommission(client: KafkaClient, id: number): Promise<void> {
-  await drain(client, id);
-  const obstacle = `Broker ${id} must keep running: no other broker can replace it as a metadata voter. Start another one`;
-  await waitForBroker(client, id, ({ votes, keepsVote }) =>
-    votes ? { waitsFor: `Broker ${id} is leaving the metadata quorum`, ...(keepsVote ? { obstacle } : {}) } : undefined,
+function unitOf(some: readonly BrokerPlacement[]): string {
+  return some.some(({ brokerHost }) => brokerHost !== undefined) ? 'host' : 'broker';
+}
+
+async function decommission(client: KafkaClient, target: BrokerOrHost): Promise<void> {
+  const { ids, name } = target;
+  await drain(client, target);
+  await waitForBrokers(client, target, (each) => {
+    if (!each.some(({ votes }) => votes)) return undefined;
+    const obstacle = `${name} must keep running: no other ${unitOf(each)} can replace it as a metadata voter. Start another one`;
+    return {
+      waitsFor: `${name} is leaving the metadata quorum`,
+      ...(each.some(({ keepsVote }) => keepsVote) ? { obstacle } : {}),
+    };
+  });
+  print(`${name} is drained. Stop it now`);
+  await waitForBrokers(client, target, (each) =>
+    each.some(({ isLive }) => isLive) ? { waitsFor: `${name} is still running` } : undefined,
   );
-  print(`Broker ${id} is drained. Stop it now`);
-  await waitForBroker(client, id, ({ isLive }) => (isLive ? { waitsFor: `Broker ${id} is still running` } : undefined));
   // The controller may change during the request, before or after it takes effect.
   await waitFor(client, async () => {
-    if ((await runCommand(client, PLACEMENT.status, {})).brokers.every(({ broker }) => broker !== id)) return undefined;
+    const left = (await runCommand(client, PLACEMENT.status, {})).brokers.filter(({ broker }) => ids.includes(broker));
     try {
-      await unregister(client, id);
+      for (const { broker } of left) await unregister(client, broker);
       return undefined;
     } catch (error) {
       if (!isFinalError(error)) throw error;
-      return { waitsFor: `Broker ${id} is being unregistered`, obstacle: (error as Error).message };
+      return { waitsFor: `${name} is being unregistered`, obstacle: (error as Error).message };
     }
   });
-  print(`Broker ${id} was removed from the cluster`);
+  print(`${name} was removed from the cluster`);
 }
 
 async function rebalance(client: KafkaClient): Promise<void> {
@@ -115,18 +134,17 @@ interface Pending {
   readonly obstacle?: string;
 }
 
-function waitForBroker(
+function waitForBrokers(
   client: KafkaClient,
-  id: number,
-  check: (broker: BrokerPlacement) => Pending | undefined,
+  { ids, name, words }: BrokerOrHost,
+  check: (brokers: readonly BrokerPlacement[]) => Pending | undefined,
 ): Promise<void> {
   return waitFor(client, async () => {
-    const broker = (await runCommand(client, PLACEMENT.status, {})).brokers.find((each) => each.broker === id);
-    if (broker === undefined) return undefined;
-    if (broker.state !== 'leaving') throw new Error(`Broker ${id} was undrained meanwhile`);
-    const pending = check(broker);
+    const own = (await runCommand(client, PLACEMENT.status, {})).brokers.filter(({ broker }) => ids.includes(broker));
+    if (own.some(({ state }) => state !== 'leaving')) throw new Error(`${name} was undrained meanwhile`);
+    const pending = check(own);
     if (pending?.obstacle === undefined) return pending;
-    return { ...pending, obstacle: `${pending.obstacle}. To cancel the drain: flotilla undrain ${id}` };
+    return { ...pending, obstacle: `${pending.obstacle}. To cancel the drain: flotilla undrain ${words}` };
   });
 }
 

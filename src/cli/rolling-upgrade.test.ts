@@ -52,6 +52,46 @@ function upgrade(changes: Partial<RollingUpgrade> = {}): Promise<readonly number
   });
 }
 
+describe('upgradeBrokers with two brokers on each host', () => {
+  beforeEach(() => {
+    for (const id of [1, 2, 3]) {
+      change(id, { brokerHost: `h${id}`, isController: false });
+      brokers.set(id + 1000, { ...brokers.get(id)!, id: id + 1000, isController: id === 1 });
+    }
+  });
+
+  test("restarts a supervisor once, waits for all its brokers, and takes the controller's host last", async () => {
+    const asked: number[] = [];
+    onPause = () => {
+      for (const id of brokers.keys()) change(id, { unready: undefined });
+    };
+    const restart = async ({ id }: BrokerView): Promise<void> => {
+      expect([...brokers.values()].filter(({ unready }) => unready !== undefined)).toEqual([]);
+      asked.push(id);
+      change(id, { session: 2 });
+      change(id + 1000, { session: 2, unready: 'it is starting' });
+    };
+    expect(await upgrade({ version: undefined, restart })).toEqual([2, 1002, 3, 1003, 1, 1001]);
+    expect(asked).toEqual([2, 3, 1]);
+  });
+
+  test('restarts each broker if they are separate services', async () => {
+    expect(await upgrade()).toEqual([2, 3, 1002, 1003, 1, 1001]);
+  });
+
+  test('judges the whole host', () => {
+    const obstacle = (id: number) => obstacleTo([...brokers.values()], id);
+    change(1002, { unready: 'it is offline' });
+    change(3, { problems: [problem('broker-away')] });
+    expect([obstacle(1), obstacle(2)]).toEqual(['Broker 1002 is not ready: it is offline', undefined]);
+    change(3, { problems: [problem('disk-full')] });
+    expect(obstacle(1002)).toContain('restarting host h2 would make it worse');
+    change(3, { problems: [] });
+    change(2, { problems: [problem('replicas-share-host')] });
+    expect(obstacle(2)).toContain('replicas-share-host');
+  });
+});
+
 describe('upgradeBrokers', () => {
   test('restarts all brokers that run another version, the controller last', async () => {
     expect(await upgrade()).toEqual([2, 3, 1]);

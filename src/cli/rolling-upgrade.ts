@@ -1,5 +1,5 @@
 /**
- * Restarts brokers one at a time, each only when the cluster can do without it. Progress is derived from the versions
+ * Restarts hosts one at a time, each only when the cluster can do without it. Progress is derived from the versions
  * that brokers report, so an interrupted upgrade resumes when it is run again.
  */
 import type { BrokerView } from './broker-views.ts';
@@ -32,60 +32,101 @@ const WORSE = new Set([
   'too-few-replicas',
 ]);
 
+/** Those that a broker which is not ready does not cause on others. */
+const OF_DISKS = new Set(['barred-replicas', 'disk-full', 'disk-stalled']);
+
 /** Resolves with the brokers that it restarted. */
 export async function upgradeBrokers(upgrade: RollingUpgrade): Promise<readonly number[]> {
   const restarted: number[] = [];
   for (;;) {
     const waitMs = restarted.length === 0 ? Math.min(FIRST_WAIT_MS, upgrade.waitMs) : upgrade.waitMs;
-    const next = await waitUntil(upgrade, waitMs, (brokers) => {
+    const host = await waitUntil(upgrade, waitMs, (brokers) => {
       const broker = nextBroker(brokers, upgrade.version, restarted);
       const obstacle = obstacleTo(brokers, broker?.id);
-      return obstacle === undefined ? { found: broker } : { obstacle };
+      if (obstacle !== undefined) return { obstacle };
+      return {
+        found: broker === undefined ? [] : [broker, ...hostOf(brokers, broker.id).filter((each) => each !== broker)],
+      };
     });
-    if (next === undefined) return restarted;
-    upgrade.say(`Restarting broker ${next.id}`);
-    await upgrade.restart(next);
-    const now = await waitUntil(upgrade, upgrade.waitMs, (brokers) => {
-      const broker = brokers.find(({ id }) => id === next.id);
-      if (broker === undefined) return { obstacle: `Broker ${next.id} is offline` };
-      if (broker.session !== undefined && broker.session === next.session) {
-        return { obstacle: `Broker ${next.id} was not restarted: the old process is still running` };
+    if (host.length === 0) return restarted;
+    for (const now of await restartHost(upgrade, host)) {
+      if (upgrade.version !== undefined && now.version !== upgrade.version) {
+        throw new Error(
+          `Broker ${now.id} runs ${now.version ?? 'an older version'} instead of ${upgrade.version} after its restart: install the new version on its host, or pass --all to accept any version`,
+        );
       }
-      return broker.unready === undefined ? { found: broker } : { obstacle: notReady(broker) };
-    });
-    if (upgrade.version !== undefined && now.version !== upgrade.version) {
-      throw new Error(
-        `Broker ${now.id} runs ${now.version ?? 'an older version'} instead of ${upgrade.version} after its restart: install the new version on its host, or pass --all to accept any version`,
-      );
+      restarted.push(now.id);
+      upgrade.say(`Broker ${now.id} is ready${now.version === undefined ? '' : ` with version ${now.version}`}`);
     }
-    restarted.push(next.id);
-    upgrade.say(`Broker ${next.id} is ready${now.version === undefined ? '' : ` with version ${now.version}`}`);
   }
 }
 
-/** Brokers that are not ready go first. The controller goes last, so that it fails over only once. */
+/**
+ * Restarts the first of these brokers, and resolves with all that came back as new processes. A supervisor restarts the
+ * whole host. Brokers that run as separate services keep their session, and get a turn of their own.
+ */
+async function restartHost(upgrade: RollingUpgrade, host: readonly BrokerView[]): Promise<readonly BrokerView[]> {
+  const next = host[0]!;
+  upgrade.say(
+    `Restarting broker ${next.id}${host.length > 1 ? ` and waiting for all of host ${next.brokerHost}` : ''}`,
+  );
+  await upgrade.restart(next);
+  return waitUntil(upgrade, upgrade.waitMs, (brokers) => {
+    const found: BrokerView[] = [];
+    for (const { id, session } of host) {
+      const broker = brokers.find((each) => each.id === id);
+      if (broker === undefined) return { obstacle: `Broker ${id} is offline` };
+      const isOld = broker.session !== undefined && broker.session === session;
+      if (isOld && id === next.id)
+        return { obstacle: `Broker ${id} was not restarted: the old process is still running` };
+      if (broker.unready !== undefined) return { obstacle: notReady(broker) };
+      if (!isOld) found.push(broker);
+    }
+    return { found };
+  });
+}
+
+/** The brokers that may go down with broker `id`, itself included. */
+function hostOf(brokers: readonly BrokerView[], id: number | undefined): BrokerView[] {
+  const name = brokers.find((broker) => broker.id === id)?.brokerHost;
+  return brokers.filter((broker) => broker.id === id || (name !== undefined && broker.brokerHost === name));
+}
+
+/** Hosts that are not ready go first. The controller's goes last, so that it fails over only once. */
 function nextBroker(
   brokers: readonly BrokerView[],
   version: string | undefined,
   restarted: readonly number[],
 ): BrokerView | undefined {
-  const rank = ({ unready, isController }: BrokerView): number => (unready !== undefined ? 0 : isController ? 2 : 1);
+  const rank = ({ id }: BrokerView): number => {
+    const host = hostOf(brokers, id);
+    if (host.some(({ unready }) => unready !== undefined)) return 0;
+    return host.some(({ isController }) => isController) ? 2 : 1;
+  };
   return brokers
     .filter((broker) => !restarted.includes(broker.id) && (version === undefined || broker.version !== version))
     .sort((some, other) => rank(some) - rank(other))[0];
 }
 
-/** Why broker `id` must not be restarted now or, without an id, why the upgrade is not finished. */
+/** Why the host of broker `id` must not be restarted now or, without an id, why the upgrade is not finished. */
 export function obstacleTo(brokers: readonly BrokerView[], id: number | undefined): string | undefined {
-  const others = brokers.filter((broker) => broker.id !== id);
+  const host = hostOf(brokers, id);
+  const others = brokers.filter((broker) => !host.includes(broker));
   const missing = others.find(({ unready }) => unready !== undefined);
   if (missing !== undefined) return notReady(missing);
-  // Restarting a broker that is not ready cannot reduce availability.
-  if (id === undefined || brokers.some((broker) => broker.id === id && broker.unready !== undefined)) return undefined;
-  const worse = others
+  // Restarting brokers that are not ready cannot reduce availability.
+  if (host.every(({ unready }) => unready !== undefined)) return undefined;
+  const codes = host.some(({ unready }) => unready !== undefined) ? OF_DISKS : WORSE;
+  const name = host.length > 1 ? `host ${host[0]!.brokerHost}` : `broker ${id}`;
+  const crowded = brokers
     .flatMap(({ problems }) => problems)
-    .find(({ code, severity }) => WORSE.has(code) && (code !== 'broker-away' || severity !== 'notice'));
-  return worse && `${worse.problem}, and restarting broker ${id} would make it worse. ${worse.remedy}`;
+    .find(({ code }) => host.length > 1 && (code === 'replicas-share-host' || code === 'voters-share-host'));
+  const worse =
+    crowded ??
+    others
+      .flatMap(({ problems }) => problems)
+      .find(({ code, severity }) => codes.has(code) && (code !== 'broker-away' || severity !== 'notice'));
+  return worse && `${worse.problem}, and restarting ${name} would make it worse. ${worse.remedy}`;
 }
 
 function notReady({ id, unready }: BrokerView): string {

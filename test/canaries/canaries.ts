@@ -5,6 +5,7 @@
 
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
+import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 
@@ -1547,5 +1548,6 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (false) await',
   },
   ...TRANSACTION_CANARIES,
+  ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
 ];

@@ -19,6 +19,7 @@ export const SINCE = {
   recovery: 10,
   typedTables: 11,
   eviction: 10,
+  hosts: 12,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {

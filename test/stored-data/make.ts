@@ -53,6 +53,7 @@ async function start(id = 1): Promise<ChildProcess> {
   const file = join(directory, `broker-${id}.properties`);
   const own = {
     'node.id': id,
+    ...(level >= SINCE.hosts && { 'broker.host': `host-${id}` }),
     listeners: `PLAINTEXT://127.0.0.1:${port}`,
     'raft.listener': `127.0.0.1:${port + 100}`,
     'http.listener': `127.0.0.1:${port + 200}`,

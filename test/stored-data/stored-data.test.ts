@@ -1,4 +1,5 @@
 /** Data stored by older versions must open without loss. make.ts creates the fixtures for each version. */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { withClient } from '../../src/cli/connection-options.ts';
+import { brokerHosts } from '../../src/client/broker-hosts.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
@@ -41,6 +43,12 @@ async function removeLostBrokers(cluster: InspectedCluster): Promise<void> {
   });
   await admin.disconnect();
   for (const id of ['2', '3']) await vi.waitFor(() => runFlotilla(cluster, 'cluster', 'unregister', id), 20_000);
+}
+
+async function hostsIn(port: number): Promise<Record<number, string>> {
+  return Object.fromEntries(
+    await withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, brokerHosts),
+  );
 }
 
 describe.each(levels)('version %i', (level) => {
@@ -94,6 +102,7 @@ describe.each(levels)('version %i', (level) => {
     const port = cluster.kafkaPort(1);
     // A retry, as after a lost acknowledgement.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
+    if (level >= SINCE.hosts) expect(await hostsIn(port)).toMatchObject({ 2: 'host-2', 3: 'host-3' });
     if (level >= SINCE.recovery) await removeLostBrokers(cluster);
     expect(
       (await withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, raiseFeatureLevel)).now,

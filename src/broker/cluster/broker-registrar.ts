@@ -10,7 +10,7 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
+import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
@@ -54,6 +54,7 @@ export class BrokerRegistrar {
   readonly task: BackgroundTask;
   readonly #options: BrokerRegistrarOptions;
   #obstacle: string | undefined;
+  #hasWarned = false;
 
   constructor(options: BrokerRegistrarOptions) {
     this.#options = options;
@@ -91,7 +92,10 @@ export class BrokerRegistrar {
     const { broker, replaces, raft, stateMachine, changes } = this.#options;
     if (stateMachine.image.retiredStores.has(broker.storeId)) throw this.#replaced();
     const hasReplica = raft.get(METADATA_GROUP_ID) !== undefined;
-    if (hasReplica && this.isRegistered) return this.#checkStillKnown();
+    if (hasReplica && this.isRegistered) {
+      this.#warnOfIgnoredHost();
+      return this.#checkStillKnown();
+    }
     if (!hasReplica && typeof broker.brokerHost === 'string' && !(await this.#mayJoinWithHost())) return;
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
@@ -100,6 +104,14 @@ export class BrokerRegistrar {
     if (claim !== undefined) throw new StoreRefusedError(claimProblem(broker.brokerId, claim));
     if (metadataReplicaId === undefined) throw this.#replaced();
     if (!hasReplica) await this.#join(metadataReplicaId);
+  }
+
+  #warnOfIgnoredHost(): void {
+    const { broker, stateMachine, log } = this.#options;
+    const { featureLevel } = stateMachine.image;
+    if (this.#hasWarned || typeof broker.brokerHost !== 'string' || featureLevel >= LEVEL.hosts) return;
+    this.#hasWarned = true;
+    log.warn({}, needsLevel('broker.host has no effect yet: it', LEVEL.hosts, featureLevel));
   }
 
   /** Decided here, because a controller of an older version would register the broker without its host. */

@@ -49,7 +49,7 @@ export interface NextMoves {
   readonly stuck: readonly PartitionPlacement[];
 }
 
-/** Brokers count as even when they differ by no more than this share of the mean. */
+/** Brokers count as even when they differ by no more than this share of the mean, or of the fuller one. */
 const UNEVEN_SHARE = 0.1;
 const GROWN_REPLICAS_MIN = 3;
 
@@ -214,7 +214,7 @@ class Planner {
     };
     const fill = (to: BrokerId): boolean =>
       this.#active
-        .filter((id) => this.#held(id) - this.#held(to) > Math.max(1, UNEVEN_SHARE * mean))
+        .filter((id) => this.#held(id) - this.#held(to) > Math.max(1, UNEVEN_SHARE * Math.min(mean, this.#held(id))))
         .sort((some, other) => this.#held(other) - this.#held(some) || some - other)
         .some((from) => moveOne(from, to));
     while (!this.#isFull) {

@@ -5,8 +5,10 @@ import { advise } from '../../admin-api/finding.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { capital } from '../../std/capital.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { absentVoters, electionAdvice } from '../cluster/election-advice.ts';
+import { hostsOf } from '../cluster/hosts.ts';
 import { isLostForGood } from '../cluster/is-lost-for-good.ts';
 import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
@@ -43,30 +45,41 @@ function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
   };
 }
 
+/** A host whose brokers are all offline is one finding, about its first broker. */
 function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
   const live = new Set(cluster.liveBrokers());
+  const hosts = hostsOf(cluster.image);
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;
-    const held = partitionsOn(cluster.image, brokerId).length;
+    const siblings = hosts.lanesOf(brokerId);
+    const isWholeHost = siblings.length > 1 && siblings.every((id) => !live.has(id));
+    const absent = isWholeHost ? siblings : [brokerId];
+    if (absent[0] !== brokerId) continue;
+    const held = new Set(absent.flatMap((id) => partitionsOn(cluster.image, id))).size;
     yield {
       code: 'broker-away',
       broker: brokerId,
       severity: held > 0 ? 'warning' : 'notice',
-      problem: `Broker ${brokerId} (${host}:${port}) is offline`,
+      problem: isWholeHost
+        ? `Host ${hosts.nameOf(brokerId)} is offline, with brokers ${absent.join(', ')}`
+        : `Broker ${brokerId} (${host}:${port}) is offline`,
       cause: 'It is not running, or the other brokers cannot reach its Raft port',
       consequence:
         held > 0
-          ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare brokers, if any, take over these replicas after auto.replace.after.ms`
+          ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare ${isWholeHost ? 'hosts' : 'brokers'}, if any, take over these replicas after auto.replace.after.ms`
           : 'None, because it has no replicas',
-      ...absenceRemedy({ cluster, raft }, brokerId),
+      ...absenceRemedy({ cluster, raft }, absent),
     };
   }
 }
 
-function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): Advice {
+/** `absent` is one broker, or all brokers of a host. */
+function absenceRemedy({ cluster, raft }: Sources, absent: readonly BrokerId[]): Advice {
   const { image, controllerId } = cluster;
+  const broker = absent[0]!;
   const replace = `start a broker with node.id=${broker} and an empty directory, and its data is re-replicated`;
-  const decommission = mayLeave({ cluster, raft }, broker) ? `flotilla decommission ${broker}` : undefined;
+  const words = absent.length === 1 ? [broker] : ['--host', hostsOf(image).nameOf(broker)!];
+  const decommission = mayLeave({ cluster, raft }, absent) ? flotillaCommand('decommission', ...words) : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
     const remedy = `Its data was declared lost. ${capital(replace)}`;
     return decommission === undefined ? { remedy } : advise(`${remedy}. Or`, decommission);
@@ -74,18 +87,18 @@ function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): Advice {
   // Without a leader nothing can be re-replicated, and an empty directory would only lose the broker's votes.
   const isNeeded =
     controllerId === undefined ||
-    partitionsOn(image, broker, ({ groupId }) => raft.leaderOf(groupId) === undefined).length > 0;
+    absent.some((id) => partitionsOn(image, id, ({ groupId }) => raft.leaderOf(groupId) === undefined).length > 0);
   if (isNeeded) return advise('Start it with its data. If that is lost for good', 'flotilla recover');
   if (decommission !== undefined) return advise('Start it. If it is gone for good', decommission);
   return { remedy: `Start it. If its disk is lost, ${replace}` };
 }
 
-/** Whether enough brokers remain to take over its replicas and its vote. */
-function mayLeave({ cluster: { image }, raft }: Sources, broker: BrokerId): boolean {
-  const others = image.brokers.size - 1;
-  const votes = raft.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => brokerId === broker);
+/** Whether enough hosts remain to take over their replicas and their vote. */
+function mayLeave({ cluster: { image }, raft }: Sources, absent: readonly BrokerId[]): boolean {
+  const others = hostsOf(image).count([...image.brokers.keys()].filter((id) => !absent.includes(id)));
+  const votes = raft.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => absent.includes(brokerId));
   if (votes && others < VOTERS_MIN) return false;
-  return partitionsOn(image, broker, ({ replicas }) => replicas.length > others).length === 0;
+  return absent.every((id) => partitionsOn(image, id, ({ replicas }) => replicas.length > others).length === 0);
 }
 
 function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {

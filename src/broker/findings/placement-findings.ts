@@ -7,9 +7,10 @@ import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
-import { hostsOf } from '../cluster/hosts.ts';
+import { hostCount, hostsOf } from '../cluster/hosts.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
+import { hostFindings } from './host-findings.ts';
 import { aboutPartitions, named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
@@ -28,6 +29,7 @@ export function* placementFindings(sources: Sources): Generator<Finding> {
   yield* singleReplicas(sources);
   yield* unfitCopies(sources);
   yield* crowdedRacks(sources);
+  yield* hostFindings(sources);
 }
 
 function* unfitCopies({ cluster }: Sources): Generator<Finding> {
@@ -83,31 +85,40 @@ function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
 }
 
 function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<Finding> {
-  const others = image.brokers.size - image.drained.size;
+  const hosts = hostsOf(image);
+  const others = hosts.count([...image.brokers.keys()].filter((each) => !image.drained.has(each)));
   const names = partitionsOn(image, id, ({ replicas }) => replicas.length > others);
+  const host = hosts.nameOf(id);
+  const isWholeHost = host !== undefined && hosts.lanesOf(id).every((each) => image.drained.has(each));
   if (names.length === 0) return;
   yield {
     code: 'drain-stuck',
     broker: id,
     severity: 'warning',
     ...aboutPartitions(`Broker ${id} is being drained, but still has ${counted(names.length, 'partition')}`, names),
-    cause: `They have more replicas than the ${counted(others, 'broker')} left`,
+    cause: `They have more replicas than the ${counted(others, hosts.areShared ? 'host' : 'broker')} left`,
     consequence: 'The drain never finishes',
-    ...advise('Start one more broker, or', `flotilla undrain ${id}`),
+    ...advise(
+      hosts.areShared ? 'Start a broker on one more host, or' : 'Start one more broker, or',
+      flotillaCommand('undrain', ...(isWholeHost ? ['--host', host] : [id])),
+    ),
   };
 }
 
 /** Some client libraries ignore the default replication factor. Internal topics get more replicas automatically. */
 function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources): Generator<Finding> {
   const active = [...image.brokers.keys()].filter((id) => !image.drained.has(id));
-  if (controllerId !== brokerId || active.length < SAFE_REPLICAS) return;
+  if (controllerId !== brokerId || hostsOf(image).count(active) < SAFE_REPLICAS) return;
   const found = [...image.topics.values()].flatMap(({ name, partitions, isInternal }) => {
     const single = partitions.find((each) => each.replicas.length === 1 && !isMoving(each));
     return single === undefined || isInternal ? [] : [{ name, single }];
   });
   if (found.length === 0) return;
   const { name, single } = found[0]!;
-  const to = [...new Set([single.replicas[0]!.brokerId, ...active])].slice(0, SAFE_REPLICAS).join(',');
+  const to = hostsOf(image)
+    .onePerHost([single.replicas[0]!.brokerId, ...active])
+    .slice(0, SAFE_REPLICAS)
+    .join(',');
   yield {
     code: 'single-replica',
     severity: 'warning',
@@ -123,13 +134,14 @@ function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources
 
 function* singleVoter({ cluster, raft }: Sources): Generator<Finding> {
   const voters = raft.get(METADATA_GROUP_ID)?.membership.voters;
-  if (voters?.length !== 1 || cluster.image.brokers.size < 2) return;
+  if (voters?.length !== 1 || hostCount(cluster.image) < 2) return;
+  const unit = hostsOf(cluster.image).areShared ? 'hosts' : 'brokers';
   yield {
     code: 'single-voter',
     severity: 'notice',
     problem: `Broker ${voters[0]!.brokerId} is the only metadata voter`,
-    cause: 'It formed or recovered the cluster alone, and voters are added only when three brokers are running',
+    cause: `It formed or recovered the cluster alone, and voters are added only when three ${unit} are running`,
     consequence: 'If its disk is lost, the metadata is lost',
-    remedy: 'Add brokers until three are running',
+    remedy: `Add ${unit} until three are running`,
   };
 }

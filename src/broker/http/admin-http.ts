@@ -23,6 +23,8 @@ export interface AdminHttpOptions {
   readonly session: number;
   /** False during startup and graceful shutdown. */
   isServing(): boolean;
+  /** Why the broker waits to register, if it does so on purpose. */
+  joinObstacle?(): string | undefined;
   events(lastEventId: string | undefined, closed: AbortSignal): AsyncIterable<string>;
   scrub(): Scrubs | undefined;
   /** Text in Prometheus's exposition format. */
@@ -78,6 +80,7 @@ export class AdminHttp {
     if (!cluster.image.brokers.has(cluster.brokerId)) {
       return {
         reason:
+          this.#options.joinObstacle?.() ??
           'It is not registered in the cluster yet: a majority of the brokers in controller.quorum.voters must be running',
       };
     }

@@ -5,6 +5,7 @@ import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
 import type { Member } from '../../raft/core/types.ts';
 import { type GroupId, term } from '../../std/brands.ts';
 import { eraOf, firstTermOf } from '../../std/term-era.ts';
+import type { Hosts } from '../cluster/hosts.ts';
 import type { LeaderAppointment, Survey } from './replica-survey.ts';
 
 export interface GroupFacts {
@@ -15,6 +16,7 @@ export interface GroupFacts {
   readonly expected: readonly Member[];
   /** No lost replica was in a later era than the maximum of this and the survivors' eras. */
   readonly era: number;
+  readonly hosts: Hosts;
 }
 
 export interface GroupPlan extends GroupRecovery {
@@ -61,7 +63,10 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   }
   if (survivors.length === 0) return { ...NOTHING, action: 'empty', unusable, voteForgotten };
 
-  const { survivor, voters, isComplete } = chooseSurvivor(survivors);
+  const { survivor, voters: possible, isComplete } = chooseSurvivor(survivors);
+  // The two halves of a joint configuration can have different brokers of one host.
+  const apart = facts.hosts.onePerHost([survivor, ...possible].map(({ brokerId }) => brokerId));
+  const voters = possible.filter(({ brokerId }) => apart.includes(brokerId));
   const learners = [...survivors, ...stateLost]
     .filter(({ replicaId }) => voters.every((voter) => voter.replicaId !== replicaId))
     .map(({ replicaId, brokerId, storeId }) => ({ replicaId, brokerId, storeId }));

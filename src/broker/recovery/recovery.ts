@@ -229,7 +229,8 @@ export class Recovery {
     const heard = (survey.replicas.get(METADATA_GROUP_ID) ?? []).flatMap((each) =>
       each.kind === 'survivor' && !isLost(each.survivor.storeId) ? each.survivor : [],
     );
-    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0 };
+    const hosts = hostsOf(this.#options.stateMachine.image);
+    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0, hosts };
     return planGroup(facts, survey, isLost);
   }
 
@@ -243,7 +244,8 @@ export class Recovery {
       const { groupId, replicas, removing, version } = placement;
       const era = eraOf(originOf(image, topic.topicId, placement)?.seed.term ?? 0) + ERAS_PER_PLACEMENT * version;
       const members = [...replicas, ...removing].filter(({ storeId }) => !isLost(storeId));
-      return { topic, placement, plan: planGroup({ groupId, members, expected: replicas, era }, survey, isLost) };
+      const facts = { groupId, members, expected: replicas, era, hosts: hostsOf(image) };
+      return { topic, placement, plan: planGroup(facts, survey, isLost) };
     });
   }
 

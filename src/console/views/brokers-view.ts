@@ -1,4 +1,5 @@
 import { PLACEMENT } from '../../admin-api/placement.ts';
+import { hostsAmong } from '../../client/broker-hosts.ts';
 import { runCommand } from '../../client/run-command.ts';
 import { DISK_WARNING_MS } from '../watch/broker-problems.ts';
 import type { BrokerTrack } from '../watch/broker-track.ts';
@@ -41,7 +42,12 @@ export function brokerRows({ look, history, storage }: ClusterSnapshot) {
   const needed = ({ topic, replicas }: Partition): number =>
     Math.max(quorumOf(replicas.length), storage.inSyncMin.get(topic) ?? 1);
   const up = new Set(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => id));
-  return look.brokers.map(({ id, state, address, rack, status, findings }) => {
+  const hosts = hostsAmong(look.brokers.flatMap(({ status }) => status?.brokers ?? []));
+  const hostCount = (ids: readonly number[]): number => new Set(ids.map((id) => hosts.get(id) ?? id)).size;
+  const byHost = look.brokers.toSorted((some, other) =>
+    (hosts.get(some.id) ?? '').localeCompare(hosts.get(other.id) ?? '', 'en', { numeric: true }),
+  );
+  return byHost.map(({ id, state, address, rack, status, findings }) => {
     const track = history.brokers.get(id);
     const held = look.partitions.filter(({ replicas }) => replicas.includes(id));
     const isShort = findings?.some(({ code }) => code.startsWith('disk-') && code.endsWith('full')) ?? false;
@@ -49,18 +55,24 @@ export function brokerRows({ look, history, storage }: ClusterSnapshot) {
       id,
       state,
       address,
+      host: hosts.get(id),
       rack,
       version: status?.version,
       startedAtMs: status?.load?.startedAtMs,
       copies: held.length,
       leads: held.filter(({ leader }) => leader === id).length,
-      leavesTooFew: up.size - 1 < quorumOf(look.brokers.length),
+      leavesTooFew:
+        (up.has(id) ? hostCount([...up].filter((other) => other !== id)) : hostCount([...up]) - 1) <
+        quorumOf(hostCount(look.brokers.map((each) => each.id))),
       /** Partitions that would reject writes without this broker. */
       dependent: held.filter(
         (each) => each.inSync.filter((other) => other !== id && up.has(other)).length < needed(each),
       ).length,
-      /** Partitions that already have a replica on every live broker. */
-      immovable: held.filter(({ replicas }) => [...up].every((other) => replicas.includes(other))).length,
+      /** Partitions that already have a replica on every other live host. */
+      immovable: held.filter(({ replicas }) => {
+        const staying = replicas.filter((other) => other !== id);
+        return [...up].every((other) => other === id || hostCount([...staying, other]) === hostCount(staying));
+      }).length,
       cpuShare: track?.cpuShare,
       flushMs: track?.flushMs,
       disk: track && diskOf(track, isShort),

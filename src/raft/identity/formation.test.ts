@@ -25,6 +25,7 @@ class Broker {
   result: Formation | undefined;
   error: unknown;
   place: VoterAddress;
+  brokerHost: string | undefined;
   readonly lines: string[] = [];
 
   constructor(id: number, voters: readonly VoterAddress[], platter: SimulatedDisk) {
@@ -76,6 +77,7 @@ class World {
         network: this.#network(machine),
         judge: (asker) => this.judge(asker),
         address: broker.place,
+        brokerHost: broker.brokerHost,
         timers: machine,
         log,
       });
@@ -374,4 +376,18 @@ describe('ClusterFormation', () => {
       for (const broker of all(world)) broker.formation?.stop();
     }
   });
+});
+
+it('forms no cluster while two voters are on one host', async () => {
+  const world = new World();
+  const brokers = [1, 2, 3].map((id) => Object.assign(world.add(id), { brokerHost: id === 2 ? 'b' : 'a' }));
+  for (const broker of brokers) world.start(broker);
+  await expect(
+    world.time.runUntilTrue(() => brokers.some(({ result }) => result !== undefined), 5_000),
+  ).rejects.toThrow();
+  for (const { formation } of brokers)
+    expect(formation?.obstacle).toContain('Voters 1, 3 have the same broker.host, a');
+  world.stop(brokers[2]!);
+  world.start(Object.assign(brokers[2]!, { brokerHost: 'c' }));
+  await world.time.runUntilTrue(() => brokers.every(({ result }) => result?.kind === 'formed'), 5_000);
 });

@@ -3,18 +3,15 @@
  * of the two that leave is not drained, but dies permanently while partitions are moving to it.
  */
 
-import type { PlacementStatus } from '../../../src/admin-api/placement.ts';
-import { placementApi } from '../../../src/kafka-protocol/command-api.ts';
-import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { unregisterBrokerApi } from '../../../src/kafka-protocol/messages/unregister-broker.ts';
 import { newestImage } from '../cluster/node-image.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
+import { askUntil, PHASE_MS } from './ask-until.ts';
 import { MovingTopic, STEP_MS } from './moving-topic.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const PARTITIONS = 5;
-const PHASE_MS = 240_000;
 
 export async function grownAndShrunk(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'auto.replace.after.ms': '8000' });
@@ -87,21 +84,6 @@ async function changeMind({ nodes, random, client }: StoryCluster, topic: Moving
     await topic.askToMove(random.below(2), random.chance(0.3) ? null : random.shuffle(ids).slice(0, 3));
     await client.sleep(random.below(150));
   }
-}
-
-async function askUntil(
-  cluster: StoryCluster,
-  { command, ...options }: { readonly command: string; readonly broker?: number },
-  isReached: (status: PlacementStatus) => boolean,
-): Promise<void> {
-  const { client } = cluster;
-  const attempt = async (): Promise<true | undefined> => {
-    const answer = await client.ask(placementApi, 0, { command, options: Buffer.from(JSON.stringify(options)) });
-    client.switchBroker();
-    if (answer?.errorCode !== ErrorCode.NONE) return undefined;
-    return isReached(JSON.parse(Buffer.from(answer.result).toString())) || undefined;
-  };
-  await cluster.retry(attempt, PHASE_MS, `Partitions or votes are stuck (${command} ${JSON.stringify(options)})`);
 }
 
 async function unregister({ client, nodes }: StoryCluster, brokerId: number): Promise<true | undefined> {

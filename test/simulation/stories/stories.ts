@@ -63,6 +63,7 @@ import { restoredTwice } from './restored-twice.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
+import { hostLost, hostRenamed } from './shared-hosts.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
@@ -110,6 +111,8 @@ export const STORIES = {
   interruptedFill,
   interruptedRecovery,
   grownAndShrunk,
+  hostLost,
+  hostRenamed,
   largeRecord,
   oversizedSegment,
   lateCommits,

@@ -62,9 +62,11 @@ export class StoryCluster {
   /** Brokers whose disks the story has damaged. */
   readonly damaged = new Set<number>();
   /** Called when a replica is created, or opened at startup. */
-  onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
+  onReplica: (node: SimulatedNode, group: RaftGroup, machine: unknown) => void = () => undefined;
   /** A broker stops or refuses to start. True: the story expects it. */
   onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
+  /** broker.host, by broker id. It is read at each start. */
+  readonly hosts = new Map<number, string>();
   /** How long a {@link step} may take. */
   stepMs = 120_000;
   /** A second process with the properties of a broker, and an empty disk. */
@@ -104,6 +106,7 @@ export class StoryCluster {
     const peers = new SimulatedPeerPorts(this.network);
     const ignore = (): void => undefined;
     this.copyOf = (node) => new CopiedBroker({ node, time, random, peers, fail, ended: ignore, log: ignore });
+    const { hosts } = this;
     this.#createNode = (id) =>
       new SimulatedNode({
         time,
@@ -122,6 +125,9 @@ export class StoryCluster {
           'wal.max.bytes': 768 * KIB,
           'log.segment.bytes': 8 * KIB,
           ...stage?.backup.plan.overrides,
+          get 'broker.host'() {
+            return hosts.get(id);
+          },
         },
         voters: IDS,
         users,
@@ -135,7 +141,7 @@ export class StoryCluster {
         },
         watch: (node, group, machine) => {
           this.oracle.watch(node.brokerId, group, machine);
-          this.onReplica(node, group);
+          this.onReplica(node, group, machine);
         },
         failed: (node, error) => {
           if (!this.onFailed(node, error)) fail(error);

@@ -25,10 +25,12 @@ export function Brokers({ data }: PageProps<'brokers'>) {
     b.localeCompare(a, 'en', { numeric: true }),
   );
   const older = up.filter(({ version }) => version !== undefined && version !== versions[0]);
+  const hosts = new Set(brokers.flatMap(({ host }) => host ?? []));
   const tellsLoad = versions.length > 0;
   const columns: (Column<BrokerRow> | false)[] = [
     BROKER_COLUMNS.broker,
     { title: 'Address', class: 'm', cell: ({ address = '' }) => <Name text={address} /> },
+    brokers.some(({ host }) => host) && { title: 'Host', width: 96, cell: ({ host = '' }) => <Name text={host} /> },
     brokers.some(({ rack }) => rack) && { title: 'Rack', class: 'w', width: 96, cell: ({ rack }) => rack },
     BROKER_COLUMNS.leads,
     { title: 'Replicas', class: 'r w', width: 76, cell: ({ copies }) => whole(copies) },
@@ -64,6 +66,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
         title="Brokers"
         facts={[
           `${up.length} of ${brokers.length} up`,
+          hosts.size > 0 && counted(hosts.size, 'host'),
           needed.length > 0
             ? `${needed.length === 1 ? 'broker' : 'brokers'} ${listed(needed, 5)} must keep running`
             : 'any one may fail without an outage',
