@@ -62,6 +62,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
     session: membership.store.session,
     // A rolling restart must not continue before this broker can lead.
     isServing: () => isServing() && !driver.isReplaying,
+    joinObstacle: () => services.registrar.obstacle,
     scrub: () => partitions.scrubber,
     events: (lastEventId, closed) => eventStream(events, { timers: machine.timers, lastEventId, closed }),
     metrics: () => scrape(registry, machine),
