@@ -20,7 +20,9 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
+import { brokersOf } from '../cluster/brokers-of.ts';
 import type { ChangeClient } from '../cluster/change-client.ts';
+import { hostsOf } from '../cluster/hosts.ts';
 import { isController } from '../cluster/is-controller.ts';
 import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
@@ -227,7 +229,8 @@ export class Recovery {
     const heard = (survey.replicas.get(METADATA_GROUP_ID) ?? []).flatMap((each) =>
       each.kind === 'survivor' && !isLost(each.survivor.storeId) ? each.survivor : [],
     );
-    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0 };
+    const hosts = hostsOf(this.#options.stateMachine.image);
+    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0, hosts };
     return planGroup(facts, survey, isLost);
   }
 
@@ -241,7 +244,8 @@ export class Recovery {
       const { groupId, replicas, removing, version } = placement;
       const era = eraOf(originOf(image, topic.topicId, placement)?.seed.term ?? 0) + ERAS_PER_PLACEMENT * version;
       const members = [...replicas, ...removing].filter(({ storeId }) => !isLost(storeId));
-      return { topic, placement, plan: planGroup({ groupId, members, expected: replicas, era }, survey, isLost) };
+      const facts = { groupId, members, expected: replicas, era, hosts: hostsOf(image) };
+      return { topic, placement, plan: planGroup(facts, survey, isLost) };
     });
   }
 
@@ -302,14 +306,16 @@ export class Recovery {
     }
   }
 
-  /** One broker per replica. Lost brokers stay assigned if there are too few live ones. */
+  /** One host per replica. Lost brokers stay assigned if there are too few live ones. */
   #liveBrokersFor({ groupId, replicas }: PartitionPlacement): BrokerId[] {
     const { stateMachine, raft } = this.#options;
     const { brokers, drained } = stateMachine.image;
     const live = [...brokers.values()].filter((each) => raft.liveStoreOf(each.brokerId) === each.storeId);
     const inTurn = live.map((_, at) => live[(groupId + at) % live.length]!.brokerId);
     inTurn.sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
-    return [...new Set([...inTurn, ...replicas.map((replica) => replica.brokerId)])].slice(0, replicas.length);
+    return hostsOf(stateMachine.image)
+      .onePerHost([...inTurn, ...brokersOf({ replicas })])
+      .slice(0, replicas.length);
   }
 }
 
