@@ -6,8 +6,8 @@
  */
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
+import { EXIT } from './exit-codes.ts';
 
-export const EXIT = { stopped: 0, failed: 1, refused: 2 } as const;
 export const RESTART_MS_MIN = 250;
 export const RESTART_MS_MAX = 30_000;
 /** A broker that has run for this long is restarted after the shortest delay again. */
@@ -136,7 +136,7 @@ export class Supervisor {
     slot.process = undefined;
     if (this.#phase === 'stopping') {
       // A broker that is still loading dies of the signal.
-      if (ending !== EXIT.stopped && ending !== 'SIGTERM' && ending !== 'SIGINT') {
+      if (![EXIT.stopped, 'SIGTERM', 'SIGINT', 'SIGQUIT'].includes(ending)) {
         this.#hasFailedToStop = true;
         log.error(fields, `Broker ${id} ${how} instead of stopping gracefully`);
       }

@@ -11,14 +11,15 @@ import { tryLockFile } from '../../node/disk/file-lock.ts';
 import { LogOutput } from '../../node/log-output.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import { messageOf } from '../../std/message-of.ts';
-import { EXIT, Supervisor } from '../supervisor.ts';
+import { EXIT } from '../exit-codes.ts';
+import { Supervisor } from '../supervisor.ts';
 import { spawnBroker } from './spawn-broker.ts';
 
 /** Keeps a second supervisor out while the first broker is between two starts. */
 const LOCK_FILE = 'supervisor.lock';
 
 /** Makes this process the supervisor of the brokers in the properties file at `path`. */
-export function superviseHost(path: string, first: BrokerConfig): void {
+export function superviseHost(path: string, first: BrokerConfig, warnings: readonly string[]): void {
   const directory = dataDirectory(first['log.dirs']);
   // The file is created only in a directory that the first broker has accepted.
   let hasLock = existsSync(join(directory, LOCK_FILE));
@@ -60,6 +61,7 @@ export function superviseHost(path: string, first: BrokerConfig): void {
   // SIGUSR1 would open Node's debugger.
   for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => log.warn(`Ignoring ${signal}`));
   log.info({ pid: process.pid }, `Supervising brokers ${ids.join(', ')}`);
+  for (const warning of warnings) log.warn(warning);
   supervisor.start();
 }
 

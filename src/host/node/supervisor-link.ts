@@ -1,6 +1,6 @@
 /** A broker's end of the link to its supervisor. */
 import { LogOutput } from '../../node/log-output.ts';
-import { EXIT } from '../supervisor.ts';
+import { EXIT } from '../exit-codes.ts';
 
 export const INDEX_VARIABLE = 'FLOTILLA_BROKER_INDEX';
 export const LOCKED_MESSAGE = 'locked';
