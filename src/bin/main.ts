@@ -1,7 +1,8 @@
 /**
  * The broker's process: reads the properties, locks the directories, runs one broker and sets the exit code.
+ * With brokers.per.host, it supervises one such process for each broker instead.
  *
- * That is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line says why.
+ * The code is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line says why.
  */
 
 import { readFileSync } from 'node:fs';
@@ -10,6 +11,10 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
 import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
+import { EXIT } from '../host/exit-codes.ts';
+import { checkFormerBrokers } from '../host/node/check-former-brokers.ts';
+import { superviseHost } from '../host/node/supervise-host.ts';
+import { linkToSupervisor, supervisedIndex } from '../host/node/supervisor-link.ts';
 import {
   checkWritable,
   DataDirectoryError,
@@ -35,7 +40,6 @@ import { VERSION } from '../std/version.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
-const EXIT = { stopped: 0, failed: 1, refused: 2 } as const;
 /** Two for the WAL, the rest for everything else. */
 const THREADS_MIN = 4;
 const STOP_TIMEOUT_MS = 30_000;
@@ -66,7 +70,18 @@ async function main(): Promise<void> {
 
 async function check(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
-  warnings.push(...(await checkKeys(config, path)));
+  warnings.push(...(await checkKeys(config, path)), ...checkFormerBrokers(config));
+  const brokers: string[] = [];
+  for (let index = 0; index < config['brokers.per.host']; index++) {
+    brokers.push(await checkBroker(index === 0 ? config : readConfig(path, index).config, warnings));
+  }
+  for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
+  const host = brokers.length === 1 ? [] : [`${brokers.length} brokers on host ${config['broker.host']}`];
+  process.stdout.write(`${path} is valid: ${[...host, ...brokers].join('\n  ')}\n`);
+}
+
+/** Adds to `warnings`, and returns a description of the broker. */
+async function checkBroker(config: BrokerConfig, warnings: string[]): Promise<string> {
   const directories = new BrokerDirectories(config);
   // Only warnings, because the broker may run as another user.
   try {
@@ -78,9 +93,10 @@ async function check(path: string): Promise<void> {
       error instanceof DataDirectoryError ? '' : `The data directory ${directories.data} was not checked: `;
     warnings.push(preface + messageOf(error));
   }
-  for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
   const wal = directories.wal === undefined ? '' : ` and its WAL in ${directories.wal.path}`;
-  process.stdout.write(`${path} is valid: broker ${config['node.id']} with its data in ${directories.data}${wal}\n`);
+  const clients = config.listeners.map(({ port }) => port).join(', ');
+  const ports = ` (clients ${clients}; Raft ${config['raft.listener'].port}; HTTP ${config['http.listener'].port})`;
+  return `broker ${config['node.id']}${config['brokers.per.host'] === 1 ? '' : ports} with its data in ${directories.data}${wal}`;
 }
 
 function unwritable(directory: string, property: DirectoryProperty): string[] {
@@ -94,6 +110,11 @@ function unwritable(directory: string, property: DirectoryProperty): string[] {
 
 async function run(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
+  if (supervisedIndex() === undefined) {
+    const former = checkFormerBrokers(config);
+    if (config['brokers.per.host'] > 1) return superviseHost(path, config, former);
+    warnings.push(...former);
+  }
   const output = LogOutput.open();
   const lines = { base: { node: config['node.id'] }, timestamp: pino.stdTimeFunctions.isoTime };
   const log = pino({ ...lines, level: config['log.level'] }, output);
@@ -127,6 +148,7 @@ async function run(path: string): Promise<void> {
   const descriptors = readDescriptorShares(descriptorLimit, config, log);
   const directories = new BrokerDirectories(config);
   const locks = await directories.lock();
+  linkToSupervisor(config['node.id']);
   log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Starting Flotilla ${VERSION}`);
   for (const { warning } of locks) if (warning !== undefined) log.warn(warning);
   for (const warning of runtimeWarnings()) log.warn(warning);
@@ -219,14 +241,14 @@ function heedSignals(log: Logger, path: string, reload: (config: BrokerConfig | 
   for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => log.warn(`Ignoring ${signal}`));
 }
 
-function readConfig(path: string): { config: BrokerConfig; warnings: string[] } {
+function readConfig(path: string, index = supervisedIndex()): { config: BrokerConfig; warnings: string[] } {
   let file: Uint8Array;
   try {
     file = readFileSync(path);
   } catch (error) {
     throw new RefusedStartError(`Cannot read the properties file: ${messageOf(error)}`);
   }
-  return parseBrokerConfig(file, { readFile: (name) => readFileSync(name, 'utf8'), environment: process.env });
+  return parseBrokerConfig(file, { readFile: (name) => readFileSync(name, 'utf8'), environment: process.env }, index);
 }
 
 function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger): DescriptorShares {

@@ -38,8 +38,8 @@ const KEY = {
   refused: 'refused.reason',
 } as const;
 
-/** Files that say nothing about whether the directory holds data of a broker. */
-const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$/;
+/** Files that say nothing about whether the directory holds data of a broker. `broker-N` is another broker's folder. */
+const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$|^broker-\d{4,5}$/;
 
 const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
 
