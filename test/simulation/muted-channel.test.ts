@@ -10,6 +10,7 @@ import type { SimulatedBroker } from './simulated-broker.ts';
 import { smallCluster } from './small-cluster.ts';
 
 const SILENCE_MAX_MS = RAFT_DRIVER_DEFAULTS.channelSilenceMaxMs;
+const PROBE_INTERVAL_MS = SILENCE_MAX_MS / 4;
 
 for (const channel of [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward]) {
   it(`drops a link only when channel ${channel} is silent while heartbeats arrive`, async () => {
@@ -32,7 +33,8 @@ for (const channel of [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward]) {
       applied && follower.driver!.get(group)!.appliedIndex === leader.driver!.get(group)!.lastIndex;
     const mutedMs = time.now;
     await time.runUntilTrue(() => links(follower) === links(leader) && links(leader) > before[0]!, 2 * SILENCE_MAX_MS);
-    expect(time.now - mutedMs).toBeGreaterThan(SILENCE_MAX_MS - 2_000);
+    // The silence began with the last probe.
+    expect(time.now - mutedMs).toBeGreaterThan(SILENCE_MAX_MS - PROBE_INTERVAL_MS - 1_000);
     expect(time.now - mutedMs).toBeLessThan(SILENCE_MAX_MS + 2_000);
     await time.runUntilTrue(isEven, 5_000);
     expect(brokers.map(links).toSorted()).toEqual([before[0]!, before[0]! + 1, before[0]! + 1]);

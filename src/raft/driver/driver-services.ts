@@ -9,6 +9,7 @@ import type { Peer } from './peer.ts';
 import type { PeerItem } from './peer-codec.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';
 import type { RaftDriverMetrics } from './raft-driver-metrics.ts';
+import type { RecentPeak } from './recent-peak.ts';
 
 export interface DriverServices {
   readonly brokerId: BrokerId;
@@ -26,6 +27,8 @@ export interface DriverServices {
   readonly nowMs: number;
   /** The broker refuses proposals because its disk is nearly full. */
   readonly diskFull: boolean;
+  /** How long flushes have waited lately, unless the disk was stalled. */
+  readonly flushWaitMs: RecentPeak;
   /** Bytes proposed here and not yet applied, over all groups. */
   proposedBytes: number;
   /** Bytes received from leaders and not yet flushed, over all groups. */

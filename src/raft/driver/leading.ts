@@ -73,7 +73,8 @@ export class Leading {
     this.#roundWanted = false;
     this.#round++;
     this.#context.metrics.readRounds++;
-    for (const peer of this.#context.peers.values()) peer.heartbeatDue = true;
+    // Only voters confirm a read. A peer that has just become one gets a heartbeat when its delay ends.
+    for (const peer of this.#context.peers.values()) peer.heartbeatDue ||= peer.sentDelayMs === 0;
   }
 
   #announce(replica: GroupReplica): void {

@@ -22,6 +22,7 @@ const SILENT_LINK_TIMEOUTS = 5;
  */
 const QUIET_CHANNELS = [CHANNEL.append, CHANNEL.bulk] as const;
 const QUIET_CHANNELS_WITH_FORWARD = [...QUIET_CHANNELS, CHANNEL.forward] as const;
+const PROBES_PER_SILENCE = 4;
 
 function quietChannelsOf(peer: Peer): readonly Channel[] {
   return peer.link?.canForward ? QUIET_CHANNELS_WITH_FORWARD : QUIET_CHANNELS;
@@ -35,7 +36,6 @@ export class Liveness {
   readonly #table: LeaderTable;
   readonly #listeners: ((broker: BrokerId, live: boolean) => void)[] = [];
   readonly #stallListeners: (() => void)[] = [];
-  #nextHeartbeatMs: number;
   #nextProbeMs: number;
   #ownDiskStalled = false;
 
@@ -51,7 +51,6 @@ export class Liveness {
     this.#leading = leading;
     this.#following = following;
     this.#table = table;
-    this.#nextHeartbeatMs = context.nowMs;
     this.#nextProbeMs = context.nowMs;
   }
 
@@ -63,10 +62,6 @@ export class Liveness {
     this.#stallListeners.push(listener);
   }
 
-  get nextHeartbeatMs(): number {
-    return this.#nextHeartbeatMs;
-  }
-
   /** While true, this broker leads no group. */
   get ownDiskStalled(): boolean {
     return this.#ownDiskStalled;
@@ -76,6 +71,7 @@ export class Liveness {
     this.#context.metrics.linksUp++;
     peer.resetLink();
     peer.link = link;
+    peer.heardDelayMs = 0;
     peer.sizes = messageSizes(link, this.#context);
     peer.lastHeardMs = this.#context.nowMs;
     peer.channelHeardMs.fill(this.#context.nowMs);
@@ -127,6 +123,8 @@ export class Liveness {
     this.#following.heard(peer, heartbeat);
     if (heartbeat.diskFull !== peer.diskFull) this.#spaceChanged(peer, heartbeat.diskFull);
     const stalled = heartbeat.flushWaitMs > this.#context.config.flushWaitMaxMs;
+    if (stalled) peer.flushWaitMs.clear();
+    else peer.flushWaitMs.observe(heartbeat.flushWaitMs, this.#context.nowMs);
     if (stalled === peer.stalled) return;
     peer.stalled = stalled;
     if (stalled) this.#following.peerLost(peer);
@@ -151,7 +149,7 @@ export class Liveness {
   tick(): void {
     const { nowMs, config, storage, transport, metrics } = this.#context;
     for (const peer of this.#context.peers.values()) {
-      const silentMs = nowMs - peer.lastHeardMs;
+      const silentMs = nowMs - peer.lastHeardMs - peer.heardDelayMs;
       if (peer.live && silentMs > config.livenessTimeoutMs) {
         this.#died(peer);
         this.#following.peerLost(peer);
@@ -161,18 +159,17 @@ export class Liveness {
         transport.reset(peer.brokerId, 'The link has gone silent');
       } else if (peer.link !== undefined) this.#checkChannels(peer);
     }
-    const stalled = storage.oldestFlushWaitMs() > config.flushWaitMaxMs;
+    const flushWaitMs = storage.oldestFlushWaitMs();
+    const stalled = flushWaitMs > config.flushWaitMaxMs;
+    if (stalled) this.#context.flushWaitMs.clear();
+    else this.#context.flushWaitMs.observe(flushWaitMs, nowMs);
     if (stalled !== this.#ownDiskStalled) {
       this.#ownDiskStalled = stalled;
       if (stalled) metrics.diskStalls++;
     }
     if (stalled) this.#leading.resignAll();
-    if (nowMs >= this.#nextHeartbeatMs) {
-      this.#nextHeartbeatMs = nowMs + config.heartbeatIntervalMs;
-      for (const peer of this.#context.peers.values()) peer.heartbeatDue = true;
-    }
     if (nowMs < this.#nextProbeMs) return;
-    this.#nextProbeMs = nowMs + config.livenessTimeoutMs;
+    this.#nextProbeMs = nowMs + config.channelSilenceMaxMs / PROBES_PER_SILENCE;
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;
       // A full channel needs no probe: either its data arrives, or the peer notices the silence.

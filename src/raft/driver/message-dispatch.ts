@@ -87,6 +87,9 @@ export class MessageDispatch {
       case 'heartbeatAck':
         this.#parts.leading.acknowledged(peer, item);
         return true;
+      case 'heartbeatDelay':
+        peer.heardDelayMs = item.delayMs;
+        return true;
       case 'walPosition':
         if (peer.link !== undefined) this.#parts.onPeerFlushed?.(peer.link, item.flushedLsn);
         return true;

@@ -94,6 +94,7 @@ const item = fc.oneof(
     exceptionsRemoved: fc.array(id, { maxLength: 4 }),
   }),
   fc.record({ kind: fc.constant('walPosition' as const), flushedLsn: id }),
+  fc.record({ kind: fc.constant('heartbeatDelay' as const), delayMs: id }),
   fc.record({ kind: fc.constant('request' as const), id, service: fc.string(), payload: bytes }),
   fc.record({ kind: fc.constant('response' as const), id, ok: fc.boolean(), payload: bytes }),
   fc.record({ kind: fc.constant('catchUpStart' as const), id, groupId: id, from: id, to: id, term: id }),

@@ -94,6 +94,8 @@ export type PeerItem =
   | HeartbeatAck
   /** How far the sender's WAL is flushed. Only for peers whose link has an `openedLsn`. */
   | { readonly kind: 'walPosition'; readonly flushedLsn: number }
+  /** From now on, the sender's heartbeats come this much further apart than usual. */
+  | { readonly kind: 'heartbeatDelay'; readonly delayMs: number }
   | CatchUpItem
   | RequestItem
   /** Opaque to the driver. Written from pieces, read as one. */
@@ -113,6 +115,7 @@ const ITEM = {
   response: 13,
   forwarded: 14,
   walPosition: 15,
+  heartbeatDelay: 16,
   catchUpStart: 20,
   catchUpPosition: 21,
   catchUpOpen: 22,
@@ -153,6 +156,9 @@ export function writePeerItem(writer: WireWriter, item: PeerItem): void {
       return;
     case 'walPosition':
       writer.byte(ITEM.walPosition).number(item.flushedLsn);
+      return;
+    case 'heartbeatDelay':
+      writer.byte(ITEM.heartbeatDelay).number(item.delayMs);
       return;
     case 'request':
       writer.byte(ITEM.request).number(item.id).text(item.service).bytes([item.payload]);
@@ -252,6 +258,8 @@ function readItem(reader: WireReader): PeerItem {
       };
     case ITEM.walPosition:
       return { kind: 'walPosition', flushedLsn: reader.number() };
+    case ITEM.heartbeatDelay:
+      return { kind: 'heartbeatDelay', delayMs: reader.number() };
     case ITEM.request:
       return { kind: 'request', id: reader.number(), service: reader.text(), payload: reader.bytes() };
     case ITEM.response:

@@ -11,6 +11,7 @@ import { Fifo } from './fifo.ts';
 import { type MessageSizes, PartialMessage } from './message-parts.ts';
 import type { Announcement } from './peer-codec.ts';
 import { startPeerMessage } from './peer-codec.ts';
+import { RecentPeak } from './recent-peak.ts';
 import { StartHistory } from './start-history.ts';
 import type { WireWriter } from './wire.ts';
 
@@ -29,6 +30,7 @@ export class Peer implements AppendTarget {
   readonly channelHeardMs: [control: number, append: number, bulk: number, forward: number] = [0, 0, 0, 0];
   /** Its disk has stalled, so it can neither lead nor count towards a quorum. */
   stalled = false;
+  readonly flushWaitMs = new RecentPeak();
   diskFull = false;
   /** Its wall clock, and when that was heard on the monotonic clock here. */
   wallMs: number | undefined;
@@ -42,11 +44,15 @@ export class Peer implements AppendTarget {
   /** Groups led here that the peer said it does not follow. */
   readonly exceptions = new Set<GroupId>();
   heartbeatDue = false;
+  /** How much later than usual the peer was told to expect heartbeats (heartbeat-schedule.ts). */
+  sentDelayMs = 0;
 
   // Their list.
   leaderships = new Map<GroupId, Announcement>();
   heardSequence = 0;
   heardRound = 0;
+  /** How much later than usual its heartbeats come. */
+  heardDelayMs = 0;
   ackDue = false;
   /** An acknowledgement without changes waits for the next heartbeat, which halves the idle traffic. */
   ackOwed = false;
@@ -107,6 +113,7 @@ export class Peer implements AppendTarget {
     this.ackDue = false;
     this.ackOwed = false;
     this.heartbeatDue = false;
+    this.sentDelayMs = 0;
     this.ownExceptions.clear();
     this.#sentExceptions.clear();
     this.#touchedExceptions.clear();

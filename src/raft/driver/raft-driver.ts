@@ -53,6 +53,7 @@ import { Fifo } from './fifo.ts';
 import { Following } from './following.ts';
 import { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
+import { HeartbeatSchedule } from './heartbeat-schedule.ts';
 import { type LaggingFollower, laggingFollowers } from './lagging-followers.ts';
 import { LeaderTable } from './leader-table.ts';
 import { LeadershipList } from './leadership-list.ts';
@@ -65,6 +66,7 @@ import { type PeerItem, startPeerMessage, writePeerItem } from './peer-codec.ts'
 import { PeerRequests } from './peer-requests.ts';
 import { RAFT_DRIVER_DEFAULTS, type RaftDriverConfig } from './raft-driver-config.ts';
 import { RaftDriverMetrics } from './raft-driver-metrics.ts';
+import { RecentPeak } from './recent-peak.ts';
 import { RepairWatch } from './repair-watch.ts';
 import { ReplicaLifecycle } from './replica-lifecycle.ts';
 import { resignAll } from './resign-all.ts';
@@ -138,6 +140,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly metrics = new RaftDriverMetrics();
   readonly forwarding: Forwarding = new Forwarding(this);
   readonly log: Log;
+  readonly flushWaitMs = new RecentPeak();
   readonly deadlines = new DeadlineHeap();
   readonly peers = new Map<BrokerId, Peer>();
   readonly replicas = new Map<GroupId, GroupReplica>();
@@ -164,6 +167,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   #nextReviewMs = 0;
 
   readonly #list = new LeadershipList();
+  readonly #heartbeats = new HeartbeatSchedule(this);
   readonly #table: LeaderTable;
   readonly #leading: Leading;
   readonly #following: Following;
@@ -443,6 +447,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     if (this.#state === 'closing') return;
     this.deadlines.fire(this.#nowMs);
     this.#liveness.tick();
+    this.#heartbeats.tick();
     if (this.#nowMs < this.#nextReviewMs) return;
     this.#nextReviewMs = this.#nowMs + this.config.reviewIntervalMs;
     this.#leading.review();
@@ -451,7 +456,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   #armTimer(): void {
     if (this.#state === 'stopped') return;
-    const nextMs = Math.min(this.deadlines.nextMs, this.#liveness.nextHeartbeatMs, this.#nextReviewMs);
+    const nextMs = Math.min(this.deadlines.nextMs, this.#heartbeats.nextMs, this.#nextReviewMs);
     // Half a step at most: driver time must be able to follow real time.
     const delayMs = Math.min(Math.max(1, Math.ceil(nextMs - this.#nowMs)), this.config.timeStepMaxMs / 2);
     const atMs = this.#advancedAtMs + delayMs;
@@ -475,7 +480,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const effects = core.step(event);
     if (replica.stateLost !== undefined && core.leaderId !== 0) this.#lifecycle.renew(replica);
     if (effects.write > 0) this.#write(replica, effects);
-    if (effects.membershipChanged) replica.membershipChanged();
+    if (effects.membershipChanged) {
+      replica.membershipChanged();
+      this.#heartbeats.votersChanged();
+    }
     if (effects.leadershipChanged) this.#leadershipChanged(replica);
     if (effects.membershipChanged || effects.leadershipChanged) this.#leading.changed(replica);
     for (const message of effects.send) this.#send(replica, message);
@@ -576,6 +584,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   #replicaStarted(replica: GroupReplica): void {
     this.deadlines.schedule(replica, replica.core!.deadlineMs);
     this.#following.replicaStarted(replica);
+    this.#heartbeats.votersChanged();
     this.#leadershipDirty.add(replica);
     // A sole voter need not wait for a timeout.
     if (replica.campaignOnStart || isOnlyVoter(replica)) replica.campaignNow();
@@ -586,6 +595,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#catchUpSender.leadershipLost(replica);
     this.#catchUpReceiver.removed(replica);
     this.#seeding.removed(replica);
+    this.#heartbeats.votersChanged();
     this.#leading.changed(replica);
     this.#following.reviewGroup(replica.groupId);
   }
