@@ -4,11 +4,10 @@ import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, statSync, wr
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
+import { childrenOf, cpuSecondsOf } from './machine.ts';
 import type { Endpoint } from './raw-client.ts';
 
 const HOST = '127.0.0.1';
-/** The unit of CPU times in /proc (USER_HZ). It is the same on every Linux that Node supports. */
-const TICKS_PER_SECOND = 100;
 const POLL_MS = 10;
 const READY_TIMEOUT_MS = 120_000;
 /** The same as in cluster.sh. */
@@ -22,7 +21,9 @@ export interface BenchClusterOptions {
   readonly main: string;
   /** For example, to write profiles. */
   readonly nodeArguments: readonly string[];
-  readonly properties?: Readonly<Record<string, string | number>>;
+  /** Makes each of the three a host with so many brokers. */
+  readonly brokersPerHost?: number;
+  readonly properties?: (id: number) => Readonly<Record<string, string | number>>;
 }
 
 export class BenchCluster {
@@ -39,7 +40,7 @@ export class BenchCluster {
   }
 
   get endpoints(): Endpoint[] {
-    return this.ids.map((id) => ({ host: HOST, port: this.#options.port + id - 1 }));
+    return this.ids.map((id) => ({ host: HOST, port: this.#port(id) }));
   }
 
   startAll(): void {
@@ -88,7 +89,7 @@ export class BenchCluster {
   }
 
   async readyMs(id: number, sinceMs: number): Promise<number> {
-    const url = `http://${HOST}:${this.#options.port + 200 + id - 1}/readyz`;
+    const url = `http://${HOST}:${this.#port(id) + 200}/readyz`;
     const limitMs = performance.now() + READY_TIMEOUT_MS;
     for (;;) {
       const isReady = await fetch(url).then(
@@ -109,18 +110,16 @@ export class BenchCluster {
   }
 
   async metrics(id: number): Promise<string> {
-    return (await fetch(`http://${HOST}:${this.#options.port + 200 + id - 1}/metrics`)).text();
+    return (await fetch(`http://${HOST}:${this.#port(id) + 200}/metrics`)).text();
+  }
+
+  /** The processes that were started, and the brokers that they supervise. */
+  pids(ids: readonly number[] = this.ids): number[] {
+    return ids.flatMap((id) => [this.#pid(id), ...childrenOf(this.#pid(id))]);
   }
 
   cpuSeconds(ids: readonly number[] = this.ids): number {
-    let ticks = 0;
-    for (const id of ids) {
-      const stat = readFileSync(`/proc/${this.#pid(id)}/stat`, 'utf8');
-      // The name of the program, in brackets, may contain spaces.
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      ticks += Number(fields[11]) + Number(fields[12]);
-    }
-    return ticks / TICKS_PER_SECOND;
+    return cpuSecondsOf(this.pids(ids));
   }
 
   rssMb(id: number): number {
@@ -145,6 +144,7 @@ export class BenchCluster {
         this.#running.delete(id);
         if (child.exitCode !== null || child.signalCode !== null) return;
         const ended = new Promise((resolve) => child.once('exit', resolve));
+        if (signal === 'SIGKILL') for (const pid of childrenOf(child.pid!)) process.kill(pid, signal);
         child.kill(signal);
         await ended;
       }),
@@ -162,6 +162,10 @@ export class BenchCluster {
     return pid;
   }
 
+  #port(id: number): number {
+    return this.#options.port + (id - 1) * (this.#options.brokersPerHost ?? 1);
+  }
+
   #brokerDirectory(id: number): string {
     return join(this.#options.directory, `broker-${id}`);
   }
@@ -171,19 +175,21 @@ export class BenchCluster {
   }
 
   #properties(id: number): string {
-    const { port } = this.#options;
-    const voters = this.ids.map((voter) => `${voter}@${HOST}:${port + 100 + voter - 1}`);
+    const port = this.#port(id);
+    const { brokersPerHost } = this.#options;
+    const voters = this.ids.map((voter) => `${voter}@${HOST}:${this.#port(voter) + 100}`);
     const lines = {
       'node.id': id,
-      listeners: `PLAINTEXT://${HOST}:${port + id - 1}`,
-      'advertised.listeners': `PLAINTEXT://${HOST}:${port + id - 1}`,
-      'raft.listener': `${HOST}:${port + 100 + id - 1}`,
-      'http.listener': `${HOST}:${port + 200 + id - 1}`,
+      listeners: `PLAINTEXT://${HOST}:${port}`,
+      'advertised.listeners': `PLAINTEXT://${HOST}:${port}`,
+      'raft.listener': `${HOST}:${port + 100}`,
+      'http.listener': `${HOST}:${port + 200}`,
       'controller.quorum.voters': voters.join(','),
       'log.dirs': join(this.#brokerDirectory(id), 'data'),
       'default.replication.factor': 3,
       'offsets.topic.replication.factor': 3,
-      ...this.#options.properties,
+      ...(brokersPerHost && { 'broker.host': `host-${id}`, 'brokers.per.host': brokersPerHost }),
+      ...this.#options.properties?.(id),
     };
     return Object.entries(lines)
       .map(([key, value]) => `${key}=${value}\n`)

@@ -136,6 +136,11 @@ export function cpuSecondsOf(pids: readonly number[]): number {
   return sum;
 }
 
+export function childrenOf(parent: number): number[] {
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  return pids.filter((pid) => Number(statOf(pid)?.[1]) === parent);
+}
+
 function cpuByProcess(pids: readonly number[]): ReadonlyMap<number, number> {
   const used = new Map<number, number>();
   for (const pid of pids) {

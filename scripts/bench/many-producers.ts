@@ -151,4 +151,7 @@ async function measure(cluster: BenchCluster): Promise<void> {
   if (statesMax > options.limit || stored !== options.producers * options.each) process.exitCode = 1;
 }
 
-await withCluster({ ...options, nodeArguments: [], properties: { 'max.producer.states': options.limit } }, measure);
+await withCluster(
+  { ...options, nodeArguments: [], properties: () => ({ 'max.producer.states': options.limit }) },
+  measure,
+);

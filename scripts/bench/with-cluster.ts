@@ -5,22 +5,26 @@ import { fileURLToPath } from 'node:url';
 import { BenchCluster, type BenchClusterOptions } from './bench-cluster.ts';
 
 export const BUILT_BROKER = fileURLToPath(new URL('../../dist/src/flotilla-broker.cjs', import.meta.url));
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 /** Runs `work` on three new brokers, which are killed and deleted afterwards. */
-export async function withCluster(
+export async function withCluster<Result>(
   options: Omit<BenchClusterOptions, 'directory'>,
-  work: (cluster: BenchCluster, directory: string) => Promise<void>,
-): Promise<void> {
+  work: (cluster: BenchCluster, directory: string) => Promise<Result>,
+): Promise<Result> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   const cluster = new BenchCluster({ ...options, directory });
-  const end = (): Promise<void> => cluster.kill(cluster.ids).then(() => rmSync(directory, { recursive: true }));
+  const end = (): Promise<void> =>
+    cluster.kill(cluster.ids).then(() => rmSync(directory, { recursive: true, maxRetries: 5 }));
   // The brokers are detached, so Ctrl-C does not reach them.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void end().then(() => process.exit(1)));
+  const interrupted = (): void => void end().then(() => process.exit(1));
+  for (const signal of SIGNALS) process.once(signal, interrupted);
   try {
     cluster.startAll();
     await cluster.allReadyMs(0);
-    await work(cluster, directory);
+    return await work(cluster, directory);
   } finally {
+    for (const signal of SIGNALS) process.off(signal, interrupted);
     await end();
   }
 }
