@@ -260,7 +260,7 @@ function faultCell(id: string, label: string, faults: Faults): Cell {
     roundsMax: 1,
     limitSeconds: 480,
     run: (context) => {
-      const isOurs = context.system.name === 'Flotilla';
+      const isOurs = ['Flotilla', 'Earlier'].includes(context.system.name);
       return runFaults(context, isOurs ? faults : { ...faults, count: Math.min(OTHERS_COUNT, faults.count) });
     },
   };

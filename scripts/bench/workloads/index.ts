@@ -14,7 +14,7 @@ import { many, restart, start } from './lifecycle.ts';
 import { logSize } from './log-size.ts';
 import { batchSize, brokers, keys, partitions, produce, recordSize } from './produce.ts';
 import { reconnect } from './reconnect.ts';
-import { tools, toolsLatency } from './tools.ts';
+import { javaProducer, tools, toolsLatency } from './tools.ts';
 import { transactions } from './transactions.ts';
 
 export const WORKLOADS: readonly Workload[] = [
@@ -23,6 +23,7 @@ export const WORKLOADS: readonly Workload[] = [
   produce,
   keys,
   consume,
+  javaProducer,
   tools,
   fsync,
   connections,

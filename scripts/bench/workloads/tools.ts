@@ -22,29 +22,30 @@ interface Produced {
   readonly after: CpuSnapshot;
 }
 
-async function runTools(context: Context, partitions: number): Promise<Outcome> {
+async function runTools(context: Context, partitions: number, { consumes }: { consumes: boolean }): Promise<Outcome> {
   const script = context.toolScript;
   if (script === undefined) throw new Error(NO_TOOLS);
   const { topic } = await context.createTopic(partitions);
   const { produced, total } = await produceForAWhile(context, script, topic);
-  const produceUsage = usageBetween(produced.before, produced.after);
-  const beforeConsume = context.takeSnapshot();
+  const usage = usageBetween(produced.before, produced.after);
+  const figures = [
+    recordsPerSecond((produced.records * 1000) / usage.elapsedMs),
+    milliseconds('mean, with the wait in the client', produced.meanMs),
+    ...cpuPerGigabyte(context, usage, produced.records * RECORD_BYTES).map(named('producing')),
+  ];
+  if (consumes) figures.push(...(await consumeAll(context, script, topic, total)));
+  return { usage, figures };
+}
+
+async function consumeAll(context: Context, script: string, topic: string, records: number): Promise<Figure[]> {
+  const before = context.takeSnapshot();
   const consumed = await runPeerTool(script, [
     'consume',
-    ...['--bootstrap-server', context.bootstrap, '--topic', topic, '--num-records', `${total}`],
+    ...['--bootstrap-server', context.bootstrap, '--topic', topic, '--num-records', `${records}`],
     ...['--timeout', '60000'],
   ]);
-  const consumeUsage = usageBetween(beforeConsume, context.takeSnapshot());
-  return {
-    usage: produceUsage,
-    figures: [
-      recordsPerSecond((produced.records * 1000) / produceUsage.elapsedMs),
-      milliseconds('mean, with the wait in the client', produced.meanMs),
-      ...cpuPerGigabyte(context, produceUsage, produced.records * RECORD_BYTES).map(named('producing')),
-      ...parseConsumed(consumed),
-      ...cpuPerGigabyte(context, consumeUsage, total * RECORD_BYTES).map(named('consuming')),
-    ],
-  };
+  const usage = usageBetween(before, context.takeSnapshot());
+  return [...parseConsumed(consumed), ...cpuPerGigabyte(context, usage, records * RECORD_BYTES).map(named('consuming'))];
 }
 
 /** `produced` covers whole report intervals after the warm-up. `total` counts all acknowledged records. */
@@ -141,7 +142,7 @@ function toolsCell(partitions: number): Cell {
     id: `tools-${partitions}`,
     label: `${partitions} partition${partitions === 1 ? '' : 's'}`,
     roundsMax: 1,
-    run: (context) => runTools(context, partitions),
+    run: (context) => runTools(context, partitions, { consumes: true }),
   };
 }
 
@@ -150,6 +151,18 @@ export const tools: Workload = {
   about: `Kafka's own producer and consumer tools on both: 1 KB records, acks=all, linger 5 ms, 64 KB batches; ${MEASURED_SECONDS.full} s of the producer after its first ${TOOL_HEAT_SECONDS.full}`,
   everyday: false,
   cells: (scale) => (scale === 'short' ? [12] : [1, 12, 100, 1000]).map(toolsCell),
+};
+
+export const javaProducer: Workload = {
+  name: 'java-producer',
+  about: `kafka-producer-perf-test: 1 KB records, acks=all, linger 5 ms, 64 KB batches; ${MEASURED_SECONDS.full} s after its first ${TOOL_HEAT_SECONDS.full}`,
+  everyday: false,
+  cells: () =>
+    [12, 100].map((partitions) => ({
+      id: `java-producer-${partitions}`,
+      label: `${partitions} partitions`,
+      run: (context) => runTools(context, partitions, { consumes: false }),
+    })),
 };
 
 export const toolsLatency: Workload = {
