@@ -1,9 +1,11 @@
 /** Injects faults into a simulated cluster and heals them. Counts only the faults that took effect. */
 
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+import { IdentityError } from '../../../src/raft/identity/identity-error.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { CHANNEL } from '../../../src/raft/transport.ts';
 import { StoreError } from '../../../src/server/create-replicas.ts';
+import { WalRoomError } from '../../../src/server/move-wal.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, brokerId as toBrokerId } from '../../../src/std/brands.ts';
 import { DiskError } from '../../../src/std/disk.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -31,6 +33,7 @@ import type { SimulatedPeerPorts } from './simulated-peer-network.ts';
 import { StoreLosses } from './store-losses.ts';
 import type { Tempo } from './tempo.ts';
 import { WireCorruption } from './wire-corruption.ts';
+import { drawWrongVolumes } from './wrong-volumes.ts';
 
 export interface ClusterFaultsOptions {
   readonly time: SimulatedTime;
@@ -53,6 +56,7 @@ export interface ClusterFaultsOptions {
 
 type BrokerFault = Exclude<ClusterFault, LakeFault>;
 
+const IN_ANY_FILE: ReadonlySet<Damage> = new Set([staleSectors, misdirectedWrite]);
 const DAY_MS = 86_400_000;
 const ROOMY_BYTES = 2 ** 40;
 /** Below the free space at which a disk counts as full. */
@@ -211,6 +215,13 @@ export class ClusterFaults {
   /** Treats a failure as a crash if an injected disk fault explains it. */
   brokerFailed(node: SimulatedNode, error: unknown): void {
     const { random, fail, log } = this.#options;
+    const lacksRoom = error instanceof WalRoomError && this.#faults.includes('fullWalDisk');
+    if (lacksRoom || (node.hasWrongVolumes && error instanceof IdentityError)) {
+      log(`broker ${node.brokerId} refuses its volumes: ${error.message}`);
+      if (!lacksRoom) this.#count('wrongVolumes');
+      this.#crash(node, false);
+      return;
+    }
     if (this.isDamaged(node) && (node.state === 'starting' || error instanceof StoreError)) {
       log(
         `broker ${node.brokerId} refuses its damaged disk: ${error instanceof Error ? error.message : String(error)}`,
@@ -277,6 +288,7 @@ export class ClusterFaults {
     node.failNext = undefined;
     node.haltAfter = undefined;
     node.haltAt = undefined;
+    node.wrongVolumes = undefined;
     node.resume();
     if (node.state === 'down') this.#startNode(node);
   }
@@ -385,6 +397,7 @@ export class ClusterFaults {
       case 'breakConnections':
         return clients.breakSome(random, random.pick([0.1, 0.5, 1])) > 0;
       case 'slowDisk':
+        this.#spareOneVolume(node);
         node.slowDiskMs = random.pick([5, 50, 300]);
         this.#later(3_000, () => {
           node.slowDiskMs = 0;
@@ -397,6 +410,7 @@ export class ClusterFaults {
         });
         return true;
       case 'stalledDisk':
+        this.#spareOneVolume(node);
         node.stalledUntilMs = time.now + random.next() * 6_000;
         return true;
       case 'failedDisk':
@@ -434,6 +448,25 @@ export class ClusterFaults {
         if (this.#full.has(node)) return false;
         this.#fill(node, random.pick([0, 20_000, 100_000, 600_000]));
         this.#later(4_000, () => this.#makeRoom(node));
+        return true;
+      case 'fullWalDisk':
+        if (this.#full.has(node) || node.walDisk === undefined) return false;
+        this.#fill(node, random.pick([0, 0, 20_000, 300_000]), node.walDisk);
+        this.#later(4_000, () => this.#makeRoom(node));
+        return true;
+      case 'wrongVolumes':
+        // Counted when they are refused.
+        if (node.state !== 'running') return false;
+        node.wrongVolumes = drawWrongVolumes(node, other, random);
+        if (node.wrongVolumes !== undefined) this.#restart(node, false);
+        return false;
+      case 'staleData':
+        return this.#staleData(node);
+      case 'moveWal':
+        if (node.state !== 'running' || node.walDisk !== undefined) return false;
+        node.walDisk = node.newDisk();
+        this.#crash(node, random.chance(0.5));
+        if (random.chance(0.5)) node.haltAfter = random.below(150);
         return true;
       case 'crowdedDisks': {
         if (this.#full.size > 0) return false;
@@ -590,10 +623,36 @@ export class ClusterFaults {
     if (damaged === undefined) return false;
     // Partition files are corrupted while in use. WAL corruption is found at the next start.
     if (damage !== flipBitsInPartitions && damaged.state !== 'down') this.#crash(damaged, random.chance(0.5));
-    const what = damage(damaged.disk, random);
+    const { disk, walDisk } = damaged;
+    const hitsWal =
+      walDisk !== undefined && (damage === flipBitsInWal || (IN_ANY_FILE.has(damage) && random.chance(0.5)));
+    const what = damage(hitsWal ? walDisk : disk, random);
     if (what === undefined) return false;
     log(`broker ${damaged.brokerId}: ${what}`);
     return true;
+  }
+
+  /** The data volume goes back by some seconds, and the WAL does not. The broker may refuse that, or repair it. */
+  #staleData(node: SimulatedNode): boolean {
+    const { random, log } = this.#options;
+    const victim = node.walDisk === undefined ? undefined : this.#losses.victim(node);
+    if (victim?.walDisk === undefined || victim.state !== 'running') return false;
+    const { disk } = victim;
+    const snapshot = victim.snapshotOf(disk);
+    this.#later(1_500, () => {
+      if (victim.disk !== disk) return;
+      this.#crash(victim, random.chance(0.5));
+      victim.disk = snapshot;
+      victim.wrongVolumes = undefined;
+      snapshot.capacityBytes = disk.capacityBytes;
+      log(`broker ${victim.brokerId}: its data volume is restored from a snapshot`);
+      this.#count('staleData');
+    });
+    return false;
+  }
+
+  #spareOneVolume(node: SimulatedNode): void {
+    if (node.walDisk !== undefined) node.spared = this.#options.random.pick(['data', 'wal', undefined] as const);
   }
 
   /** The fault is counted when the copy is rejected. */
@@ -614,13 +673,14 @@ export class ClusterFaults {
 
   // -------------------------------------------------------------- nodes and links
 
-  #fill(node: SimulatedNode, leaveBytes: number): void {
+  #fill(node: SimulatedNode, leaveBytes: number, disk = node.disk): void {
     this.#full.add(node);
-    node.disk.capacityBytes = node.disk.usedBytes + leaveBytes;
+    disk.capacityBytes = disk.usedBytes + leaveBytes;
   }
 
   #makeRoom(node: SimulatedNode): void {
     node.disk.capacityBytes = ROOMY_BYTES;
+    if (node.walDisk !== undefined) node.walDisk.capacityBytes = ROOMY_BYTES;
     this.#full.delete(node);
   }
 

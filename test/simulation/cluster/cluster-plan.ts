@@ -64,6 +64,8 @@ const MISTAKES = ['copyNodeId'] as const;
 const CROWDING = ['crowdedDisks'] as const;
 /** Some reads are so slow that their result is obsolete when they return. */
 const OVERTAKING = ['slowReads'] as const;
+/** For brokers with `wal.dir`. With `moveWal`, they start without it. */
+const VOLUME_FAULTS = ['fullWalDisk', 'wrongVolumes', 'staleData', 'moveWal'] as const;
 export const CLUSTER_FAULTS = [
   ...FAULTS,
   ...LATER_FAULTS,
@@ -72,6 +74,7 @@ export const CLUSTER_FAULTS = [
   ...MISTAKES,
   ...CROWDING,
   ...OVERTAKING,
+  ...VOLUME_FAULTS,
   ...LAKE_FAULTS,
 ] as const;
 export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
@@ -144,6 +147,8 @@ export const CHURNED_MEMBERS_MAX = 5;
 const KIB = 1024;
 /** The share of runs that have a calm period. */
 const LONG_RUNS = 0.14;
+/** The share of runs whose brokers have the WAL on a volume of its own. */
+const TWO_VOLUMES = 0.25;
 /** The share of clusters with five metadata voters that also use replication factor 5. */
 const FIVE_REPLICAS = 0.7;
 /** Background work dominates a calm cluster, so long runs slow all of it down by about the same factor. */
@@ -254,6 +259,8 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   const overtaking = OVERTAKING.filter(() => random.chance(0.3));
+  const hasWalDir = random.chance(TWO_VOLUMES);
+  const volumeFaults = VOLUME_FAULTS.filter(() => random.chance(0.5) && hasWalDir);
   return {
     ...plan,
     settlesFirst,
@@ -266,6 +273,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       ...mistakes,
       ...crowding,
       ...overtaking,
+      ...volumeFaults,
       ...(lake?.faults ?? []),
     ],
     properties: {
@@ -275,6 +283,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       'transaction.state.log.replication.factor': `${replicationFactor}`,
       'disk.reserve.bytes': `${reserveBytes}`,
       'message.max.bytes': `${2_000 * KIB}`,
+      ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
     },

@@ -8,6 +8,11 @@ const SEQUENCE_OFFSET = 12;
 const WAL = 'wal/';
 const PARTITIONS = 'topics/';
 
+/** In the data directory, or at the top of the volume of `wal.dir`. */
+export function isWalPath(path: string): boolean {
+  return path.startsWith(WAL) || /^\d+\.wal/.test(path);
+}
+
 /** Returns a description of the damage, or undefined if there was none. */
 export type Damage = (disk: SimulatedDisk, random: SeededRandom) => string | undefined;
 
@@ -76,7 +81,7 @@ function olderSegments(disk: SimulatedDisk): string[] {
 }
 
 function pathsIn(disk: SimulatedDisk, prefix: string): string[] {
-  return disk.paths().filter((path) => path.startsWith(prefix));
+  return disk.paths().filter((path) => (prefix === WAL ? isWalPath(path) : path.startsWith(prefix)));
 }
 
 function usedBytes(disk: SimulatedDisk, path: string): number {

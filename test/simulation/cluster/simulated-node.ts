@@ -12,9 +12,11 @@ import type { HttpServer } from '../../../src/std/http.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { MemoryPool } from '../../../src/std/memory-pool.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { Violation } from '../raft-oracle.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { type DiskFault, type DiskOperation, SimulatedDisk } from '../simulated-disk.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
+import { isWalPath } from './disk-damage.ts';
 import { DurableTail } from './durable-tail.ts';
 import type { SimulatedBackup } from './simulated-backup.ts';
 import type { SimulatedClientNetwork } from './simulated-client-network.ts';
@@ -47,6 +49,11 @@ export interface SimulatedNodeOptions {
   readonly failed: (node: SimulatedNode, error: unknown) => void;
 }
 
+export interface Volumes {
+  readonly data: SimulatedDisk;
+  readonly wal: SimulatedDisk | undefined;
+}
+
 export const CLIENT_PORT_FIRST = 9_000;
 const PEER_PORT_FIRST = 19_000;
 
@@ -61,6 +68,12 @@ export class SimulatedNode {
   readonly brokerId: number;
   readonly port: number;
   disk: SimulatedDisk;
+  /** The volume of `wal.dir`. Setting or unsetting it is that change to the properties, and applies from the next start. */
+  walDisk: SimulatedDisk | undefined;
+  /** What the next start gets in place of the node's volumes. It must refuse them. */
+  wrongVolumes: Volumes | undefined;
+  #mounted: readonly SimulatedDisk[] = [];
+  #hasWrongVolumes = false;
   readonly #options: SimulatedNodeOptions;
   #machine: SimulatedMachineTime | undefined;
   #instance: BrokerInstance | undefined;
@@ -75,6 +88,8 @@ export class SimulatedNode {
   slowReadMs = 0;
   /** Syncs that begin before this time take until then. */
   stalledUntilMs = 0;
+  /** With two volumes, the one whose syncs are neither slow nor stalled. */
+  spared: keyof Volumes | undefined;
   /** The next operation of this kind fails, which ends the process. */
   failNext: 'write' | 'sync' | 'read' | undefined;
   /** Kills the process in the middle of a disk operation, after this many more operations. */
@@ -89,7 +104,13 @@ export class SimulatedNode {
     this.brokerId = options.brokerId;
     this.port = CLIENT_PORT_FIRST + options.brokerId;
     this.#wallOffsetMs = options.random.between(-2_000, 2_000);
-    this.disk = this.#newDisk();
+    this.disk = this.newDisk();
+    if (options.properties['wal.dir'] !== undefined) this.walDisk = this.newDisk();
+  }
+
+  /** The process was started with {@link wrongVolumes}. */
+  get hasWrongVolumes(): boolean {
+    return this.#hasWrongVolumes;
   }
 
   get state(): 'down' | 'starting' | 'running' | 'paused' {
@@ -126,13 +147,18 @@ export class SimulatedNode {
       (fields, message) => {
         if (isCurrent()) log(this.brokerId, level, message, fields);
       };
+    const { data, wal } = this.wrongVolumes ?? { data: this.disk, wal: this.walDisk };
+    this.#hasWrongVolumes = this.wrongVolumes !== undefined;
+    this.wrongVolumes = undefined;
+    this.#mounted = wal === undefined ? [data] : [data, wal];
     const instance = new BrokerInstance(
       this.config(),
       {
         clock: machine,
         timers: machine,
         random: random.fork(),
-        disk: this.disk.mount(machine),
+        disk: data.mount(machine),
+        walDirectory: wal && { disk: wal.mount(machine), isInDataDirectory: false },
         network: clients.process(this.brokerId, machine),
         peers: peers.process(this.brokerId, machine),
         http: NO_HTTP,
@@ -161,7 +187,9 @@ export class SimulatedNode {
     );
     this.#instance = instance;
     instance.start().then(() => {
-      if (isCurrent()) this.#isServing = true;
+      if (!isCurrent()) return;
+      this.#isServing = true;
+      if (this.#hasWrongVolumes) guarded(new Violation(`Broker ${this.brokerId} starts with the wrong volumes`));
     }, guarded);
   }
 
@@ -172,15 +200,20 @@ export class SimulatedNode {
     machine.kill();
     this.#options.peers.kill(this.brokerId, machine);
     this.#options.clients.kill(this.brokerId);
-    if (power) this.disk.crash(random);
-    else this.disk.kill(random);
+    // Each volume loses its own share of what was not synced.
+    for (const disk of this.#mounted) {
+      if (power) disk.crash(random);
+      else disk.kill(random);
+    }
     this.#forget();
   }
 
-  /** Kills the process and replaces its disk with an empty one. */
+  /** Kills the process and replaces its volumes with empty ones. */
   wipe(random: SeededRandom): void {
     this.crash(random, true);
-    this.disk = this.#newDisk();
+    this.disk = this.newDisk();
+    this.walDisk &&= this.newDisk();
+    this.wrongVolumes = undefined;
   }
 
   /** A graceful stop. Resolves when the process has ended, by itself or otherwise. */
@@ -212,16 +245,29 @@ export class SimulatedNode {
     this.#machine = undefined;
     this.#instance = undefined;
     this.#isServing = false;
+    this.#hasWrongVolumes = false;
     this.failNext = undefined;
     this.haltAfter = undefined;
     this.haltAt = undefined;
   }
 
-  #newDisk(): SimulatedDisk {
+  /** An empty volume. */
+  newDisk(): SimulatedDisk {
     const { time, random } = this.#options;
-    const disk = new SimulatedDisk(time, { seed: random.uint32() });
+    return this.#attach(new SimulatedDisk(time, { seed: random.uint32() }));
+  }
+
+  /** A volume snapshot, which has what a power loss would leave. */
+  snapshotOf(disk: SimulatedDisk): SimulatedDisk {
+    const snapshot = this.#attach(disk.clone());
+    snapshot.crash(snapshot.random);
+    return snapshot;
+  }
+
+  #attach(disk: SimulatedDisk): SimulatedDisk {
+    const { time } = this.#options;
     disk.onOperation = (operation) => this.#faultOf(operation, disk);
-    disk.watchSyncs = (path) => (path.startsWith('wal/') ? (pages) => this.durableWal.add(time.now, pages) : undefined);
+    disk.watchSyncs = (path) => (isWalPath(path) ? (pages) => this.durableWal.add(time.now, pages) : undefined);
     return disk;
   }
 
@@ -240,7 +286,8 @@ export class SimulatedNode {
     }
     if (kind === 'read' && this.slowReadMs > 0 && disk.random.chance(SLOW_READS))
       return { delayMs: this.slowReadMs * disk.random.next() };
-    if (kind !== 'sync') return undefined;
+    const isSpared = this.walDisk !== undefined && this.spared === (disk === this.walDisk ? 'wal' : 'data');
+    if (kind !== 'sync' || isSpared) return undefined;
     const stallMs = this.stalledUntilMs - this.#options.time.now;
     if (stallMs > 0) return { delayMs: stallMs };
     return this.slowDiskMs > 0 ? { delayMs: this.slowDiskMs * (0.5 + disk.random.next()) } : undefined;
@@ -267,6 +314,7 @@ export class SimulatedNode {
 
 /** Names a disk operation by kind of file: `wal.sync`, `log.write`, `state.rename` … */
 export function operationName({ kind, path }: Pick<DiskOperation, 'kind' | 'path'>): string {
+  if (isWalPath(path)) return `wal.${kind}`;
   const [directory = '', name] = path.split('/');
   if (directory !== 'topics') return `${directory.replace(/[^a-z].*$/, '') || 'data'}.${kind}`;
   const area = name === undefined ? 'topics' : path.endsWith('.log') ? 'log' : /index$/.test(path) ? 'index' : 'state';

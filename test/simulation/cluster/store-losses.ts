@@ -21,6 +21,7 @@ const LOSSES: ReadonlySet<ClusterFault> = new Set([
   'staleSectors',
   'misdirectedWrites',
   'loseFiles',
+  'staleData',
 ]);
 
 export class StoreLosses {
