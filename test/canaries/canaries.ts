@@ -7,6 +7,7 @@ import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
+import { VOLUME_CANARIES } from './volume-canaries.ts';
 
 interface Edit {
   readonly file: string;
@@ -1548,4 +1549,5 @@ export const CANARIES: readonly Canary[] = [
   },
   ...TRANSACTION_CANARIES,
   ...KAFKAJS_CANARIES,
+  ...VOLUME_CANARIES,
 ];

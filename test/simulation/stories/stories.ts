@@ -77,6 +77,7 @@ import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
 import { trimmedDamage } from './trimmed-damage.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
+import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-volumes.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
@@ -103,6 +104,7 @@ export const STORIES = {
   expiredObjects,
   followerAhead,
   frozenLeader,
+  fullVolume,
   gatewayFaults,
   gentleRestarts,
   guardedGateway,
@@ -118,6 +120,7 @@ export const STORIES = {
   lateRequests,
   leaderBeginsAgain,
   movedOntoAbsent,
+  movedWal,
   movedWhileRestored,
   officeLost,
   otherClients,
@@ -156,6 +159,7 @@ export const STORIES = {
   staleMetadata,
   staleTiering,
   stalledAdministration,
+  stalledDataVolume,
   startWithoutSpace,
   supersededRows,
   swallowedUploads,
@@ -167,6 +171,7 @@ export const STORIES = {
   uninformedCoordinator,
   uncommittedMove,
   wrongClocks,
+  wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 
 export type StoryName = keyof typeof STORIES;
