@@ -21,7 +21,7 @@ import {
   truncateSync,
   writeSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 const HEADER_BYTES = 48;
@@ -67,7 +67,7 @@ export interface PowerLossReport {
 
 export interface PowerLossOptions {
   readonly journal: string;
-  /** The broker's data directory. */
+  /** The broker's data directory. Its `wal.dir`, if it has one, is the folder `wal` beside it. */
   readonly directory: string;
   /** Some sectors of what is lost survive. */
   readonly tear?: SeededRandom;
@@ -79,7 +79,7 @@ export function losePower({ journal, directory, tear }: PowerLossOptions): Power
     const records = readJournal(file);
     const report = { writesLost: 0, bytesLost: 0, namesLost: 0, writesTorn: 0, names: [] as string[] };
     const { data, names } = unflushed(file, records);
-    const paths = pathsByInode([directory, join(dirname(directory), 'chaos-backups')]);
+    const paths = pathsByInode([directory, ...['wal', 'chaos-backups'].map((name) => join(dirname(directory), name))]);
     for (const record of data.reverse()) {
       const path = paths.get(record.inode);
       if (path === undefined) continue;
@@ -90,7 +90,7 @@ export function losePower({ journal, directory, tear }: PowerLossOptions): Power
     for (const record of names.reverse()) {
       const texts = readTexts(file, record);
       takeBackName(record.type, texts);
-      if (report.namesLost++ < NAMES_MAX) report.names.push((texts[0] ?? '').slice(directory.length + 1));
+      if (report.namesLost++ < NAMES_MAX) report.names.push(relative(directory, texts[0] ?? directory));
     }
     ftruncateSync(file, 0);
     rmSync(join(dirname(directory), 'chaos-backups'), { recursive: true, force: true });

@@ -76,8 +76,8 @@ struct record {
 
 static struct control *control;
 static char root[PATH_MAX];
+static char wal_root[PATH_MAX];
 static char backups[PATH_MAX - 32];
-static size_t root_length;
 static int journal_fd = -1;
 static pthread_mutex_t journal_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct tracked { ino_t inode; int reader; int direct; int written_through; } tracked[FDS_MAX];
@@ -109,8 +109,8 @@ __attribute__((constructor)) static void begin(void) {
   close(fd);
   if (page == MAP_FAILED) return;
   snprintf(root, sizeof root, "%s/broker-%d/data", cluster, broker);
+  snprintf(wal_root, sizeof wal_root, "%s/broker-%d/wal", cluster, broker);
   snprintf(backups, sizeof backups, "%s/broker-%d/chaos-backups", cluster, broker);
-  root_length = strlen(root);
   snprintf(path, sizeof path, "%s/broker-%d.journal", directory, broker);
   journal_fd = REAL(open)(path, O_WRONLY | O_CREAT | O_APPEND, 0644);
   control = page;
@@ -118,12 +118,18 @@ __attribute__((constructor)) static void begin(void) {
 
 static int is_journaled(void) { return control && control->journal; }
 
-static int is_ours(const char *path) {
-  return control && !strncmp(path, root, root_length) && (path[root_length] == '/' || !path[root_length]);
+static const char *after(const char *prefix, const char *path) {
+  size_t length = strlen(prefix);
+  return !strncmp(path, prefix, length) && (path[length] == '/' || !path[length]) ? path + length : NULL;
 }
 
-/* Excludes the data directory's own entry, which the operator creates. */
-static int is_below(const char *path) { return is_ours(path) && path[root_length] == '/' && path[root_length + 1]; }
+/* The rest of a path in the data directory or in wal.dir; NULL for any other path. */
+static const char *inside(const char *path) { return after(root, path) ? after(root, path) : after(wal_root, path); }
+
+static int is_ours(const char *path) { return control && inside(path); }
+
+/* Excludes the directory's own entry, which the operator creates. */
+static int is_below(const char *path) { return is_ours(path) && inside(path)[0] == '/' && inside(path)[1]; }
 
 static void die(void) {
   control->deaths++;
@@ -156,7 +162,7 @@ static void point(int operation, const char *path, int fd) {
     name[length] = 0;
     path = name;
   }
-  if (!is_ours(path) || !strstr(path + root_length, (const char *)control->point_path)) return;
+  if (!is_ours(path) || !strstr(inside(path), (const char *)control->point_path)) return;
   if (due(&control->point_countdown)) die();
 }
 

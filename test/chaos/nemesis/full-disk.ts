@@ -1,8 +1,9 @@
 /** Full disks, simulated by the shim or real on a small tmpfs. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { NemesisContext } from './nemesis.ts';
+import { walDirectory } from './volume-faults.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 const MEGABYTE = 2 ** 20;
@@ -54,19 +55,32 @@ async function runOut(context: NemesisContext, broker: number): Promise<void> {
  * Fills a running broker's file system to the last block. Once space is freed, the broker must resume or restart with
  * every acknowledged record.
  */
-export async function fillDisk(context: NemesisContext): Promise<void> {
+export function fillDisk(context: NemesisContext): Promise<void> {
+  return fillVolumes(context, (broker) => context.cluster.dataDirectory(broker));
+}
+
+/** The same for brokers with `wal.dir`, whose two volumes take turns. */
+export function fillOneVolume(context: NemesisContext): Promise<void> {
+  const { cluster } = context;
+  let turn = 0;
+  return fillVolumes(context, (broker) =>
+    turn++ % 2 === 0 ? walDirectory(cluster, broker) : cluster.dataDirectory(broker),
+  );
+}
+
+async function fillVolumes(context: NemesisContext, nextVolume: (broker: number) => string): Promise<void> {
   const { cluster, random } = context;
-  const mounted = new Set<number>();
+  const mounted = new Set<string>();
   while (context.hasTime) {
     const broker = await context.who(random.pick(['leader', 'follower', 'any']));
-    if (!mounted.has(broker)) {
-      await mountOwn(context, broker);
-      mounted.add(broker);
+    const directory = nextVolume(broker);
+    if (!mounted.has(directory)) {
+      await mountOwn(context, broker, directory);
+      mounted.add(directory);
     }
     const isSudden = random.chance(0.6);
     await context.fault(isSudden ? 'disk full at once' : 'disk fills up', [broker], async () => {
-      const directory = cluster.dataDirectory(broker);
-      const ballast = join(directory, '..', 'data', 'ballast');
+      const ballast = join(directory, '.ballast');
       cluster.mayEnd(broker);
       const written = fill(ballast, isSudden ? 0 : 24 * MEGABYTE);
       const free = (): number => {
@@ -90,7 +104,7 @@ export async function fillDisk(context: NemesisContext): Promise<void> {
       else cluster.revive(broker);
       const end = hasEnded ? 'it stopped' : 'it went on without space';
       return leftLast < MEGABYTE || hasEnded
-        ? `${Math.round(written / MEGABYTE)} MB filled the file system, ${leftLast} bytes were left, ${end}`
+        ? `${Math.round(written / MEGABYTE)} MB filled the file system of ${basename(directory)}, ${leftLast} bytes were left, ${end}`
         : undefined;
     });
     await context.awaitReady(READY_TIMEOUT_MS);
@@ -98,9 +112,8 @@ export async function fillDisk(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Moves a broker's data to a tmpfs in the run's mount namespace. */
-async function mountOwn({ cluster }: NemesisContext, broker: number): Promise<void> {
-  const directory = cluster.dataDirectory(broker);
+/** Moves a broker's directory to a tmpfs in the run's mount namespace. */
+async function mountOwn({ cluster }: NemesisContext, broker: number, directory: string): Promise<void> {
   const kept = `${directory}-before`;
   await cluster.stop(broker);
   const script =
