@@ -11,7 +11,7 @@ import {
   losePower,
   slowDisk,
 } from './nemesis/disk-faults.ts';
-import { fillDisk, fullDisk } from './nemesis/full-disk.ts';
+import { fillDisk, fillOneVolume, fullDisk } from './nemesis/full-disk.ts';
 import { loseResponses, moveLeaders, restartGateway } from './nemesis/gateway-faults.ts';
 import { growAndShrink } from './nemesis/grow-and-shrink.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
@@ -42,6 +42,7 @@ import {
 } from './nemesis/process-faults.ts';
 import { changeMembership, churnTopics, deleteRecords } from './nemesis/topic-faults.ts';
 import { killAtSteps } from './nemesis/transaction-faults.ts';
+import { interruptMove, mixUpVolumes, WAL_DIR } from './nemesis/volume-faults.ts';
 
 export interface Scenario {
   readonly name: string;
@@ -314,6 +315,35 @@ export const SCENARIOS: readonly Scenario[] = [
       // Check rarely, so that writes hit ENOSPC first.
       'disk.check.interval.ms': '3000',
     },
+  },
+  {
+    name: 'wal-dir-no-space',
+    proves: 'A broker with wal.dir recovers when either of its file systems is full',
+    act: fillOneVolume,
+    namespaces: true,
+    hasLargeRecords: true,
+    properties: {
+      ...smallFiles.properties,
+      ...WAL_DIR,
+      'disk.free.min.bytes': `${32 << 20}`,
+      'disk.reserve.bytes': `${4 << 20}`,
+    },
+  },
+  {
+    name: 'wal-dir-mix-ups',
+    proves: 'A broker refuses a lost, swapped, foreign or old volume, and the fix that it names works',
+    act: mixUpVolumes,
+    ...smallFiles,
+    properties: { ...smallFiles.properties, ...WAL_DIR },
+  },
+  {
+    name: 'wal-dir-move',
+    proves: 'Power loss with two volumes, also while the WAL moves to wal.dir, loses nothing',
+    act: interruptMove,
+    shim: true,
+    journal: true,
+    ...smallFiles,
+    properties: { ...smallFiles.properties, ...WAL_DIR },
   },
   {
     name: 'bit-flips',
