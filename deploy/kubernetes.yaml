@@ -1,6 +1,7 @@
 # Three brokers for Kubernetes 1.28 and newer: kubectl apply -f deploy/kubernetes.yaml
 # Set the image (built from deploy/Containerfile) and the volume size. Set storageClassName if the default class is not
 # a local or block device.
+# To give the WAL a volume of its own, remove every "#wal# ". For a running cluster, see docs/deployment.md first.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -11,6 +12,7 @@ data:
     node.id=${env:POD_INDEX}
     # A subdirectory, because root owns the volume.
     log.dirs=/var/lib/flotilla/data
+    #wal# wal.dir=/var/lib/flotilla-wal/wal
     controller.quorum.voters=0@flotilla-0.flotilla:9192,1@flotilla-1.flotilla:9192,2@flotilla-2.flotilla:9192
     raft.listener=0.0.0.0:9192
     raft.advertised.listener=${env:POD_NAME}.flotilla:9192
@@ -107,6 +109,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/flotilla }
+            #wal# - { name: wal, mountPath: /var/lib/flotilla-wal }
             - { name: config, mountPath: /etc/flotilla, readOnly: true }
       volumes:
         - name: config
@@ -117,6 +120,8 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 100Gi } }
+    #wal# - metadata: { name: wal }
+    #wal#   spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 2Gi } } }
 ---
 # Node drains evict one broker at a time.
 apiVersion: policy/v1

@@ -109,6 +109,19 @@ groups:
             stops leading and receiving records. If a second disk fills up, writes are rejected.
           runbook_url: docs/alerts/FlotillaDiskFullSoon.md
 
+      # The WAL is preallocated, so the share of free space says nothing about its volume.
+      - alert: FlotillaWalDiskFull
+        expr: max by (job, instance) (flotilla_problems{code="wal-disk-full"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The WAL volume of a broker is full
+          description: >-
+            The volume of wal.dir on {{ $labels.instance }} has less free space than the WAL may need. The broker stops
+            leading and receiving records. If a second disk fills up, writes are rejected.
+          runbook_url: docs/alerts/FlotillaWalDiskFull.md
+
       # Compares committed offsets with the high watermark of 10 minutes ago, which only the leader at the time exports.
       - alert: FlotillaGroupBehind
         expr: |

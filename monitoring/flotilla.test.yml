@@ -172,6 +172,26 @@ tests:
                 disk fills up, writes are rejected.
               runbook_url: docs/alerts/FlotillaDiskFullSoon.md
 
+  - name: A WAL volume is full
+    interval: 1m
+    input_series:
+      - series: 'flotilla_problems{job="flotilla", instance="1", code="wal-disk-full", severity="critical"}'
+        values: '1x5 stale'
+      - series: 'flotilla_problems{job="flotilla", instance="2", code="wal-disk-small", severity="notice"}'
+        values: '1x10'
+    alert_rule_test:
+      - alertname: FlotillaWalDiskFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: flotilla, instance: 1, severity: warning }
+            exp_annotations:
+              summary: The WAL volume of a broker is full
+              description: >-
+                The volume of wal.dir on 1 has less free space than the WAL may need. The broker stops leading and
+                receiving records. If a second disk fills up, writes are rejected.
+              runbook_url: docs/alerts/FlotillaWalDiskFull.md
+      - { alertname: FlotillaWalDiskFull, eval_time: 8m, exp_alerts: [] }
+
   # 100 records a minute. `late` lags by 12 minutes, `soon` by 5, and `done` has nothing left to read.
   - name: Groups are behind, also when the leader moves
     interval: 1m

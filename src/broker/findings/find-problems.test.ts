@@ -121,6 +121,8 @@ describe('findProblems()', () => {
   test.each<[string, Partial<ProblemSources>]>([
     ['disk-full', { disk: () => ({ freeBytes: 1, totalBytes: 100 * GB, refusesProduce: true }) }],
     ['disk-nearly-full', { disk: () => ({ freeBytes: 9 * GB, totalBytes: 100 * GB, refusesProduce: false }) }],
+    ['wal-disk-full', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, refusesProduce: true }) as never }],
+    ['wal-disk-small', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, isTooSmall: true }) as never }],
     ['damaged-files', { scrub: () => ({ damagedReplicas: 1 }) as ScrubFacts }],
     ['barred-replicas', { barredReplicas: () => 2 }],
     ['clock-off', { time: { disagreementMs: () => 0, ownOffsetMs: () => -20_000 } }],
