@@ -26,7 +26,7 @@ export function advise(text: string, command: string): Advice {
 }
 
 const CODES_BY_TRAIT = {
-  stopsWrites: ['no-leader', 'too-few-replicas', 'taken-over', 'disk-full'],
+  stopsWrites: ['no-leader', 'too-few-replicas', 'taken-over', 'disk-full', 'wal-disk-full'],
   healsByItself: ['replicas-behind', 'barred-replicas', 'next-failure-stops-writes'],
   /** From a broker that is cut off from its peers, these say nothing about the cluster. */
   needsPeers: ['no-controller', 'no-leader', 'move-waits'],

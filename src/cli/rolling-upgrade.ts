@@ -30,6 +30,7 @@ const WORSE = new Set([
   'no-leader',
   'replicas-behind',
   'too-few-replicas',
+  'wal-disk-full',
 ]);
 
 /** Resolves with the brokers that it restarted. */
