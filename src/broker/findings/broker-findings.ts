@@ -70,8 +70,10 @@ function* diskFindings({ disk, walDisk, cluster }: Sources, broker: number): Gen
   }
 }
 
-function* walDiskFindings({ walDisk }: Sources, broker: number): Generator<Finding> {
+function* walDiskFindings({ disk, walDisk }: Sources, broker: number): Generator<Finding> {
   const volume = walDisk?.();
+  // Probably one file system, where deleting records helps both. If not, this is reported once the other has space.
+  if (disk().refusesProduce && disk().totalBytes === volume?.totalBytes) return;
   if (volume?.refusesProduce === true) {
     yield {
       code: 'wal-disk-full',

@@ -137,6 +137,13 @@ describe('findProblems()', () => {
     for (const text of Object.values(problems[0]!)) expect(`${text}`).not.toMatch(/undefined|NaN|^$/);
   });
 
+  test('reports a full file system once if it has both directories', () => {
+    const full = { freeBytes: 1, totalBytes: GB, refusesProduce: true, isTooSmall: false, isDataStalled: false };
+    const sources = { ...healthy().sources, disk: () => full };
+    expect(codes({ ...sources, walDisk: () => full })).toEqual(['disk-full']);
+    expect(codes({ ...sources, walDisk: () => ({ ...full, totalBytes: 2 * GB }) })).toHaveLength(2);
+  });
+
   test('warns on the controller of topics with one replica, where three brokers could hold them', () => {
     const { broker, sources } = healthy();
     for (const name of ['tasks', '__internal']) {

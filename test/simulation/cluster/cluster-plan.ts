@@ -147,8 +147,6 @@ export const CHURNED_MEMBERS_MAX = 5;
 const KIB = 1024;
 /** The share of runs that have a calm period. */
 const LONG_RUNS = 0.14;
-/** The share of runs whose brokers have the WAL on a volume of its own. */
-const TWO_VOLUMES = 0.25;
 /** The share of clusters with five metadata voters that also use replication factor 5. */
 const FIVE_REPLICAS = 0.7;
 /** Background work dominates a calm cluster, so long runs slow all of it down by about the same factor. */
@@ -165,7 +163,7 @@ const LONG_RUN_CHAOS_MS = 2_500;
 /** Long enough for a leader to time out, be replaced, and return. */
 const ELECTIONS_MS = 4_000;
 
-export function drawPlan(random: SeededRandom): ClusterPlan {
+export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   const brokers = random.pick([1, 3, 3, 3, 3, 4, 5]);
   const voters = Array.from(
     { length: brokers === 1 ? 1 : brokers === 5 && random.chance(0.5) ? 5 : 3 },
@@ -259,8 +257,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   const overtaking = OVERTAKING.filter(() => random.chance(0.3));
-  const hasWalDir = random.chance(TWO_VOLUMES);
-  const volumeFaults = VOLUME_FAULTS.filter(() => random.chance(0.5) && hasWalDir);
+  const volumeFaults = VOLUME_FAULTS.filter(() => hasWalDir && random.chance(0.5));
   return {
     ...plan,
     settlesFirst,
@@ -308,6 +305,11 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     transactions: users?.quota === undefined ? transactions : undefined,
     kafkajs,
   };
+}
+
+/** The last quarter of each thousand. A random draw would change the seeds that canaries and regressions record. */
+export function hasTwoVolumes(seed: number): boolean {
+  return seed % 1_000 >= 750;
 }
 
 /** Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run. */
