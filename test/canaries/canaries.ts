@@ -8,6 +8,7 @@ import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
+import { VOLUME_CANARIES } from './volume-canaries.ts';
 
 interface Edit {
   readonly file: string;
@@ -1550,4 +1551,5 @@ export const CANARIES: readonly Canary[] = [
   ...TRANSACTION_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
+  ...VOLUME_CANARIES,
 ];

@@ -64,6 +64,8 @@ const MISTAKES = ['copyNodeId'] as const;
 const CROWDING = ['crowdedDisks'] as const;
 /** Some reads are so slow that their result is obsolete when they return. */
 const OVERTAKING = ['slowReads'] as const;
+/** For brokers with `wal.dir`. With `moveWal`, they start without it. */
+const VOLUME_FAULTS = ['fullWalDisk', 'wrongVolumes', 'staleData', 'moveWal'] as const;
 export const CLUSTER_FAULTS = [
   ...FAULTS,
   ...LATER_FAULTS,
@@ -72,6 +74,7 @@ export const CLUSTER_FAULTS = [
   ...MISTAKES,
   ...CROWDING,
   ...OVERTAKING,
+  ...VOLUME_FAULTS,
   ...LAKE_FAULTS,
 ] as const;
 export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
@@ -160,7 +163,7 @@ const LONG_RUN_CHAOS_MS = 2_500;
 /** Long enough for a leader to time out, be replaced, and return. */
 const ELECTIONS_MS = 4_000;
 
-export function drawPlan(random: SeededRandom): ClusterPlan {
+export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   const brokers = random.pick([1, 3, 3, 3, 3, 4, 5]);
   const voters = Array.from(
     { length: brokers === 1 ? 1 : brokers === 5 && random.chance(0.5) ? 5 : 3 },
@@ -254,6 +257,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   const overtaking = OVERTAKING.filter(() => random.chance(0.3));
+  const volumeFaults = VOLUME_FAULTS.filter(() => hasWalDir && random.chance(0.5));
   return {
     ...plan,
     settlesFirst,
@@ -266,6 +270,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       ...mistakes,
       ...crowding,
       ...overtaking,
+      ...volumeFaults,
       ...(lake?.faults ?? []),
     ],
     properties: {
@@ -275,6 +280,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       'transaction.state.log.replication.factor': `${replicationFactor}`,
       'disk.reserve.bytes': `${reserveBytes}`,
       'message.max.bytes': `${2_000 * KIB}`,
+      ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
     },
@@ -299,6 +305,11 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     transactions: users?.quota === undefined ? transactions : undefined,
     kafkajs,
   };
+}
+
+/** The last quarter of each thousand. A random draw would change the seeds that canaries and regressions record. */
+export function hasTwoVolumes(seed: number): boolean {
+  return seed % 1_000 >= 750;
 }
 
 /** Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run. */

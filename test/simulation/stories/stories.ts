@@ -78,6 +78,7 @@ import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
 import { trimmedDamage } from './trimmed-damage.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
+import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-volumes.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
@@ -104,6 +105,7 @@ export const STORIES = {
   expiredObjects,
   followerAhead,
   frozenLeader,
+  fullVolume,
   gatewayFaults,
   gentleRestarts,
   guardedGateway,
@@ -121,6 +123,7 @@ export const STORIES = {
   lateRequests,
   leaderBeginsAgain,
   movedOntoAbsent,
+  movedWal,
   movedWhileRestored,
   officeLost,
   otherClients,
@@ -159,6 +162,7 @@ export const STORIES = {
   staleMetadata,
   staleTiering,
   stalledAdministration,
+  stalledDataVolume,
   startWithoutSpace,
   supersededRows,
   swallowedUploads,
@@ -170,6 +174,7 @@ export const STORIES = {
   uninformedCoordinator,
   uncommittedMove,
   wrongClocks,
+  wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 
 export type StoryName = keyof typeof STORIES;
