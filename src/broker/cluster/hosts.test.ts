@@ -123,7 +123,10 @@ describe('new partitions', () => {
           const state = cluster(new Array(count).fill(size));
           const placed = place(state, isOneTopic ? [partitions] : new Array(partitions).fill(1), seed);
           for (const ids of placed) expect(distinct(ids, laneOf)).toBe(1);
-          expect(spread(placed.flat(), state.brokers.keys())).toBeLessThanOrEqual(1);
+          // A lane gains three replicas at a time, which four or five brokers cannot share evenly.
+          expect(spread(placed.flat(), state.brokers.keys())).toBeLessThanOrEqual(count === 3 ? 1 : 2);
+          const firstLane = [...state.brokers.keys()].filter((id) => laneOf(id) === 0);
+          expect(spread(placed.flat(), firstLane)).toBeLessThanOrEqual(1);
           expect(spread(leadersOf(placed), state.brokers.keys(), laneOf)).toBeLessThanOrEqual(1);
           expect(spread(leadersOf(placed), state.brokers.keys())).toBeLessThanOrEqual(isOneTopic ? 1 : 2);
           // With more hosts than replicas, a partition cannot choose among all hosts.
