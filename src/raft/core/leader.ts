@@ -9,9 +9,9 @@
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type ReplicaId } from '../../std/brands.ts';
 import { ENTRY_KIND } from '../../wal/replica-storage.ts';
-import { allMembers, allVoters, isJoint, isMember, isVoter, leaveJoint } from './membership.ts';
+import { allMembers, isJoint, isMember, isVoter, leaveJoint } from './membership.ts';
 import { Progress } from './progress.ts';
-import { quorumValue, valueReachedBy } from './quorum.ts';
+import { quorumValue, valueReachedByVoters } from './quorum.ts';
 import { confirmReads } from './read-index.ts';
 import type { Replica } from './replica.ts';
 import type { LeaderState } from './roles.ts';
@@ -73,7 +73,7 @@ export function matchIndexOf(replica: Replica, role: LeaderState, replicaId: Rep
 
 /** Highest index that at least `count` voters have flushed, 0 if there are fewer voters (min.insync.replicas). */
 export function flushedBy(replica: Replica, role: LeaderState, count: number): LogIndex {
-  const value = valueReachedBy(allVoters(replica.membership), count, (id) => matchIndexOf(replica, role, id));
+  const value = valueReachedByVoters(replica.membership, count, (id) => matchIndexOf(replica, role, id));
   return logIndex(Math.max(value, 0));
 }
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId, type ReplicaId, replicaId } from '../../std/brands.ts';
-import { isQuorum, majority, quorumValue, valueReachedBy, voteResult } from './quorum.ts';
+import { isQuorum, majority, quorumValue, valueReachedBy, valueReachedByVoters, voteResult } from './quorum.ts';
 import type { Membership } from './types.ts';
 
 const members = (ids: readonly number[]): Membership['voters'] =>
@@ -76,4 +76,11 @@ test('an election is won by a quorum, and lost when no quorum is possible any mo
 
 test('a membership without voters is a broken invariant', () => {
   expect(() => quorumValue({ voters: [], votersOutgoing: [], learners: [] }, () => 0)).toThrow(/at least one voter/);
+});
+
+test('valueReachedByVoters() does not count both a voter and its successor', () => {
+  const joint: Membership = { voters: members([2, 3, 4]), votersOutgoing: members([1, 2, 3]), learners: [] };
+  const reachedByThree = (ids: readonly number[]): number =>
+    valueReachedByVoters(joint, 3, (id) => Number(ids.includes(id)));
+  expect([reachedByThree([1, 2, 4]), reachedByThree([1, 2, 3]), reachedByThree([2, 3, 4])]).toEqual([0, 1, 1]);
 });

@@ -28,6 +28,18 @@ export function valueReachedBy(
   return best;
 }
 
+/**
+ * Largest value that `count` voters of one half of the configuration reached. The halves do not add up, because an
+ * outgoing voter and its successor may be on one host.
+ */
+export function valueReachedByVoters(
+  { voters, votersOutgoing }: Membership,
+  count: number,
+  valueFor: (replica: ReplicaId) => number,
+): number {
+  return Math.max(valueReachedBy(voters, count, valueFor), valueReachedBy(votersOutgoing, count, valueFor));
+}
+
 /** Largest value (log index, read round) that a quorum reached. */
 export function quorumValue(membership: Membership, valueFor: (replica: ReplicaId) => number): number {
   const { voters, votersOutgoing } = membership;
