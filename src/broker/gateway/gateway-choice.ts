@@ -8,6 +8,7 @@ import { type BrokerId, brokerId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { hostCount, hostsOf } from '../cluster/hosts.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { PeerCalls } from './peer-calls.ts';
 
@@ -59,10 +60,11 @@ export class GatewayChoice {
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
-  /** Whether this broker has lost the majority of its cluster. */
+  /** Whether this broker has lost the majority of its cluster's hosts. */
   get isCutOff(): boolean {
     const { cluster } = this.#options;
-    return cluster.controllerId === undefined && cluster.liveBrokers().length * 2 <= cluster.image.brokers.size;
+    if (cluster.controllerId !== undefined) return false;
+    return hostsOf(cluster.image).count(cluster.liveBrokers()) * 2 <= hostCount(cluster.image);
   }
 
   /** The unreachable brokers may be the majority. Names them round-robin, since some may be dead. */
