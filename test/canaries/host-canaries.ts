@@ -70,4 +70,22 @@ export const HOST_CANARIES: readonly Canary[] = [
     find: 'crowdedPartitions(stateMachine.image).length > 0',
     replace: 'false',
   },
+  {
+    name: 'replicas-stay-on-one-rack',
+    bug: 'Replicas do not return to a rack after its outage',
+    harness: 'story',
+    story: 'rackReturns',
+    file: 'src/broker/cluster/next-moves.ts',
+    find: 'this.#spreadOverRacks(topic, partition);',
+    replace: 'return { moves: [], moving: 0, stuck: [] };',
+  },
+  {
+    name: 'votes-stay-on-one-rack',
+    bug: 'A metadata vote does not return to a rack after its outage',
+    harness: 'story',
+    story: 'rackReturns',
+    file: 'src/broker/cluster/metadata-membership.ts',
+    find: 'return onBetterRacks(voters, candidates, { brokers });',
+    replace: 'return voters;',
+  },
 ];

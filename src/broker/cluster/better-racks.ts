@@ -7,7 +7,7 @@ import type { PartitionPlacement } from './metadata-image.ts';
  * replicas. Undefined if there are none. A broker without a rack counts as its own rack.
  */
 export function betterRacks(
-  { replicas }: PartitionPlacement,
+  { replicas }: Pick<PartitionPlacement, 'replicas'>,
   active: readonly BrokerId[],
   racks: ReadonlyMap<BrokerId, string | null>,
   hosts: Hosts,

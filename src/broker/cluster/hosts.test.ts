@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { Member } from '../../raft/core/types.ts';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../std/brands.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { applyMetadataCommand } from './apply-metadata-command.ts';
@@ -22,8 +23,8 @@ const hostOf = (id: number): number => id % 1000;
 const laneOf = (id: number): number => Math.floor(id / 1000);
 const distinct = (ids: readonly number[], key: (id: number) => number): number => new Set(ids.map(key)).size;
 
-function registration(id: number, brokerHost: string | null | undefined): MetadataCommand {
-  const address = { host: 'localhost', port: 1, raftHost: 'localhost', raftPort: 2, rack: null };
+function registration(id: number, brokerHost: string | null | undefined, rack: string | null = null): MetadataCommand {
+  const address = { host: 'localhost', port: 1, raftHost: 'localhost', raftPort: 2, rack };
   const broker = { brokerId: brokerId(id), storeId: `${id}`, ...address, brokerHost };
   return { kind: 'registerBroker', broker, metadataReplicaId: 0 };
 }
@@ -174,6 +175,24 @@ describe('moves', () => {
     );
   });
 
+  test('end in lanes and on all racks after a rebalance', () => {
+    const sizes = fc.tuple(fc.integer({ min: 3, max: 6 }), fc.integer({ min: 1, max: 3 }));
+    fc.assert(
+      fc.property(sizes, fc.integer(), ([count, size], seed) => {
+        const brokers = standings(cluster(new Array(count).fill(size)));
+        const rackOf = (id: number): number => hostOf(id) % 3;
+        const random = new SeededRandom(seed);
+        const placed = Array.from({ length: 12 }, () =>
+          random.shuffle(brokers.map((each) => each.brokerId)).slice(0, 3),
+        );
+        const onRacks = brokers.map((each) => ({ ...each, rack: `${rackOf(each.brokerId)}` }));
+        for (const ids of settle(placed, onRacks))
+          expect([distinct(ids, rackOf), distinct(ids, laneOf)]).toEqual([3, 1]);
+      }),
+      { numRuns: 30 },
+    );
+  });
+
   test('spread partitions over new lanes, as one host after another gets four brokers', () => {
     let placed = place(cluster([1, 1, 1]), [48], 1);
     for (const sizes of [
@@ -210,6 +229,24 @@ test.each([
   const state = cluster(sizes);
   const next = withActiveVoters(voters.map(member), state, standings(state, leaving), voters.length);
   expect(next.map((voter) => voter.brokerId)).toEqual(expected);
+});
+
+test('metadata voters end up on separate hosts and on as many racks as possible', () => {
+  const cases = fc.tuple(anySizes, fc.array(fc.constantFrom(...'xyz'), { minLength: 5, maxLength: 5 }));
+  fc.assert(
+    fc.property(cases, fc.integer(), ([sizes, racks], seed) => {
+      const ids = [...cluster(sizes).brokers.keys()];
+      const rackOf = (id: number): string => racks[hostOf(id) - 1]!;
+      const state = applied(ids.map((id) => registration(id, `h${hostOf(id)}`, rackOf(id))));
+      const next = (voters: readonly Member[]): readonly Member[] =>
+        withActiveVoters(voters, state, standings(state), 3);
+      const settled = next(next(next(new SeededRandom(seed).shuffle(ids).slice(0, 3).map(member))));
+      expect(next(settled)).toEqual(settled);
+      const voters = brokersOf({ replicas: settled });
+      expect([voters.length, distinct(voters, hostOf)]).toEqual([3, 3]);
+      expect(new Set(voters.map(rackOf))).toEqual(new Set(ids.map(rackOf)));
+    }),
+  );
 });
 
 test('commands and checkpoints tell a host, no host and an unknown host apart', () => {

@@ -1,7 +1,8 @@
 /**
  * Maintains the metadata group's membership. It has as many voters as formed the cluster, and at least three if there
  * are enough hosts. All other brokers are learners. A voter's new data directory inherits its seat. A voter is replaced
- * if it is drained, long offline, or on the host of another. A new controller continues where the last one stopped.
+ * if it is drained, long offline, on the host of another, or on a crowded rack. A new controller continues where the
+ * last one stopped.
  */
 
 import type { Member, Membership } from '../../raft/core/types.ts';
@@ -9,6 +10,7 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import { betterRacks } from './better-racks.ts';
 import type { BrokerStandings } from './broker-standings.ts';
 import { hostsOf } from './hosts.ts';
 import type { BrokerRegistration, MetadataImage } from './metadata-image.ts';
@@ -73,6 +75,11 @@ export function withActiveVoters(
   const count = voterCount(voters.length, staying.length + hosts.count(idsOf(free)), founders);
   const missing = count - staying.length;
   if (missing < 0) return staying.slice(0, count);
+  if (missing === 0 && staying.length === voters.length) {
+    // A voter that is offline may be replaced soon, and the quorum has no voter to spare until then.
+    const candidates = idsOf(voters).every((id) => live.includes(id)) ? idsOf(free) : [];
+    return onBetterRacks(voters, candidates, { brokers });
+  }
   const racks = new Set(standings.filter(({ brokerId }) => apart.includes(brokerId)).map(({ rack }) => rack));
   const isOnNewRack = ({ rack }: BrokerStanding): boolean => rack === null || !racks.has(rack);
   const added: Member[] = [];
@@ -88,6 +95,18 @@ export function withActiveVoters(
     .slice(0, missing - added.length);
   if (added.length + kept.length < missing) return voters;
   return [...voters.filter((voter) => staying.includes(voter) || kept.includes(voter)), ...added];
+}
+
+/** Moves the newest vote of the most crowded rack, which returns a vote to a rack that lost it in an outage. */
+function onBetterRacks(
+  voters: readonly Member[],
+  candidates: readonly BrokerId[],
+  { brokers }: Pick<MetadataImage, 'brokers'>,
+): readonly Member[] {
+  const racks = new Map(Array.from(brokers.values(), ({ brokerId, rack }) => [brokerId, rack]));
+  const better = betterRacks({ replicas: voters }, candidates, racks, hostsOf({ brokers }));
+  if (better === undefined) return voters;
+  return [...voters.filter(({ brokerId }) => brokerId !== better.from.at(-1)), memberOf(brokers.get(better.to[0]!)!)];
 }
 
 /** Prefers an odd number, because one more voter tolerates no more failures. */

@@ -48,6 +48,7 @@ import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
+import { rackReturns } from './rack-returns.ts';
 import { recoveredMarker } from './recovered-marker.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { recreatedTopic } from './recreated-topic.ts';
@@ -113,6 +114,7 @@ export const STORIES = {
   grownAndShrunk,
   hostLost,
   hostRenamed,
+  rackReturns,
   largeRecord,
   oversizedSegment,
   lateCommits,

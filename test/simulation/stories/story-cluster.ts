@@ -67,6 +67,8 @@ export class StoryCluster {
   onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
   /** broker.host, by broker id. It is read at each start. */
   readonly hosts = new Map<number, string>();
+  /** broker.rack, likewise. */
+  readonly racks = new Map<number, string>();
   /** How long a {@link step} may take. */
   stepMs = 120_000;
   /** A second process with the properties of a broker, and an empty disk. */
@@ -106,7 +108,7 @@ export class StoryCluster {
     const peers = new SimulatedPeerPorts(this.network);
     const ignore = (): void => undefined;
     this.copyOf = (node) => new CopiedBroker({ node, time, random, peers, fail, ended: ignore, log: ignore });
-    const { hosts } = this;
+    const { hosts, racks } = this;
     this.#createNode = (id) =>
       new SimulatedNode({
         time,
@@ -127,6 +129,9 @@ export class StoryCluster {
           ...stage?.backup.plan.overrides,
           get 'broker.host'() {
             return hosts.get(id);
+          },
+          get 'broker.rack'() {
+            return racks.get(id);
           },
         },
         voters: IDS,
