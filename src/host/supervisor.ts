@@ -4,6 +4,7 @@
  * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the others,
  * its refusal stands for all: a wrong file or a second start then leaves no trace.
  */
+import { hostedFolder } from '../broker/config/host-layout.ts';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import { EXIT } from './exit-codes.ts';
@@ -143,6 +144,7 @@ export class Supervisor {
     } else if (ending === EXIT.refused) {
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
       log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}`);
+      if (slot.index === 0) this.#warnOfNestedFolders();
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](
@@ -153,6 +155,16 @@ export class Supervisor {
       slot.delayMs = Math.min(2 * slot.delayMs, RESTART_MS_MAX);
     }
     this.#exitIfEmpty();
+  }
+
+  /** The remedy for a refused directory is often to empty it. */
+  #warnOfNestedFolders(): void {
+    const { ids, log } = this.#options;
+    const folders = ids.slice(1).map(hostedFolder).join(', ');
+    log.warn(
+      {},
+      `If you empty the directories of broker ${ids[0]}, keep those of the other brokers in them: ${folders}`,
+    );
   }
 
   #isEmpty(): boolean {

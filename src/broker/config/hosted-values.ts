@@ -32,9 +32,7 @@ export function hostedValues(
   };
 }
 
-/** audit.log becomes audit-1001.log. A device, such as /dev/stderr, is shared. */
+/** audit.log becomes audit-1001.log. */
 function auditFile(path: string, id: number): string {
-  return /^\/(dev|proc)\//.test(path) && !path.startsWith('/dev/shm/')
-    ? path
-    : path.replace(/(?<=[^/\\])(\.[^./\\]*)?$/, `-${id}$1`);
+  return path.replace(/(?<=[^/\\])(\.[^./\\]*)?$/, `-${id}$1`);
 }

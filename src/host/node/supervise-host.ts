@@ -5,7 +5,7 @@ import { pino } from 'pino';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { hostedId } from '../../broker/config/host-layout.ts';
 import { builtProgram } from '../../node/built-program.ts';
-import { dataDirectory, explainDirectoryError } from '../../node/disk/data-directory.ts';
+import { dataDirectory, directoryText, explainDirectoryError } from '../../node/disk/data-directory.ts';
 import { DirectoryLockedError } from '../../node/disk/directory-lock.ts';
 import { tryLockFile } from '../../node/disk/file-lock.ts';
 import { LogOutput } from '../../node/log-output.ts';
@@ -26,7 +26,7 @@ export function superviseHost(path: string, first: BrokerConfig, warnings: reado
   if (hasLock) lock(directory);
   const output = LogOutput.open();
   // Its few lines are written at any log.level, because they explain the gaps in the brokers' logs.
-  const log = pino({ base: { host: first['broker.host'] }, timestamp: pino.stdTimeFunctions.isoTime }, output);
+  const log = pino({ base: { supervisor: first['broker.host'] }, timestamp: pino.stdTimeFunctions.isoTime }, output);
   const ids = Array.from({ length: first['brokers.per.host'] }, (_, index) => hostedId(first['node.id'], index));
   const command = { args: [...process.execArgv, brokerProgram(), '--', path], output };
   const lockOnce = (): void => {
@@ -68,7 +68,7 @@ export function superviseHost(path: string, first: BrokerConfig, warnings: reado
 function lock(directory: string): void {
   try {
     const outcome = tryLockFile(join(directory, LOCK_FILE));
-    if (outcome.kind === 'held') throw new DirectoryLockedError(directory, outcome.holder);
+    if (outcome.kind === 'held') throw new DirectoryLockedError(directoryText(directory, 'log.dirs'), outcome.holder);
   } catch (error) {
     throw explainDirectoryError(directory, error);
   }
