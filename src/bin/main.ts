@@ -12,7 +12,7 @@ import { BrokerConfigError } from '../broker/config/broker-property.ts';
 import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { EXIT } from '../host/exit-codes.ts';
-import { checkFormerBrokers } from '../host/node/check-former-brokers.ts';
+import { checkHost } from '../host/node/check-host.ts';
 import { superviseHost } from '../host/node/supervise-host.ts';
 import { linkToSupervisor, supervisedIndex } from '../host/node/supervisor-link.ts';
 import {
@@ -70,7 +70,7 @@ async function main(): Promise<void> {
 
 async function check(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
-  warnings.push(...(await checkKeys(config, path)), ...checkFormerBrokers(config));
+  warnings.push(...(await checkKeys(config, path)), ...checkHost(config));
   const brokers: string[] = [];
   for (let index = 0; index < config['brokers.per.host']; index++) {
     brokers.push(await checkBroker(index === 0 ? config : readConfig(path, index).config, warnings));
@@ -111,9 +111,8 @@ function unwritable(directory: string, property: DirectoryProperty): string[] {
 async function run(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
   if (supervisedIndex() === undefined) {
-    const former = checkFormerBrokers(config);
-    if (config['brokers.per.host'] > 1) return superviseHost(path, config, former);
-    warnings.push(...former);
+    const hostWarnings = checkHost(config);
+    if (config['brokers.per.host'] > 1) return superviseHost(path, config, hostWarnings);
   }
   const output = LogOutput.open();
   const lines = { base: { node: config['node.id'] }, timestamp: pino.stdTimeFunctions.isoTime };
