@@ -30,6 +30,7 @@ const WORSE = new Set([
   'no-leader',
   'replicas-behind',
   'too-few-replicas',
+  'wal-disk-full',
 ]);
 
 /** Those that a broker which is not ready does not cause on others. */

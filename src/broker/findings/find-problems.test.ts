@@ -121,6 +121,8 @@ describe('findProblems()', () => {
   test.each<[string, Partial<ProblemSources>]>([
     ['disk-full', { disk: () => ({ freeBytes: 1, totalBytes: 100 * GB, refusesProduce: true }) }],
     ['disk-nearly-full', { disk: () => ({ freeBytes: 9 * GB, totalBytes: 100 * GB, refusesProduce: false }) }],
+    ['wal-disk-full', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, refusesProduce: true }) as never }],
+    ['wal-disk-small', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, isTooSmall: true }) as never }],
     ['damaged-files', { scrub: () => ({ damagedReplicas: 1 }) as ScrubFacts }],
     ['barred-replicas', { barredReplicas: () => 2 }],
     ['clock-off', { time: { disagreementMs: () => 0, ownOffsetMs: () => -20_000 } }],
@@ -133,6 +135,13 @@ describe('findProblems()', () => {
     const problems = findProblems({ ...healthy().sources, ...change });
     expect(problems.map((problem) => problem.code)).toEqual([code]);
     for (const text of Object.values(problems[0]!)) expect(`${text}`).not.toMatch(/undefined|NaN|^$/);
+  });
+
+  test('reports a full file system once if it has both directories', () => {
+    const full = { freeBytes: 1, totalBytes: GB, refusesProduce: true, isTooSmall: false, isDataStalled: false };
+    const sources = { ...healthy().sources, disk: () => full };
+    expect(codes({ ...sources, walDisk: () => full })).toEqual(['disk-full']);
+    expect(codes({ ...sources, walDisk: () => ({ ...full, totalBytes: 2 * GB }) })).toHaveLength(2);
   });
 
   test('warns on the controller of topics with one replica, where three brokers could hold them', () => {

@@ -48,6 +48,7 @@ import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
+import { rackReturns } from './rack-returns.ts';
 import { recoveredMarker } from './recovered-marker.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { recreatedTopic } from './recreated-topic.ts';
@@ -78,6 +79,7 @@ import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
 import { trimmedDamage } from './trimmed-damage.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
+import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-volumes.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
@@ -104,6 +106,7 @@ export const STORIES = {
   expiredObjects,
   followerAhead,
   frozenLeader,
+  fullVolume,
   gatewayFaults,
   gentleRestarts,
   guardedGateway,
@@ -113,6 +116,7 @@ export const STORIES = {
   grownAndShrunk,
   hostLost,
   hostRenamed,
+  rackReturns,
   largeRecord,
   oversizedSegment,
   lateCommits,
@@ -121,6 +125,7 @@ export const STORIES = {
   lateRequests,
   leaderBeginsAgain,
   movedOntoAbsent,
+  movedWal,
   movedWhileRestored,
   officeLost,
   otherClients,
@@ -159,6 +164,7 @@ export const STORIES = {
   staleMetadata,
   staleTiering,
   stalledAdministration,
+  stalledDataVolume,
   startWithoutSpace,
   supersededRows,
   swallowedUploads,
@@ -170,6 +176,7 @@ export const STORIES = {
   uninformedCoordinator,
   uncommittedMove,
   wrongClocks,
+  wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 
 export type StoryName = keyof typeof STORIES;
