@@ -99,14 +99,15 @@ export class BrokerProcess {
     }
   }
 
-  spawn(): void {
+  /** `isClusterNew` means that no broker has data, so the voters need not listen for an earlier cluster. */
+  spawn({ isClusterNew }: { isClusterNew: boolean }): void {
     const [pidFile, logFile] = [this.#files.pidFile(this.id), this.#files.logFile(this.id)];
     this.#logOffset = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
     const child = spawnDetached([COMMAND, this.#files.propertiesFile(this.id)], {
       pidFile,
       logFile,
       cwd: this.#files.brokerDirectory(this.id),
-      env: { NODE_ENV: 'production', ...ALLOCATOR_ENVIRONMENT, ...process.env },
+      env: { NODE_ENV: 'production', ...ALLOCATOR_ENVIRONMENT, ...process.env, FLOTILLA_NEW_CLUSTER: isClusterNew ? '1' : '' },
     });
     child.on('error', (error) => {
       this.#exit = error.message;

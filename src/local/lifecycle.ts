@@ -53,7 +53,7 @@ export async function start(options: {
   if (missing.length > 0 || request.mayShrink) files.write();
   for (const id of retired) print(`Broker ${id} has left the cluster; ${files.brokerDirectory(id)} can be deleted`);
   try {
-    await startBrokers(missing);
+    await startBrokers(missing, files);
     await waitUntilReady(all, 'in the cluster');
   } catch (error) {
     // Do not leave half a cluster running after a failure. A merely slow one stays up for inspection.
@@ -113,7 +113,7 @@ export async function restart(id: number): Promise<void> {
     await stopBrokers([broker]);
   }
   await broker.checkFree();
-  await startBrokers([broker]);
+  await startBrokers([broker], files);
   progress(`Waiting for broker ${id} ...`);
   if (!(await broker.waitFor(() => broker.acceptsConnections(), READY_TIMEOUT_MS))) {
     throw new ClusterError(
@@ -228,8 +228,9 @@ export async function wipe(): Promise<void> {
   print(`Deleted the cluster in ${files.directory}`);
 }
 
-async function startBrokers(all: readonly BrokerProcess[]): Promise<void> {
-  for (const broker of all) broker.spawn();
+async function startBrokers(all: readonly BrokerProcess[], files: ClusterFiles): Promise<void> {
+  const isClusterNew = !files.storedIds.some((id) => existsSync(files.dataDirectory(id)));
+  for (const broker of all) broker.spawn({ isClusterNew });
   // A spawn failure is reported in the next turn of the event loop.
   await new Promise((resolve) => setImmediate(resolve));
   for (const broker of all) broker.checkAlive();

@@ -12,16 +12,20 @@ import { PeerEndpoint } from './peer-endpoint.ts';
 import { PeerNames } from './peer-names.ts';
 import type { PeerSecurity } from './peer-security.ts';
 
+interface PeerNetworkOptions extends Pick<FormationNetwork, 'isPrivate'> {
+  readonly certificate: ListenerCertificate | undefined;
+}
+
 export class GrpcPeerNetwork implements PeerNetwork {
   readonly formation: FormationNetwork;
   readonly certificate: ListenerCertificate | undefined;
   readonly #endpoint: PeerEndpoint;
   #transport: Transport | undefined;
 
-  constructor(security: PeerSecurity, timers: Timers, log: Log, certificate?: ListenerCertificate) {
+  constructor(security: PeerSecurity, timers: Timers, log: Log, { certificate, isPrivate = false }: PeerNetworkOptions) {
     this.certificate = certificate;
     this.#endpoint = new PeerEndpoint(security, timers, new PeerNames(timers, log));
-    this.formation = formationNetwork(this.#endpoint);
+    this.formation = { ...formationNetwork(this.#endpoint), isPrivate };
   }
 
   answer(own: BrokerId, formation: ClusterFormation, onHello: (presence: Presence) => void): void {

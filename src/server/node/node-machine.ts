@@ -28,7 +28,10 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
   const disk = await NodeDisk.open(data);
   const walDirectory = wal && { disk: await NodeDisk.open(wal.path), isInDataDirectory: wal.isInDataDirectory };
   const { security, files } = await openPeerSecurity(config, log, { clock: nodeClock, timers });
-  const peers = new GrpcPeerNetwork(security, timers, log, files);
+  const peers = new GrpcPeerNetwork(security, timers, log, {
+    certificate: files,
+    isPrivate: process.env.FLOTILLA_NEW_CLUSTER === '1',
+  });
   const network = new NodeNetwork(log);
   const http = new NodeHttpServer(descriptors?.httpConnections, log);
   return {
