@@ -136,7 +136,7 @@ test('logrotate moves the audit log away, and the broker begins a new one', asyn
   await broker.serves();
   writeFileSync(log, 'an old line\n');
   const rules = readFileSync(join(DEPLOY, 'logrotate.conf'), 'utf8')
-    .replaceAll('/var/log/flotilla/audit.log', log)
+    .replaceAll('/var/log/flotilla', folder)
     // There is no such user here, and no systemd that knows the unit.
     .replace(/^ *su .*\n/m, '')
     .replace('systemctl reload flotilla', `kill -HUP ${broker.pid}`);
