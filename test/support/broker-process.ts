@@ -11,8 +11,9 @@ export class BrokerProcess {
   exitCode: number | null | undefined;
   readonly #child: ChildProcess;
 
-  constructor(propertiesFile: string, environment: NodeJS.ProcessEnv = {}) {
-    this.#child = spawn(process.execPath, ['--import', 'tsx', MAIN, propertiesFile], {
+  /** `program` has the arguments of Node before the file. */
+  constructor(propertiesFile: string, environment: NodeJS.ProcessEnv = {}, program = ['--import', 'tsx', MAIN]) {
+    this.#child = spawn(process.execPath, [...program, propertiesFile], {
       env: { ...process.env, UV_THREADPOOL_SIZE: '4', ...environment },
     });
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
@@ -31,10 +32,11 @@ export class BrokerProcess {
     file: string,
     properties: Readonly<Record<string, string | number>>,
     environment: NodeJS.ProcessEnv = {},
+    program?: string[],
   ): BrokerProcess {
     const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`);
     writeFileSync(file, lines.join(''));
-    return new BrokerProcess(file, environment);
+    return new BrokerProcess(file, environment, program);
   }
 
   get pid(): number {
