@@ -7,7 +7,8 @@ import { checkHistory, type Verdict } from './checker/check-history.ts';
 import { finalRecords } from './checker/check-tables.ts';
 import { compareReplicas, type ReplicaComparison } from './checker/compare-replicas.ts';
 import { ClientNetwork, pause } from './clients/network.ts';
-import { ChaosCluster } from './cluster/chaos-cluster.ts';
+import { ChaosCluster, type ChaosClusterOptions } from './cluster/chaos-cluster.ts';
+import { HostCluster } from './cluster/host-cluster.ts';
 import { Mark, type Polled, pairOperations } from './history/history.ts';
 import { Recorder } from './history/recorder.ts';
 import { BUCKET, type BucketServer, bucketServer } from './lake/bucket-server.ts';
@@ -95,7 +96,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
           capabilities: options.capabilities,
         });
   const tier = scenario.isTiered === true ? await openTier(options) : undefined;
-  const cluster = await ChaosCluster.create({
+  const cluster = await createCluster(scenario, {
     directory: options.workDirectory,
     chaosDirectory: options.chaosDirectory,
     port: options.port,
@@ -283,6 +284,10 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   };
   writeReport(options, result, measurement, { brokers: cluster.ids, healedAtSeconds, stalls });
   return result;
+}
+
+async function createCluster({ brokersPerHost }: Scenario, options: ChaosClusterOptions): Promise<ChaosCluster> {
+  return brokersPerHost === undefined ? ChaosCluster.create(options) : new HostCluster(options, brokersPerHost);
 }
 
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' } as const;

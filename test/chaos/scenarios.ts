@@ -14,6 +14,7 @@ import {
 import { fillDisk, fillOneVolume, fullDisk } from './nemesis/full-disk.ts';
 import { loseResponses, moveLeaders, restartGateway } from './nemesis/gateway-faults.ts';
 import { growAndShrink } from './nemesis/grow-and-shrink.ts';
+import { killHosts } from './nemesis/host-faults.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
 import { sendLargeRequests } from './nemesis/large-requests.ts';
 import { squeezeMemory } from './nemesis/memory-faults.ts';
@@ -50,6 +51,8 @@ export interface Scenario {
   readonly proves: string;
   readonly act: (context: NemesisContext) => Promise<void>;
   readonly nodes?: number;
+  /** Runs the brokers under supervisors, without the shim or proxies. */
+  readonly brokersPerHost?: number;
   /** Runs brokers under the shim. */
   readonly shim?: true;
   readonly journal?: true;
@@ -174,6 +177,13 @@ export const SCENARIOS: readonly Scenario[] = [
     ...smallFiles,
   },
   { name: 'kill-all', proves: 'kill -9 of all brokers at once, restarted in any order', act: killAll },
+  {
+    name: 'kill-host',
+    proves: 'kill -9 of a whole host, of its supervisor or of one of its brokers: every partition stays writable',
+    act: killHosts,
+    nodes: 6,
+    brokersPerHost: 2,
+  },
   { name: 'no-quorum', proves: 'Without a majority nothing is acknowledged', act: loseQuorum },
   {
     name: 'pause',

@@ -15,8 +15,8 @@ import { losePower, type PowerLossReport } from '../faults/power-loss.ts';
 import { ShimControl } from '../faults/shim-control.ts';
 
 const COMMAND_TIMEOUT_MS = 180_000;
-const RAFT_PORT_OFFSET = 100;
-const HTTP_PORT_OFFSET = 200;
+export const RAFT_PORT_OFFSET = 100;
+export const HTTP_PORT_OFFSET = 200;
 const END_TIMEOUT_MS = 5_000;
 /** How long a process that must refuse to start may take on a busy machine. */
 const REFUSAL_TIMEOUT_MS = 30_000;
@@ -77,7 +77,7 @@ export class ChaosCluster {
   /** Each broker's count of shim-injected crashes at its last start. */
   readonly #deathsAtStart = new Map<number, number>();
 
-  private constructor(options: ChaosClusterOptions) {
+  protected constructor(options: ChaosClusterOptions) {
     this.options = options;
   }
 

@@ -86,6 +86,10 @@ export class NemesisContext {
     this.#deadlineMs = performance.now() + durationMs;
   }
 
+  get network(): ClientNetwork {
+    return this.#network;
+  }
+
   get kafkajs(): KafkajsLoad {
     if (this.#options.kafkajs === undefined) throw new Error('This run has no kafkajs producers');
     return this.#options.kafkajs;
