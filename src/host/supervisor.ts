@@ -143,8 +143,10 @@ export class Supervisor {
       }
     } else if (ending === EXIT.refused) {
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
-      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}`);
-      if (slot.index === 0) this.#warnOfNestedFolders();
+      log.error(
+        fields,
+        `Broker ${id} cannot run as configured, for the reason above${next}. ${this.#whatToEmpty(slot)}`,
+      );
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](
@@ -157,14 +159,12 @@ export class Supervisor {
     this.#exitIfEmpty();
   }
 
-  /** The remedy for a refused directory is often to empty it. */
-  #warnOfNestedFolders(): void {
-    const { ids, log } = this.#options;
-    const folders = ids.slice(1).map(hostedFolder).join(', ');
-    log.warn(
-      {},
-      `If you empty the directories of broker ${ids[0]}, keep those of the other brokers in them: ${folders}`,
-    );
+  /** The remedy for a refusal is often to empty log.dirs, which in the file names the directory of all brokers. */
+  #whatToEmpty({ index, id }: Slot): string {
+    const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
+    const rule =
+      index === 0 ? `keep those of the other brokers: ${others}` : `empty only the folders ${hostedFolder(id)}`;
+    return `If you empty its directories, ${rule}`;
   }
 
   #isEmpty(): boolean {
