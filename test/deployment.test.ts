@@ -25,6 +25,16 @@ test('the example is valid once its Raft port is protected, also with its commen
   ]);
 });
 
+test('the Kubernetes pods have wal.dir only on request, on a volume that they claim', () => {
+  const pod = { POD_INDEX: '0', POD_NAME: 'flotilla-0', POD_NAMESPACE: 'default' };
+  expect(parse(kubernetesProperties(), pod).config['wal.dir']).toBeUndefined();
+  const walDir = parse(kubernetesProperties().replaceAll('#wal# ', ''), pod).config['wal.dir'];
+  const manifest = readFileSync(new URL('../deploy/kubernetes.yaml', import.meta.url), 'utf8');
+  const [, volume, path] = /#wal# - \{ name: (\w+), mountPath: (\S+) \}/.exec(manifest)!;
+  expect(walDir).toBe(`${path}/wal`);
+  expect(manifest).toContain(`#wal# - metadata: { name: ${volume} }`);
+});
+
 test('the Kubernetes pods form one cluster under their DNS names', () => {
   const voters = ['0', '1', '2'].map((index) => {
     const { config, warnings } = parse(kubernetesProperties(), {

@@ -138,7 +138,9 @@ export class WalVolume {
       if (name.endsWith(SEGMENT_SUFFIX) || name.endsWith(UNFINISHED_SUFFIX))
         roomBytes += (await disk.sizeOf(name)) ?? 0;
     }
-    const neededBytes = Math.max(walBytes, SEGMENTS_MIN * this.#segmentBytes) + SPARE_SEGMENTS * this.#segmentBytes;
+    // One more segment covers the margin above which a volume that was full has space again.
+    const spareBytes = (SPARE_SEGMENTS + 1) * this.#segmentBytes;
+    const neededBytes = Math.max(walBytes, SEGMENTS_MIN * this.#segmentBytes) + spareBytes;
     if (roomBytes >= neededBytes) return;
     throw new WalRoomError(
       `The volume of wal.dir has ${sizeText(roomBytes)} free, but the WAL needs at least ${sizeText(neededBytes)}. Free space there, or use a volume of twice wal.max.bytes or more`,

@@ -158,7 +158,7 @@ export async function fullVolume(seed: number): Promise<void> {
   const stage = new Stage(seed, { 'wal.dir': 'wal', 'disk.free.min.bytes': `${4_096 * KIB}` });
   const { cluster, victim } = stage;
   const { random, nodes } = cluster;
-  for (const node of nodes) node.walDisk!.capacityBytes = random.pick([800, 1_100, 1_600]) * KIB;
+  for (const node of nodes) node.walDisk!.capacityBytes = random.pick([900, 1_100, 1_600]) * KIB;
   await stage.begin();
   await stage.append(60, 20 * KIB);
   await cluster.until(() => nodes.every(({ driver }) => !driver!.diskFull), STEP_MS, 'A small WAL volume is full');
@@ -168,6 +168,7 @@ export async function fullVolume(seed: number): Promise<void> {
   const { segments, bytesLimit } = victim.driver!.storage.stats;
   const hasAllItNeeds = full === victim.walDisk && segments >= bytesLimit / SEGMENT_BYTES + 2;
   await cluster.moveLeader(TOPIC, victim);
+  const { capacityBytes } = full;
   for (let starts = 0; starts < 3; starts++) {
     full.capacityBytes = full.usedBytes;
     const isNoticed = (): boolean => victim.driver!.diskFull && cluster.leaderOf(TOPIC) !== victim;
@@ -179,7 +180,8 @@ export async function fullVolume(seed: number): Promise<void> {
     victim.start();
     await cluster.until(() => victim.state === 'running', STEP_MS, 'A broker does not start on a full volume');
   }
-  full.capacityBytes = ROOMY_BYTES;
+  full.capacityBytes = capacityBytes;
+  await cluster.until(() => !victim.driver!.diskFull, STEP_MS, 'A volume that has its space back stays full');
   await stage.expectRecords();
 }
 
@@ -190,7 +192,7 @@ export async function stalledDataVolume(seed: number): Promise<void> {
   await stage.begin();
   await cluster.moveLeader(TOPIC, victim);
   victim.spared = 'wal';
-  victim.stalledUntilMs = cluster.time.now + 3 * STEP_MS;
+  victim.stalledUntilMs = cluster.time.now + 1.5 * STEP_MS;
   await stage.append(80, 20 * KIB, 2 * STEP_MS);
   if (cluster.leaderOf(TOPIC) === victim) throw new Violation('A broker with a stalled data volume leads');
   await cluster.time.runFor(Math.max(0, victim.stalledUntilMs - cluster.time.now));
