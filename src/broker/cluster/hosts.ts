@@ -9,6 +9,12 @@ export interface HostedBroker {
   readonly brokerHost?: string | null | undefined;
 }
 
+/** Some brokers of one host. */
+export interface HostBrokers {
+  readonly name: string;
+  readonly brokers: readonly BrokerId[];
+}
+
 export class Hosts {
   readonly #names = new Map<BrokerId, string>();
   /** Each sorted by id. */
@@ -65,8 +71,14 @@ export class Hosts {
     return this.onePerHost(brokers).length;
   }
 
+  /** This broker's host, if it has several brokers and `holds` is true of them all. */
+  wholeHostOf(broker: BrokerId, holds: (broker: BrokerId) => boolean): HostBrokers | undefined {
+    const brokers = this.lanesOf(broker);
+    return brokers.every(holds) ? this.sharedBy(brokers) : undefined;
+  }
+
   /** A host that has more than one of these brokers. */
-  sharedBy(brokers: readonly BrokerId[]): { readonly name: string; readonly brokers: readonly BrokerId[] } | undefined {
+  sharedBy(brokers: readonly BrokerId[]): HostBrokers | undefined {
     for (const id of brokers) {
       const name = this.#names.get(id);
       if (name === undefined) continue;

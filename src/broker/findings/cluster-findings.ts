@@ -51,22 +51,21 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
   const hosts = hostsOf(cluster.image);
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;
-    const siblings = hosts.lanesOf(brokerId);
-    const isWholeHost = siblings.length > 1 && siblings.every((id) => !live.has(id));
-    const absent = isWholeHost ? siblings : [brokerId];
+    const wholeHost = hosts.wholeHostOf(brokerId, (id) => !live.has(id));
+    const absent = wholeHost?.brokers ?? [brokerId];
     if (absent[0] !== brokerId) continue;
     const held = new Set(absent.flatMap((id) => partitionsOn(cluster.image, id))).size;
     yield {
       code: 'broker-away',
       broker: brokerId,
       severity: held > 0 ? 'warning' : 'notice',
-      problem: isWholeHost
-        ? `Host ${hosts.nameOf(brokerId)} is offline, with brokers ${absent.join(', ')}`
+      problem: wholeHost
+        ? `Host ${wholeHost.name} is offline, with brokers ${absent.join(', ')}`
         : `Broker ${brokerId} (${host}:${port}) is offline`,
       cause: 'It is not running, or the other brokers cannot reach its Raft port',
       consequence:
         held > 0
-          ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare ${isWholeHost ? 'hosts' : 'brokers'}, if any, take over these replicas after auto.replace.after.ms`
+          ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare ${wholeHost ? 'hosts' : 'brokers'}, if any, take over these replicas after auto.replace.after.ms`
           : 'None, because it has no replicas',
       ...absenceRemedy({ cluster, raft }, absent),
     };
@@ -77,7 +76,11 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
 function absenceRemedy({ cluster, raft }: Sources, absent: readonly BrokerId[]): Advice {
   const { image, controllerId } = cluster;
   const broker = absent[0]!;
-  const replace = `start a broker with node.id=${broker} and an empty directory, and its data is re-replicated`;
+  const empty =
+    absent.length === 1
+      ? `a broker with node.id=${broker} and an empty directory`
+      : 'its brokers with the same ids and empty directories';
+  const replace = `start ${empty}, and its data is re-replicated`;
   const words = absent.length === 1 ? [broker] : ['--host', hostsOf(image).nameOf(broker)!];
   const decommission = mayLeave({ cluster, raft }, absent) ? flotillaCommand('decommission', ...words) : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
@@ -195,6 +198,13 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
           .filter((brokerId) => !group.inSyncBrokers.includes(brokerId)),
       ),
     );
+    const live = cluster.liveBrokers();
+    const [first] = brokers;
+    const host =
+      first === undefined ? undefined : hostsOf(cluster.image).wholeHostOf(first, (id) => !live.includes(id));
+    if (host !== undefined && [...brokers].every((id) => host.brokers.includes(id))) {
+      return `Their replicas on host ${host.name} are offline`;
+    }
     return `Their replicas on broker${brokers.size === 1 ? '' : 's'} ${[...brokers].sort((a, b) => a - b).join(', ')} are offline or lagging`;
   };
   const names = (logs: readonly PartitionLog[]): string[] => logs.map(nameOf).sort();

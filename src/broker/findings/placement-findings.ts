@@ -84,23 +84,26 @@ function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
   };
 }
 
+/** A host whose brokers are all drained is one finding, about its first broker. */
 function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<Finding> {
   const hosts = hostsOf(image);
+  const host = hosts.wholeHostOf(id, (each) => image.drained.has(each));
+  const drained = host?.brokers ?? [id];
+  if (drained[0] !== id) return;
   const others = hosts.count([...image.brokers.keys()].filter((each) => !image.drained.has(each)));
-  const names = partitionsOn(image, id, ({ replicas }) => replicas.length > others);
-  const host = hosts.nameOf(id);
-  const isWholeHost = host !== undefined && hosts.lanesOf(id).every((each) => image.drained.has(each));
+  const names = drained.flatMap((each) => partitionsOn(image, each, ({ replicas }) => replicas.length > others));
   if (names.length === 0) return;
+  const subject = host === undefined ? `Broker ${id}` : `Host ${host.name}`;
   yield {
     code: 'drain-stuck',
     broker: id,
     severity: 'warning',
-    ...aboutPartitions(`Broker ${id} is being drained, but still has ${counted(names.length, 'partition')}`, names),
+    ...aboutPartitions(`${subject} is being drained, but still has ${counted(names.length, 'partition')}`, names),
     cause: `They have more replicas than the ${counted(others, hosts.areShared ? 'host' : 'broker')} left`,
     consequence: 'The drain never finishes',
     ...advise(
       hosts.areShared ? 'Start a broker on one more host, or' : 'Start one more broker, or',
-      flotillaCommand('undrain', ...(isWholeHost ? ['--host', host] : [id])),
+      flotillaCommand('undrain', ...(host === undefined ? [id] : ['--host', host.name])),
     ),
   };
 }

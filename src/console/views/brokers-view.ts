@@ -61,9 +61,8 @@ export function brokerRows({ look, history, storage }: ClusterSnapshot) {
       startedAtMs: status?.load?.startedAtMs,
       copies: held.length,
       leads: held.filter(({ leader }) => leader === id).length,
-      leavesTooFew:
-        (up.has(id) ? hostCount([...up].filter((other) => other !== id)) : hostCount([...up]) - 1) <
-        quorumOf(hostCount(look.brokers.map((each) => each.id))),
+      /** Any broker may hold the one metadata vote of its host. */
+      leavesTooFew: hostCount([...up]) - 1 < quorumOf(hostCount(look.brokers.map((each) => each.id))),
       /** Partitions that would reject writes without this broker. */
       dependent: held.filter(
         (each) => each.inSync.filter((other) => other !== id && up.has(other)).length < needed(each),

@@ -6,7 +6,7 @@ import type { Column } from '../parts/table.tsx';
 export const BROKER_COLUMNS = {
   broker: {
     title: 'Broker',
-    width: 64,
+    width: 72,
     cell: ({ id, state }) => <Pennant id={id} state={state === 'up' ? undefined : 'dim'} />,
   },
   leads: { title: 'Leads', class: 'r', width: 56, cell: ({ leads }) => whole(leads) },

@@ -20,7 +20,7 @@ type Chosen = NonNullable<DataOf<'brokers'>['chosen']>;
 export function Brokers({ data }: PageProps<'brokers'>) {
   const { brokers, chosen, draining, atMs } = data;
   const up = brokers.filter(({ state }) => state === 'up');
-  const needed = up.filter(({ dependent, leavesTooFew }) => dependent > 0 || leavesTooFew).map(({ id }) => id);
+  const needed = up.filter(({ dependent, leavesTooFew }) => dependent > 0 || leavesTooFew);
   const versions = [...new Set(up.flatMap(({ version }) => version ?? []))].sort((a, b) =>
     b.localeCompare(a, 'en', { numeric: true }),
   );
@@ -67,9 +67,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
         facts={[
           `${up.length} of ${brokers.length} up`,
           hosts.size > 0 && counted(hosts.size, 'host'),
-          needed.length > 0
-            ? `${needed.length === 1 ? 'broker' : 'brokers'} ${listed(needed, 5)} must keep running`
-            : 'any one may fail without an outage',
+          needed.length > 0 ? `${named(needed)} must keep running` : 'any one may fail without an outage',
           tellsLoad && `version ${versions.join(' and ')}`,
         ]}
       />
@@ -107,6 +105,13 @@ export function Brokers({ data }: PageProps<'brokers'>) {
       </div>
     </>
   );
+}
+
+/** Names their hosts, if they all have one. */
+function named(brokers: readonly BrokerRow[]): string {
+  const unit = brokers.every(({ host }) => host !== undefined) ? 'host' : 'broker';
+  const names = [...new Set(brokers.map(({ id, host }) => (unit === 'host' ? host! : id)))];
+  return `${unit}${names.length === 1 ? '' : 's'} ${listed(names, 5)}`;
 }
 
 function Disk({ id, disk, used, largest }: Chosen) {
