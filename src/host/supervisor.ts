@@ -24,6 +24,9 @@ export interface BrokerProcess {
 /** The exit code, the name of the fatal signal, or why there was no process. */
 export type Ending = number | string;
 
+/** A broker that is still loading dies of the signal. */
+const GRACEFUL_ENDINGS: readonly Ending[] = [EXIT.stopped, 'SIGTERM', 'SIGINT', 'SIGQUIT'];
+
 export interface ProcessEvents {
   /** The broker has locked its directories, and handles SIGHUP. */
   locked(): void;
@@ -136,8 +139,7 @@ export class Supervisor {
     const how = typeof ending === 'number' ? `exited with code ${ending}` : `ended (${ending})`;
     slot.process = undefined;
     if (this.#phase === 'stopping') {
-      // A broker that is still loading dies of the signal.
-      if (![EXIT.stopped, 'SIGTERM', 'SIGINT', 'SIGQUIT'].includes(ending)) {
+      if (!GRACEFUL_ENDINGS.includes(ending)) {
         this.#hasFailedToStop = true;
         log.error(fields, `Broker ${id} ${how} instead of stopping gracefully`);
       }
