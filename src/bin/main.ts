@@ -2,7 +2,8 @@
  * The broker's process: reads the properties, locks the directories, runs one broker and sets the exit code.
  * With brokers.per.host, it supervises one such process for each broker instead.
  *
- * The code is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line says why.
+ * The exit code is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line
+ * says why.
  */
 
 import { readFileSync } from 'node:fs';
