@@ -1,8 +1,8 @@
 /**
  * Runs the brokers of a host as processes, and restarts those that exit.
  *
- * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the others,
- * its refusal stands for all: a wrong file or a second start then leaves no trace.
+ * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the
+ * others, its refusal stands for all: a wrong file or a second start then leaves no trace.
  */
 import { hostedFolder } from '../broker/config/host-layout.ts';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';

@@ -7,8 +7,8 @@ import { dataDirectory } from '../../node/disk/data-directory.ts';
 import { META_FILE } from '../../raft/identity/store.ts';
 
 /**
- * Throws if log.dirs has the folder of a broker that brokers.per.host no longer includes. Its replicas would silently go
- * offline. The folder cannot tell whether it has any, because votes and the newest records are only in the WAL.
+ * Throws if log.dirs has the folder of a broker that brokers.per.host no longer includes. Its replicas would silently
+ * go offline. The folder cannot tell whether it has any, because votes and the newest records are only in the WAL.
  */
 export function refuseFormerBrokers(first: Pick<BrokerConfig, 'node.id' | 'brokers.per.host' | 'log.dirs'>): void {
   const { 'node.id': nodeId, 'brokers.per.host': count } = first;

@@ -1,6 +1,6 @@
 /**
- * A cluster whose brokers run under supervisors (brokers.per.host), one for each host. A host has the number of its first
- * broker. Its processes are one process group, and its output is split into a log for each broker.
+ * A cluster whose brokers run under supervisors (brokers.per.host), one for each host. A host has the number of its
+ * first broker. Its processes are one process group, and its output is split into a log for each broker.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

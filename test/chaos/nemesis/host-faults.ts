@@ -7,9 +7,9 @@ import type { NemesisContext } from './nemesis.ts';
 const METADATA_VERSION = 8;
 const FAILOVER_TIMEOUT_MS = 15_000;
 const REPLICATED_TIMEOUT_MS = 60_000;
-const TARGETS = ['host', 'supervisor', 'broker', 'host'] as const;
+const TARGETS = ['host', 'broker', 'supervisor', 'host'] as const;
 
-/** Kills in turn all processes of a host, only a supervisor, and only a broker, which its supervisor must restart. */
+/** Kills in turn all processes of a host, only a broker, which its supervisor must restart, and only a supervisor. */
 export async function killHosts(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   if (!(cluster instanceof HostCluster)) throw new Error('This scenario needs brokersPerHost');
