@@ -51,9 +51,9 @@ export class NodeDisk implements Disk {
     return new NodeDisk(directory);
   }
 
-  /** For reading a directory that may not exist. */
-  static at(directory: string): NodeDisk {
-    return new NodeDisk(directory);
+  /** For reading a directory that may not exist. Like {@link open}, it rejects a path that is a file. */
+  static async at(directory: string): Promise<NodeDisk> {
+    return fs.existsSync(directory) ? NodeDisk.open(directory) : new NodeDisk(directory);
   }
 
   async openFile(path: string, options: OpenOptions = {}): Promise<DiskFile> {

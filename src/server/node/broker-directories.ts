@@ -1,5 +1,4 @@
 /** A broker's data directory and, with `wal.dir`, its WAL directory. */
-import { existsSync } from 'node:fs';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { type DirectoryProperty, dataDirectory, explainDirectoryError } from '../../node/disk/data-directory.ts';
 import { DirectoryLock } from '../../node/disk/directory-lock.ts';
@@ -67,7 +66,7 @@ function isAboutWal(error: unknown): boolean {
 /** A missing directory reads as empty. */
 async function existingDisk(path: string, property: DirectoryProperty): Promise<NodeDisk> {
   try {
-    const disk = existsSync(path) ? await NodeDisk.open(path) : NodeDisk.at(path);
+    const disk = await NodeDisk.at(path);
     await disk.list('.');
     return disk;
   } catch (error) {
