@@ -21,7 +21,7 @@ export async function hostLost(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'auto.replace.after.ms': `${REPLACE_AFTER_MS}` });
   const { nodes, random, client, hosts } = cluster;
   for (const [at, host] of [...'abcabcdd'].entries()) hosts.set(at + 1, host);
-  const watch = new HostWatch(cluster);
+  watchHosts(cluster);
   const on = (host: string): SimulatedNode[] => nodes.filter(({ brokerId }) => hosts.get(brokerId) === host);
   await cluster.form();
   const topic = await MovingTopic.create(
@@ -64,7 +64,6 @@ export async function hostLost(seed: number): Promise<void> {
   await askUntil(cluster, { command: 'drain-host', host: 'd' }, isEmpty('d'));
   for (const node of [...on('d'), ...on(random.pick([...'abc']))]) node.crash(random, true);
   await topic.expectWhole();
-  watch.expectNothing();
 }
 
 /** A broker returns with the host of another one. The cluster moves a replica and a vote to a fourth host. */
@@ -117,38 +116,28 @@ async function create(
 }
 
 /** Checks every applied metadata state, and the voters of all groups whenever a message is sent. */
-class HostWatch {
-  readonly #hosts: ReadonlyMap<number, string>;
-  #violation: string | undefined;
-
-  constructor(cluster: StoryCluster) {
-    const { network, nodes, hosts } = cluster;
-    this.#hosts = hosts;
-    cluster.onReplica = (_node, _group, stateMachine) => {
-      if (!(stateMachine instanceof MetadataStateMachine)) return;
-      stateMachine.onImageChanged(({ topics }) => {
-        for (const { name, partitions } of topics.values()) {
-          for (const { partition, replicas } of partitions) this.#check(`Partition ${name}-${partition}`, replicas);
-        }
-      });
-    };
-    const { onSend } = network;
-    network.onSend = (from, ...rest) => {
-      onSend?.(from, ...rest);
-      for (const { groupId, membership, role } of nodes[from - 1]?.driver?.all() ?? []) {
-        if (role !== 'leader') continue;
-        // Each half of a joint configuration is a quorum of its own.
-        for (const voters of [membership.voters, membership.votersOutgoing]) this.#check(`Group ${groupId}`, voters);
+function watchHosts(cluster: StoryCluster): void {
+  const { network, nodes, hosts } = cluster;
+  const check = (subject: string, members: readonly { readonly brokerId: number }[]): void => {
+    const ids = members.map(({ brokerId }) => brokerId);
+    if (new Set(ids.map((id) => hosts.get(id))).size === ids.length) return;
+    cluster.fail(new Violation(`${subject} has two members on one host: brokers ${ids}`));
+  };
+  cluster.onReplica = (_node, _group, stateMachine) => {
+    if (!(stateMachine instanceof MetadataStateMachine)) return;
+    stateMachine.onImageChanged(({ topics }) => {
+      for (const { name, partitions } of topics.values()) {
+        for (const { partition, replicas } of partitions) check(`Partition ${name}-${partition}`, replicas);
       }
-    };
-  }
-
-  expectNothing(): void {
-    if (this.#violation !== undefined) throw new Violation(this.#violation);
-  }
-
-  #check(subject: string, members: readonly { readonly brokerId: number }[]): void {
-    if (new Set(members.map(({ brokerId }) => this.#hosts.get(brokerId))).size === members.length) return;
-    this.#violation ??= `${subject} has two members on one host: brokers ${members.map(({ brokerId }) => brokerId)}`;
-  }
+    });
+  };
+  const { onSend } = network;
+  network.onSend = (from, ...rest) => {
+    onSend?.(from, ...rest);
+    for (const { groupId, membership, role } of nodes[from - 1]?.driver?.all() ?? []) {
+      if (role !== 'leader') continue;
+      // Each half of a joint configuration is a quorum of its own.
+      for (const voters of [membership.voters, membership.votersOutgoing]) check(`Group ${groupId}`, voters);
+    }
+  };
 }

@@ -95,9 +95,7 @@ export class StoryCluster {
     this.network = new SimulatedNetwork(time, random.fork(), { messageBytesMax: SMALL_MESSAGE_BYTES_MAX });
     const clients = new SimulatedClientNetwork(time, random.fork(), (source) => 0.2 + source.next() * 0.6);
     this.clients = clients;
-    const fail = (error: unknown): void => {
-      this.#failure ??= { error };
-    };
+    const fail = (error: unknown): void => this.fail(error);
     this.oracle = new ClusterOracle({
       fail,
       durableOf: (id) => this.nodes[id - 1]?.durableWal,
@@ -163,6 +161,11 @@ export class StoryCluster {
       tempo: new Tempo(),
       broken: fail,
     });
+  }
+
+  /** Ends the story with this error, from inside an event. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
   }
 
   /** Starts the brokers and waits until all are registered. */
