@@ -1,8 +1,8 @@
 /**
  * Runs the brokers of a host as processes, and restarts those that exit.
  *
- * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the others,
- * its refusal stands for all: a wrong file or a second start then leaves no trace.
+ * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the
+ * others, its refusal stands for all: a wrong file or a second start then leaves no trace.
  */
 import { hostedFolder } from '../broker/config/host-layout.ts';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
@@ -23,6 +23,9 @@ export interface BrokerProcess {
 
 /** The exit code, the name of the fatal signal, or why there was no process. */
 export type Ending = number | string;
+
+/** A broker that is still loading dies of the signal. */
+const GRACEFUL_ENDINGS: readonly Ending[] = [EXIT.stopped, 'SIGTERM', 'SIGINT', 'SIGQUIT'];
 
 export interface ProcessEvents {
   /** The broker has locked its directories, and handles SIGHUP. */
@@ -136,15 +139,16 @@ export class Supervisor {
     const how = typeof ending === 'number' ? `exited with code ${ending}` : `ended (${ending})`;
     slot.process = undefined;
     if (this.#phase === 'stopping') {
-      // A broker that is still loading dies of the signal.
-      if (![EXIT.stopped, 'SIGTERM', 'SIGINT', 'SIGQUIT'].includes(ending)) {
+      if (!GRACEFUL_ENDINGS.includes(ending)) {
         this.#hasFailedToStop = true;
         log.error(fields, `Broker ${id} ${how} instead of stopping gracefully`);
       }
     } else if (ending === EXIT.refused) {
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
-      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}`);
-      if (slot.index === 0) this.#warnOfNestedFolders();
+      log.error(
+        fields,
+        `Broker ${id} cannot run as configured, for the reason above${next}. ${this.#whatToEmpty(slot)}`,
+      );
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](
@@ -157,14 +161,12 @@ export class Supervisor {
     this.#exitIfEmpty();
   }
 
-  /** The remedy for a refused directory is often to empty it. */
-  #warnOfNestedFolders(): void {
-    const { ids, log } = this.#options;
-    const folders = ids.slice(1).map(hostedFolder).join(', ');
-    log.warn(
-      {},
-      `If you empty the directories of broker ${ids[0]}, keep those of the other brokers in them: ${folders}`,
-    );
+  /** The remedy for a refusal is often to empty log.dirs, which in the file names the directory of all brokers. */
+  #whatToEmpty({ index, id }: Slot): string {
+    const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
+    const rule =
+      index === 0 ? `keep those of the other brokers: ${others}` : `empty only the folders ${hostedFolder(id)}`;
+    return `If you empty its directories, ${rule}`;
   }
 
   #isEmpty(): boolean {
