@@ -1,6 +1,6 @@
 /**
  * `wal.dir` holds the WAL apart from its data directory, so either can be missing, foreign or old while the other is
- * right. Its `wal.properties` records how far the data directory had got, as `wal-position.properties` does for the WAL.
+ * right. Its `wal.properties` records the position of the data directory, and `wal-position.properties` the reverse.
  * Both are lower bounds, so a copy that travels back into `log.dirs` with the segments does no harm.
  */
 import type { Disk } from '../../std/disk.ts';

@@ -68,7 +68,7 @@ export class SimulatedNode {
   readonly brokerId: number;
   readonly port: number;
   disk: SimulatedDisk;
-  /** The volume of `wal.dir`. Setting or unsetting it is that change to the properties, and applies from the next start. */
+  /** The volume of `wal.dir`. Setting it also sets the property, from the next start. */
   walDisk: SimulatedDisk | undefined;
   /** What the next start gets in place of the node's volumes. It must refuse them. */
   wrongVolumes: Volumes | undefined;
