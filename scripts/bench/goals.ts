@@ -36,7 +36,13 @@ const LARGE = '64 KB batches, records/s';
 const GOALS: readonly Goal[] = [
   ...ratioGoals(['java-producer-12', 'produce-12'], LARGE, 'throughput', { atLeast: 1.2 }, DEFAULT_PEER),
   ...ratioGoals(['java-producer-100', 'produce-100'], LARGE, 'throughput', { atLeast: 1 }, DEFAULT_PEER),
-  ...ratioGoals(['java-producer-12', 'java-producer-100', 'produce-12', 'produce-100'], LARGE, 'throughput', { atLeast: 4 }, FSYNC_PEER),
+  ...ratioGoals(
+    ['java-producer-12', 'java-producer-100', 'produce-12', 'produce-100'],
+    LARGE,
+    'throughput',
+    { atLeast: 4 },
+    FSYNC_PEER,
+  ),
   { text: '64 KB batches, CPU s/GB, produce-12', cell: 'produce-12', figure: CPU, atMost: 9.5 },
   { text: '64 KB batches, CPU s/GB, produce-100', cell: 'produce-100', figure: CPU, atMost: 13 },
   ...ratioGoals(['keys-12', 'keys-100'], 'random keys, CPU s/GB', CPU, { atMost: 0.65 }, EARLIER),

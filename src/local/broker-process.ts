@@ -107,7 +107,12 @@ export class BrokerProcess {
       pidFile,
       logFile,
       cwd: this.#files.brokerDirectory(this.id),
-      env: { NODE_ENV: 'production', ...ALLOCATOR_ENVIRONMENT, ...process.env, FLOTILLA_NEW_CLUSTER: isClusterNew ? '1' : '' },
+      env: {
+        NODE_ENV: 'production',
+        ...ALLOCATOR_ENVIRONMENT,
+        ...process.env,
+        FLOTILLA_NEW_CLUSTER: isClusterNew ? '1' : '',
+      },
     });
     child.on('error', (error) => {
       this.#exit = error.message;

@@ -12,13 +12,11 @@ async function withoutGroups(old: number[] = []) {
     return (first!.metrics.heartbeatsSent - before) / 90;
   };
   const shareGroup = async () => {
-    const voters = brokers
-      .slice(0, 2)
-      .map((broker) => ({
-        replicaId: replicaId(broker.brokerId),
-        brokerId: broker.brokerId,
-        storeId: broker.storeIdText,
-      }));
+    const voters = brokers.slice(0, 2).map((broker) => ({
+      replicaId: replicaId(broker.brokerId),
+      brokerId: broker.brokerId,
+      storeId: broker.storeIdText,
+    }));
     const membership = { voters, votersOutgoing: [], learners: [] };
     for (const [at, driver] of [first!, second!].entries()) {
       driver.create({

@@ -45,7 +45,10 @@ async function consumeAll(context: Context, script: string, topic: string, recor
     ...['--timeout', '60000'],
   ]);
   const usage = usageBetween(before, context.takeSnapshot());
-  return [...parseConsumed(consumed), ...cpuPerGigabyte(context, usage, records * RECORD_BYTES).map(named('consuming'))];
+  return [
+    ...parseConsumed(consumed),
+    ...cpuPerGigabyte(context, usage, records * RECORD_BYTES).map(named('consuming')),
+  ];
 }
 
 /** `produced` covers whole report intervals after the warm-up. `total` counts all acknowledged records. */

@@ -1,10 +1,8 @@
 import { LEVEL } from '../../std/feature-level.ts';
+import { ID_STEP } from '../config/host-layout.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 
 export type KnownBroker = Pick<BrokerEndpoints, 'brokerId' | 'raftHost' | 'brokerHost'>;
-
-/** The distance between the ids that brokers.per.host gives to the brokers of one file. */
-const ID_STEP = 1000;
 
 /**
  * Why a new broker with broker.host must not register yet: the cluster could take it and another broker of its host for

@@ -22,7 +22,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #endpoint: PeerEndpoint;
   #transport: Transport | undefined;
 
-  constructor(security: PeerSecurity, timers: Timers, log: Log, { certificate, isPrivate = false }: PeerNetworkOptions) {
+  constructor(
+    security: PeerSecurity,
+    timers: Timers,
+    log: Log,
+    { certificate, isPrivate = false }: PeerNetworkOptions,
+  ) {
     this.certificate = certificate;
     this.#endpoint = new PeerEndpoint(security, timers, new PeerNames(timers, log));
     this.formation = { ...formationNetwork(this.#endpoint), isPrivate };
