@@ -85,11 +85,13 @@ export class BenchCluster {
 
   /** Milliseconds from `sinceMs` until every broker was ready. */
   async allReadyMs(sinceMs: number): Promise<number> {
-    return Math.max(...(await Promise.all(this.ids.map((id) => this.readyMs(id, sinceMs)))));
+    const lanes = Array.from({ length: this.#options.brokersPerHost ?? 1 }, (_, lane) => lane);
+    const ready = this.ids.flatMap((id) => lanes.map((lane) => this.readyMs(id, sinceMs, lane)));
+    return Math.max(...(await Promise.all(ready)));
   }
 
-  async readyMs(id: number, sinceMs: number): Promise<number> {
-    const url = `http://${HOST}:${this.#port(id) + 200}/readyz`;
+  async readyMs(id: number, sinceMs: number, lane = 0): Promise<number> {
+    const url = `http://${HOST}:${this.#port(id) + 200 + lane}/readyz`;
     const limitMs = performance.now() + READY_TIMEOUT_MS;
     for (;;) {
       const isReady = await fetch(url).then(
