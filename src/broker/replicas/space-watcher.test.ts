@@ -62,6 +62,12 @@ async function looks(freeBytes: number): Promise<void> {
   await time.runFor(10);
 }
 
+/** Runs the first checks, which create no reserve. */
+async function startUp(): Promise<void> {
+  await watcher.start();
+  await time.runFor(30);
+}
+
 describe('SpaceWatcher', () => {
   test('rejects Produce below the threshold, and resumes a margin above it', async () => {
     await watcher.start();
@@ -86,8 +92,8 @@ describe('SpaceWatcher', () => {
     expect(changes).toEqual([true, false]);
   });
 
-  test('creates the reserve, releases it when the disk is full, and recreates it', async () => {
-    await watcher.start();
+  test('creates the reserve after the start, releases it when the disk is full, and recreates it', async () => {
+    await startUp();
     expect(space.hasReserve).toBe(false);
     await looks(10_000);
     expect(space.hasReserve).toBe(true);
@@ -107,7 +113,7 @@ describe('SpaceWatcher', () => {
   });
 
   test.each(['ENOSPC', 'EDQUOT'])('tolerates %s while creating the reserve, but reports other errors', async (code) => {
-    await watcher.start();
+    await startUp();
     space.failsWith = code;
     await looks(10_000);
     expect([space.hasReserve, failures]).toEqual([false, []]);
@@ -117,7 +123,7 @@ describe('SpaceWatcher', () => {
   });
 
   test('tolerates a disk that has no inode left for the reserve', async () => {
-    await watcher.start();
+    await startUp();
     space.disk.openFile = () => Promise.reject(new DiskError('open', 'reserve', 'ENOSPC'));
     await looks(10_000);
     expect(failures).toEqual([]);

@@ -13,6 +13,8 @@ import type { Log } from '../../std/log.ts';
 
 const RESERVE_PATH = 'reserve';
 const WRITE_BYTES = 1024 * 1024;
+/** Writing the reserve would delay the flushes that a start waits for. */
+const CHECKS_BEFORE_RESERVE = 3;
 
 const VOLUMES = {
   data: {
@@ -52,6 +54,7 @@ export class SpaceWatcher {
   #timer: TimerHandle | undefined;
   #stopped = false;
   #hasReserve = false;
+  #checks = 0;
   freeBytes = 0;
   totalBytes = 0;
   refusesProduce = false;
@@ -140,7 +143,7 @@ export class SpaceWatcher {
     if (this.#stopped) return;
     this.#timer = this.#options.timers.after(this.#options.intervalMs, () => {
       this.#timer = undefined;
-      this.check().then(
+      this.check({ makesReserve: ++this.#checks > CHECKS_BEFORE_RESERVE }).then(
         () => this.#schedule(),
         (error: unknown) => this.#options.onFailure(error),
       );
