@@ -266,6 +266,8 @@ describe('metrics', () => {
       'process_unaccounted_memory_bytes',
       'disk_free_bytes',
       'disk_total_bytes',
+      'wal_disk_free_bytes',
+      'wal_disk_total_bytes',
       'wal_segments',
       'wal_used_bytes',
       'wal_limit_bytes',

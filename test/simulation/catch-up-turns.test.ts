@@ -85,5 +85,7 @@ test('a voter does not wait for the snapshot transfer of a learner', async () =>
   lacking!.stateMachine.openCatchUp = (position) => (hasBegun ? open(position) : Promise.resolve(undefined));
   follower.start();
   await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === id / 2, 20_000);
+  // A transfer is counted after its flush.
+  await time.runFor(100);
   expect(follower.driver!.metrics.catchUpsInstalled).toBe(1);
 });

@@ -224,7 +224,7 @@ class Planner {
     }
   }
 
-  /** The brokers after `to` took the place of `from`, with the others in its lane if need be. Undefined if no better. */
+  /** Puts `to` in the place of `from`, and the others into its lane if needed. Undefined if that is no better. */
   #replaced(before: readonly BrokerId[], from: BrokerId, to: BrokerId): readonly BrokerId[] | undefined {
     if (!before.includes(from) || before.includes(to)) return undefined;
     const swapped = before.map((id) => (id === from ? to : id));

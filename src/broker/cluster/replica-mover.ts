@@ -50,7 +50,7 @@ export class ReplicaMover {
   readonly task: BackgroundTask;
   readonly #options: ReplicaMoverOptions;
   #active: ReadonlySet<BrokerId> = new Set();
-  /** Brokers that arrived under half full, or can improve racks or lanes. Tracked on all brokers, as any may lead next. */
+  /** Brokers that arrived under half full, or can improve racks or lanes. Tracked everywhere, as any may lead next. */
   readonly #newcomers = new Set<BrokerId>();
   #isAskedToSpread = false;
 

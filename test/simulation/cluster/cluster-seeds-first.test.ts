@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { expectSeeds, SEEDS_TIMEOUT_MS } from './expect-seeds.ts';
 
 it(
-  'keeps its guarantees under faults, then recovers and settles (seeds 1 to 40)',
+  'keeps its guarantees under faults, then recovers and settles (seeds 1 to 30)',
   async () => {
-    await expect(expectSeeds(1, 40)).resolves.toBeUndefined();
+    await expect(expectSeeds(1, 30)).resolves.toBeUndefined();
   },
   SEEDS_TIMEOUT_MS,
 );

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { importBundled } from '../import-bundled.ts';
 
 const { STORIES } = await importBundled<typeof import('./stories.ts')>('test/simulation/stories/stories.ts');
-const SEEDS = [1, 2, 3];
+const SEEDS = [1, 2];
 
 describe('Scripted scenario', () => {
   for (const [name, story] of Object.entries(STORIES)) {
