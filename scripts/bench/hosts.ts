@@ -11,12 +11,13 @@ import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 const TOPIC = 'hosts';
 const PARTITIONS = 96;
 const BATCH_BYTES = 4096;
+const SETTLE_MS = 20_000;
 
 const options = new Command('hosts')
   .option('--brokers-per-host <N>', 'compared with one broker per host', wholeNumber(2, 32), 4)
   .option('--rounds <N>', 'runs of each cluster', wholeNumber(1), 7)
-  .option('--heat-seconds <N>', 'load that does not count', positiveNumber, 60)
-  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 5)
+  .option('--heat-seconds <N>', 'load that does not count', positiveNumber, 120)
+  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 4)
   .option('--port <PORT>', 'first of 600 ports', wholeNumber(1024, 64_900), 23_000)
   .option('--main <FILE>', 'the broker to run', BUILT_BROKER)
   .parse()
@@ -25,7 +26,6 @@ const options = new Command('hosts')
 function withHosts(brokersPerHost: number, port: number, work: (hosts: BenchCluster) => Promise<void>): Promise<void> {
   return withCluster({ main: options.main, nodeArguments: [], port, brokersPerHost }, async (cluster) => {
     await createTopic(cluster.endpoints[0]!, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
-    await load(cluster, options.heatSeconds);
     await work(cluster);
   });
 }
@@ -48,11 +48,15 @@ async function idle(cluster: BenchCluster): Promise<Figures> {
 
 await withHosts(1, options.port, (few) =>
   withHosts(options.brokersPerHost, options.port + 300, async (many) => {
-    for (const measure of [load, idle]) {
-      await inTurns(options.rounds, {
+    const compare = (measure: (cluster: BenchCluster) => Promise<Figures>): Promise<void> =>
+      inTurns(options.rounds, {
         '3 brokers': () => measure(few),
         [`${3 * options.brokersPerHost} brokers`]: () => measure(many),
       });
-    }
+    // Idle first, because brokers still work in the background after a load.
+    await sleep(SETTLE_MS);
+    await compare(idle);
+    for (const cluster of [few, many]) await load(cluster, options.heatSeconds);
+    await compare(load);
   }),
 );

@@ -20,7 +20,7 @@ const options = new Command('volumes')
   .option('--megabytes <N>', 'write bandwidth of each volume, in MB/s', positiveNumber, 125)
   .option('--directory <PATH>', 'where the images of the volumes lie; it must be faster than they', '/dev/shm')
   .option('--rounds <N>', 'runs of each cluster', wholeNumber(1), 7)
-  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 6)
+  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 5)
   .option('--port <PORT>', 'first of 600 ports', wholeNumber(1024, 64_900), 23_000)
   .parse()
   .opts<{ megabytes: number; directory: string; rounds: number; seconds: number; port: number }>();
