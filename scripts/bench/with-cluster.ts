@@ -8,10 +8,10 @@ export const BUILT_BROKER = fileURLToPath(new URL('../../dist/src/flotilla-broke
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 /** Runs `work` on three new brokers, which are killed and deleted afterwards. */
-export async function withCluster<Result>(
+export async function withCluster(
   options: Omit<BenchClusterOptions, 'directory'>,
-  work: (cluster: BenchCluster, directory: string) => Promise<Result>,
-): Promise<Result> {
+  work: (cluster: BenchCluster, directory: string) => Promise<void>,
+): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   const cluster = new BenchCluster({ ...options, directory });
   const end = (): Promise<void> =>
@@ -22,7 +22,7 @@ export async function withCluster<Result>(
   try {
     cluster.startAll();
     await cluster.allReadyMs(0);
-    return await work(cluster, directory);
+    await work(cluster, directory);
   } finally {
     for (const signal of SIGNALS) process.off(signal, interrupted);
     await end();

@@ -5,7 +5,7 @@
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import { allVoters } from '../core/membership.ts';
+import { allVoters, isVoter } from '../core/membership.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { Peer } from './peer.ts';
 
@@ -67,10 +67,9 @@ export class HeartbeatSchedule {
   #findFellowVoters(): Set<BrokerId> {
     const brokers = new Set<BrokerId>();
     for (const { membership, replicaId, role } of this.#context.replicas.values()) {
-      const voters = allVoters(membership);
       // A leader that removes itself still needs the voters until the change commits.
-      if (role !== 'leader' && !voters.some((voter) => voter.replicaId === replicaId)) continue;
-      for (const { brokerId } of voters) brokers.add(brokerId);
+      if (role !== 'leader' && !isVoter(membership, replicaId)) continue;
+      for (const { brokerId } of allVoters(membership)) brokers.add(brokerId);
     }
     return brokers;
   }
