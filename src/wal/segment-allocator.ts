@@ -4,12 +4,14 @@
  * appends. A full disk is survivable as long as segments are released.
  */
 import { type DiskFile, isNoSpace } from '../std/disk.ts';
-import type { Timers } from '../std/environment.ts';
+import type { TimerHandle, Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import type { SegmentFiles } from './segment-files.ts';
 
 /** The retry interval for creating a segment that appends are waiting for. */
 const SPACE_RETRY_MS = 200;
+/** Long enough for a new cluster to form. Its flushes would wait behind the zeros of a new segment. */
+const LATER_MS = 1_500;
 
 export interface SegmentAllocatorOptions {
   readonly timers: Timers;
@@ -32,6 +34,7 @@ export class SegmentAllocator {
   #preparing = 0;
   #wanted = 0;
   #wake: (() => void) | undefined;
+  #later: TimerHandle | undefined;
   #closed = false;
   #lacksSpace = false;
 
@@ -91,6 +94,11 @@ export class SegmentAllocator {
     this.#prepared = { sequence, file };
   }
 
+  /** The same after a pause. A segment that is taken before then is prepared at once. */
+  prepareLater(sequence: number): void {
+    this.#later = this.#options.timers.after(LATER_MS, () => this.prepare(sequence));
+  }
+
   released(): void {
     this.#wake?.();
   }
@@ -98,6 +106,7 @@ export class SegmentAllocator {
   /** Ends preparation; one that waits for a release never settles. */
   async close(): Promise<void> {
     this.#closed = true;
+    this.#later?.cancel();
     if (this.#wake !== undefined) return;
     const file = await this.#prepared?.file.catch(() => undefined);
     if (this.#prepared !== undefined && this.#prepared.sequence !== this.#wanted) await file?.close();

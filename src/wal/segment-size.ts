@@ -6,6 +6,9 @@ import { assert } from '../std/assert.ts';
 import { flushExtent, flushPayloadMax } from './flush-block.ts';
 import { BLOCK_BYTES, roundUp, SECTOR_BYTES, SEGMENT_BYTES_MAX, SEGMENT_DATA_POSITION } from './layout.ts';
 
+const FIRST_SEGMENT_SHARE = 1 / 16;
+const FIRST_SEGMENT_BYTES_MIN = 4 * BLOCK_BYTES;
+
 /** Rounds the configured size to whole blocks, up to the addressable maximum. */
 export function usualSegmentBytes(wantedBytes: number): number {
   return Math.min(SEGMENT_BYTES_MAX, roundUp(wantedBytes, BLOCK_BYTES));
@@ -19,6 +22,12 @@ export class SegmentSize {
   constructor(usualBytes: number, bufferBytes: number) {
     this.usualBytes = usualBytes;
     this.bufferBytes = bufferBytes;
+  }
+
+  /** The first segment of a new WAL is small, because the broker's start waits until it is filled with zeros. */
+  get firstBytes(): number {
+    const sizeBytes = roundUp(this.usualBytes * FIRST_SEGMENT_SHARE, BLOCK_BYTES);
+    return sizeBytes < FIRST_SEGMENT_BYTES_MIN ? this.usualBytes : sizeBytes;
   }
 
   /** The size for `firstFrames` frames of `firstBytes` in total, followed by one flush of `extentBytes`. */

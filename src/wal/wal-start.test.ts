@@ -24,6 +24,29 @@ async function afterPowerLoss(count: number): Promise<WalFixture> {
   return fixture;
 }
 
+describe('A new WAL', () => {
+  const options = { segmentBytes: 2 ** 20, bytesLimit: 2 ** 22 };
+
+  it('opens with a small segment, and prepares a whole one later', async () => {
+    const fixture = new WalFixture(options);
+    await fixture.open();
+    await fixture.time.runFor(1_000);
+    expect(fixture.platter.usedBytes).toBe(2 ** 16);
+    await fixture.time.runFor(1_000);
+    expect(fixture.platter.usedBytes).toBe(2 ** 16 + 2 ** 20);
+  });
+
+  it('takes an entry that is larger than its first segment without waiting for that', async () => {
+    const fixture = new WalFixture(options);
+    const wal = await fixture.open();
+    wal.createReplica(R1, Uint8Array.of(1));
+    wal.appendEntries(R1, makeEntries(1, 1, { bytes: 100_000 }), hint);
+    await fixture.flush(wal);
+    fixture.powerLoss('lose');
+    expect((await fixture.open()).recovered).toMatchObject([{ lastIndex: 1, damage: undefined }]);
+  });
+});
+
 describe('A damaged WAL', () => {
   it.each([0, 1, 3])('is reported if its last segment is cut to %i blocks, between two flushes', async (blocks) => {
     const fixture = await afterPowerLoss(20);

@@ -120,9 +120,12 @@ export class Wal implements ReplicaStorage {
     if (recovery.storeDamage === undefined) options.check?.(recovery.nextLsn - 1);
     const size = new SegmentSize(segmentBytes, Math.min(FLUSH_BYTES_MAX, segmentBytes / 4));
     const unflushed = takeUnflushedEntries(recovery);
-    if (files.free === 0) await obtainSegmentFile(files, recovery);
+    const isNew = files.count === 0;
+    if (files.free === 0 && !isNew) await obtainSegmentFile(files, recovery);
     const table = encodeTable(recovery.logs.values(), recovery.storeDamage);
-    const sizeBytes = size.fitting(table.frames + unflushed.frames, table.sizeBytes + unflushed.sizeBytes, 0);
+    const sizeBytes = isNew
+      ? size.firstBytes
+      : size.fitting(table.frames + unflushed.frames, table.sizeBytes + unflushed.sizeBytes, 0);
     const header = { storeId: options.storeId, sequence: recovery.nextSequence, continues: recovery.continues };
     if (sizeBytes === segmentBytes && files.free === 0) await files.create();
     const file = await (sizeBytes === segmentBytes ? files.begin(header) : files.beginOfSize({ ...header, sizeBytes }));
@@ -471,7 +474,8 @@ export class Wal implements ReplicaStorage {
     // Each start takes a segment: a broker that is restarted again and again must not run out of them.
     if (this.#files.free === 0) await Promise.race([this.#reclaimer.shrink(), failed]);
     this.onFailure = onFailure;
-    this.#allocator.prepare(segment.sequence + 1);
+    if (segment.sizeBytes < this.#segmentBytes) this.#allocator.prepareLater(segment.sequence + 1);
+    else this.#allocator.prepare(segment.sequence + 1);
   }
 
   #flushed(): void {
@@ -495,7 +499,7 @@ export class Wal implements ReplicaStorage {
     const chain = this.#chain;
     stats.segments = this.#files.count;
     stats.bytesInUse = chain.sizeBytes;
-    stats.oversizeBytes = this.#flusher.segment.sizeBytes - this.#segmentBytes;
+    stats.oversizeBytes = Math.max(0, this.#flusher.segment.sizeBytes - this.#segmentBytes);
     stats.liveBytes = chain.liveBytes;
   }
 }
