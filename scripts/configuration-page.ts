@@ -83,6 +83,9 @@ IPC channel to a supervisor such as pm2. Otherwise set them yourself; the broker
 ${Object.entries(ALLOCATOR_ENVIRONMENT)
   .map(([name, value]) => row([code(name), code(value)]))
   .join('\n')}
+
+\`flotilla local\` also sets \`FLOTILLA_NEW_CLUSTER=1\` when none of its brokers has data yet. Do not set it yourself: it
+makes an empty voter skip the wait in which brokers of an existing cluster can stop it from forming a second one.
 `;
 }
 

@@ -160,10 +160,6 @@ export class BrokerProcess {
     rmSync(this.#files.pidFile(this.id), { force: true });
   }
 
-  async isReady(): Promise<boolean> {
-    return (await this.status())?.ready === true;
-  }
-
   /** Undefined if the broker does not respond in time, or if the port belongs to another cluster. */
   async status(): Promise<BrokerStatus | undefined> {
     const answer = await fetchText(this.#files.url(this.id, '/status'), this.#files.httpHeaders);

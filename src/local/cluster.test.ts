@@ -196,13 +196,13 @@ describe('BrokerProcess beside another cluster', () => {
 
   it('does not count a broker of another cluster as ready', async () => {
     const broker = brokerWith('http');
-    expect(await broker.isReady()).toBe(false);
+    expect(await broker.status()).toBeUndefined();
     const data = join(directory, 'c', 'broker-1', 'data');
     mkdirSync(data);
     writeFileSync(join(data, 'meta.properties'), 'cluster.id=ours\n');
-    expect(await broker.isReady()).toBe(false);
+    expect(await broker.status()).toBeUndefined();
     writeFileSync(join(data, 'meta.properties'), 'cluster.id=theirs\n');
-    expect(await broker.isReady()).toBe(true);
+    expect(await broker.status()).toMatchObject({ ready: true });
   });
 
   it('does not use or delete a data directory that a broker in another container holds', async () => {

@@ -1,4 +1,5 @@
 /** Manages the console process of a local cluster. A console failure never fails a command. */
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +20,7 @@ export class ConsoleProcess {
   /** The identity of the process, and on a second line its address. */
   readonly #pidFile: string;
   readonly #logFile: string;
+  #loaded: ChildProcess | undefined;
 
   constructor(files: ClusterFiles) {
     this.#files = files;
@@ -33,9 +35,19 @@ export class ConsoleProcess {
     return inspectProcess(pid, this.#pidFile)?.identity === identity ? { pid, url } : undefined;
   }
 
+  /** Starts a process that waits for {@link start}. It exits with this one if that is never called. */
+  load(): void {
+    if (this.#loaded !== undefined || this.live() !== undefined) return;
+    try {
+      this.#loaded = this.#spawn();
+    } catch {
+      // start() tries again, and reports the failure.
+    }
+  }
+
   /** Starts the console unless it is running. Returns its URL, or a pointer to its log on failure. */
   async start(): Promise<string> {
-    return this.live()?.url ?? this.#spawn().catch(() => `did not start, see ${this.#logFile}`);
+    return this.live()?.url ?? this.#serve().catch(() => `did not start, see ${this.#logFile}`);
   }
 
   /** SIGKILL is safe, because the console has no state to save. */
@@ -50,7 +62,17 @@ export class ConsoleProcess {
     for (const file of [presenceFile(this.#pidFile), this.#logFile]) rmSync(file, REMOVAL);
   }
 
-  async #spawn(): Promise<string> {
+  #spawn(): ChildProcess {
+    const options = { pidFile: this.#pidFile, logFile: this.#logFile, cwd: '/', hasChannel: true };
+    const child = spawnDetached([PROGRAM, this.#pidFile], options);
+    // A process that could not be started is not connected, which fails #serve.
+    child.on('error', () => undefined);
+    child.unref();
+    child.channel?.unref();
+    return child;
+  }
+
+  async #serve(): Promise<string> {
     const files = this.#files;
     const options: ConsoleOptions = {
       ...CONSOLE_DEFAULTS,
@@ -60,15 +82,13 @@ export class ConsoleProcess {
       // For the certificate and the mechanism: the console never uses the password in it.
       commandConfig: files.secure?.adminConfig,
     };
-    const child = spawnDetached([PROGRAM, this.#pidFile, JSON.stringify(options)], {
-      pidFile: this.#pidFile,
-      logFile: this.#logFile,
-      cwd: '/',
-      hasChannel: true,
-    });
+    const child = this.#loaded ?? this.#spawn();
     try {
       const signal = AbortSignal.timeout(START_TIMEOUT_MS);
-      const [url] = await Promise.race([once(child, 'message', { signal }), once(child, 'exit')]);
+      const response = Promise.race([once(child, 'message', { signal }), once(child, 'exit')]);
+      child.ref();
+      child.send(options);
+      const [url] = await response;
       if (typeof url !== 'string') throw new Error('The console exited');
       writeFileSync(this.#pidFile, `${inspectProcess(child.pid!, this.#pidFile)?.identity}\n${url}`);
       return url;

@@ -52,9 +52,11 @@ export async function start(options: {
   for (const broker of missing) await broker.checkFree();
   if (missing.length > 0 || request.mayShrink) files.write();
   for (const id of retired) print(`Broker ${id} has left the cluster; ${files.brokerDirectory(id)} can be deleted`);
+  const webConsole = options.hasConsole ? new ConsoleProcess(files) : undefined;
   try {
     await startBrokers(missing, files);
-    await waitUntilReady(all, 'in the cluster');
+    // The brokers need the CPU until they respond. Then they mostly wait for each other.
+    await waitUntilReady(all, () => webConsole?.load());
   } catch (error) {
     // Do not leave half a cluster running after a failure. A merely slow one stays up for inspection.
     if (missing.some((broker) => broker.failed)) {
@@ -70,7 +72,7 @@ export async function start(options: {
   printCluster(files, {
     started: missing.length,
     durationMs,
-    consoleAddress: options.hasConsole ? await new ConsoleProcess(files).start() : undefined,
+    consoleAddress: await webConsole?.start(),
   });
   for (const warning of unknownProperties(Object.keys(files.properties))) print(`  ${style('yellow', warning)}\n`);
   if (!options.keepsLevel) await raiseLevel(files);
@@ -236,20 +238,20 @@ async function startBrokers(all: readonly BrokerProcess[], files: ClusterFiles):
   for (const broker of all) broker.checkAlive();
 }
 
-async function waitUntilReady(all: readonly BrokerProcess[], what: string): Promise<void> {
-  const ready = new Set<number>();
-  const show = (): void => progress(`Waiting for the brokers (${ready.size} of ${all.length} ${what}) ...`);
-  show();
-  const outcomes = await Promise.allSettled(
-    all.map(async (broker) => {
-      const isReady = await broker.waitFor(() => broker.isReady(), READY_TIMEOUT_MS);
-      if (isReady) ready.add(broker.id);
-      show();
-    }),
-  );
-  progress('');
-  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-  const late = all.filter((broker) => !ready.has(broker.id));
+/** Asks one broker at a time, because polling takes CPU time from the starting brokers. */
+async function waitUntilReady(all: readonly BrokerProcess[], onResponse: () => void): Promise<void> {
+  const endMs = performance.now() + READY_TIMEOUT_MS;
+  const late: BrokerProcess[] = [];
+  for (const [index, broker] of all.entries()) {
+    progress(`Waiting for the brokers (${index - late.length} of ${all.length} in the cluster) ...`);
+    const isReady = async (): Promise<boolean> => {
+      for (const each of all) each.checkAlive();
+      const status = await broker.status();
+      if (status !== undefined) onResponse();
+      return status?.ready === true;
+    };
+    if (!(await broker.waitFor(isReady, endMs - performance.now()).finally(() => progress('')))) late.push(broker);
+  }
   if (late.length === 0) return;
   throw new ClusterError(
     `${capital(brokers(idsOf(late)))} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ${typedCommand()} logs ${late[0]?.id} shows why`,
