@@ -17,7 +17,7 @@ import { BackgroundTask } from '../std/background-task.ts';
 import type { BrokerId } from '../std/brands.ts';
 import { brokerId } from '../std/brands.ts';
 import { fromHex } from '../std/hex.ts';
-import { usualSegmentBytes } from '../wal/segment-size.ts';
+import { firstSegmentBytes, usualSegmentBytes } from '../wal/segment-size.ts';
 import { Wal } from '../wal/wal.ts';
 import type { StartContext } from './start-context.ts';
 
@@ -109,6 +109,7 @@ export class Membership {
     const { config, machine, walVolume, fail } = this.#context;
     const { store, witness } = this;
     const { disk, clock, timers, log } = machine;
+    const segmentBytes = usualSegmentBytes(config['wal.segment.bytes']);
     const wal = await Wal.open({
       disk: walVolume?.disk ?? disk,
       clock,
@@ -116,7 +117,8 @@ export class Membership {
       log,
       directory: walVolume === undefined ? WAL_FOLDER : '.',
       storeId: fromHex(store.storeId),
-      segmentBytes: usualSegmentBytes(config['wal.segment.bytes']),
+      segmentBytes,
+      firstSegmentBytes: firstSegmentBytes(segmentBytes),
       bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
       otherStallMs: walVolume && (() => walVolume.dataStallMs()),
       check: (lastLsn) => witness.check(lastLsn),

@@ -14,6 +14,11 @@ export function usualSegmentBytes(wantedBytes: number): number {
   return Math.min(SEGMENT_BYTES_MAX, roundUp(wantedBytes, BLOCK_BYTES));
 }
 
+/** The first segment of a new WAL is small, because the broker's start waits until it is filled with zeros. */
+export function firstSegmentBytes(usualBytes: number): number {
+  return Math.max(FIRST_SEGMENT_BYTES_MIN, roundUp(usualBytes * FIRST_SEGMENT_SHARE, BLOCK_BYTES));
+}
+
 export class SegmentSize {
   readonly usualBytes: number;
   /** The maximum size of a flush, unless one frame is larger. */
@@ -22,12 +27,6 @@ export class SegmentSize {
   constructor(usualBytes: number, bufferBytes: number) {
     this.usualBytes = usualBytes;
     this.bufferBytes = bufferBytes;
-  }
-
-  /** The first segment of a new WAL is small, because the broker's start waits until it is filled with zeros. */
-  get firstBytes(): number {
-    const sizeBytes = roundUp(this.usualBytes * FIRST_SEGMENT_SHARE, BLOCK_BYTES);
-    return sizeBytes < FIRST_SEGMENT_BYTES_MIN ? this.usualBytes : sizeBytes;
   }
 
   /** The size for `firstFrames` frames of `firstBytes` in total, followed by one flush of `extentBytes`. */

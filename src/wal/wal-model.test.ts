@@ -45,11 +45,10 @@ class Run {
 
   constructor(seed: number) {
     this.random = new SeededRandom(seed);
-    // Only a WAL with larger segments begins with a small one.
-    const segmentBytes = (seed % 5 === 0 ? 256 : 32) * 1024;
     this.fixture = new WalFixture({
-      segmentBytes,
-      bytesLimit: this.random.pick([4, 8]) * segmentBytes,
+      segmentBytes: 32 * 1024,
+      firstSegmentBytes: (seed % 2 === 0 ? 16 : 32) * 1024,
+      bytesLimit: this.random.pick([128, 256]) * 1024,
       cacheBytes: this.random.pick([0, 4096, 1_000_000]),
       idleMs: this.random.pick([1, 1000]),
       disk: { seed },

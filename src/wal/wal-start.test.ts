@@ -25,7 +25,7 @@ async function afterPowerLoss(count: number): Promise<WalFixture> {
 }
 
 describe('A new WAL', () => {
-  const options = { segmentBytes: 2 ** 20, bytesLimit: 2 ** 22 };
+  const options = { segmentBytes: 2 ** 20, firstSegmentBytes: 2 ** 16, bytesLimit: 2 ** 22 };
 
   it('opens with a small segment, and prepares a whole one later', async () => {
     const fixture = new WalFixture(options);

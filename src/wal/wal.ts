@@ -57,6 +57,8 @@ export interface WalOptions {
   readonly storeId: Uint8Array;
   readonly log?: Log;
   readonly segmentBytes?: number;
+  /** The size of a new WAL's first segment, in whole blocks. */
+  readonly firstSegmentBytes?: number;
   /** The size that the WAL keeps to by reusing segments. It bounds the restart time. */
   readonly bytesLimit?: number;
   /** Memory for the recent tail of all replicas. */
@@ -124,7 +126,7 @@ export class Wal implements ReplicaStorage {
     if (files.free === 0 && !isNew) await obtainSegmentFile(files, recovery);
     const table = encodeTable(recovery.logs.values(), recovery.storeDamage);
     const sizeBytes = isNew
-      ? size.firstBytes
+      ? (options.firstSegmentBytes ?? segmentBytes)
       : size.fitting(table.frames + unflushed.frames, table.sizeBytes + unflushed.sizeBytes, 0);
     const header = { storeId: options.storeId, sequence: recovery.nextSequence, continues: recovery.continues };
     if (sizeBytes === segmentBytes && files.free === 0) await files.create();
