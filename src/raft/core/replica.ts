@@ -245,6 +245,7 @@ export class Replica {
       held: false,
       deadlineMs: this.nowMs + timeoutMs,
       timeoutMs,
+      stuckMs: Number.NEGATIVE_INFINITY,
       verifiedIndex: logIndex(0),
       ackOwed: false,
       ackedIndex: logIndex(0),
