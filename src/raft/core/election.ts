@@ -181,7 +181,8 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
       term: granted ? request.term : replica.currentTerm,
       granted,
     });
-    if (replica.role.kind === 'follower' && sticksToLeader(replica)) replica.role.stuckMs = replica.nowMs;
+    const { role } = replica;
+    if (role.kind === 'follower' && sticksToLeader(replica) && from !== role.leaderId) role.stuckMs = replica.nowMs;
     else if (!upToDate) takeOverFrom(replica, from);
     return;
   }
