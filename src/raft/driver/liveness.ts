@@ -12,6 +12,7 @@ import type { Leading } from './leading.ts';
 import { messageSizes } from './message-parts.ts';
 import type { Peer } from './peer.ts';
 import { type Heartbeat, startPeerMessage } from './peer-codec.ts';
+import type { RecentPeak } from './recent-peak.ts';
 
 /** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
@@ -122,15 +123,21 @@ export class Liveness {
     peer.wallHeardMs = this.#context.clock.monotonicMs();
     this.#following.heard(peer, heartbeat);
     if (heartbeat.diskFull !== peer.diskFull) this.#spaceChanged(peer, heartbeat.diskFull);
-    const stalled = heartbeat.flushWaitMs > this.#context.config.flushWaitMaxMs;
-    if (stalled) peer.flushWaitMs.clear();
-    else peer.flushWaitMs.observe(heartbeat.flushWaitMs, this.#context.nowMs);
+    const stalled = this.#noteFlushWait(peer.flushWaitMs, heartbeat.flushWaitMs);
     if (stalled === peer.stalled) return;
     peer.stalled = stalled;
     if (stalled) this.#following.peerLost(peer);
     else this.#following.peerBack(peer);
     this.#leading.peerChanged(peer);
     if (stalled) for (const listener of this.#stallListeners) listener();
+  }
+
+  /** Returns whether the disk is stalled. A stalled disk takes no part in elections, so it must not lengthen them. */
+  #noteFlushWait(recent: RecentPeak, waitMs: number): boolean {
+    const isStalled = waitMs > this.#context.config.flushWaitMaxMs;
+    if (isStalled) recent.clear();
+    else recent.observe(waitMs, this.#context.nowMs);
+    return isStalled;
   }
 
   #spaceChanged(peer: Peer, isFull: boolean): void {
@@ -159,10 +166,7 @@ export class Liveness {
         transport.reset(peer.brokerId, 'The link has gone silent');
       } else if (peer.link !== undefined) this.#checkChannels(peer);
     }
-    const flushWaitMs = storage.oldestFlushWaitMs();
-    const stalled = flushWaitMs > config.flushWaitMaxMs;
-    if (stalled) this.#context.flushWaitMs.clear();
-    else this.#context.flushWaitMs.observe(flushWaitMs, nowMs);
+    const stalled = this.#noteFlushWait(this.#context.flushWaitMs, storage.oldestFlushWaitMs());
     if (stalled !== this.#ownDiskStalled) {
       this.#ownDiskStalled = stalled;
       if (stalled) metrics.diskStalls++;

@@ -97,8 +97,8 @@ const RETRY_GROWTH = 1.1;
 export const INTRODUCTION_INTERVAL_MS = 250;
 /** A cluster member counts as gone after this many failed requests in a row. */
 const FAILURES_MAX = 4;
-/** A warning is logged after this many responses without a verdict. */
-const UNDECIDED_MAX = 20;
+/** A warning is logged after this many responses without a verdict, which take longer than a first election. */
+const UNDECIDED_MAX = 40;
 const UNDECIDED =
   "This broker's cluster exists, but cannot admit it until a majority of the metadata voters are running with their data. If that data is lost for good: flotilla recover";
 /** Limits the polled cluster members that are not listed voters. */

@@ -66,7 +66,7 @@ export async function restoredCluster(seed: number): Promise<void> {
 }
 
 /** Returns the topic's contents in the recovery point. */
-async function backUp(cluster: StoryCluster, store: MapObjectStore): Promise<PartitionContent> {
+export async function backUp(cluster: StoryCluster, store: MapObjectStore): Promise<PartitionContent> {
   const { client, random, time } = cluster;
   await cluster.form();
   await cluster.createTopic(TOPIC, [{ name: 'retention.ms', value: `${RETENTION_MS}` }]);

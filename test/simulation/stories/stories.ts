@@ -64,7 +64,7 @@ import { restoredTwice } from './restored-twice.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
-import { hostLost, hostRenamed } from './shared-hosts.ts';
+import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
@@ -116,6 +116,8 @@ export const STORIES = {
   grownAndShrunk,
   hostLost,
   hostRenamed,
+  unequalHosts,
+  idleLane,
   rackReturns,
   largeRecord,
   oversizedSegment,
