@@ -221,7 +221,7 @@ export class Runner {
     this.#say('starting the cluster');
     const tookMs = await limited(system.start(), START_LIMIT_SECONDS, 'Starting the cluster');
     this.#say(`started in ${number(tookMs / 1000)} s; warming up`);
-    await this.#within(CELL_LIMIT_SECONDS, system, heatSeconds, heat);
+    await this.#within(CELL_LIMIT_SECONDS + this.#options.heatSecondsMin, system, heatSeconds, heat);
     return system;
   }
 
