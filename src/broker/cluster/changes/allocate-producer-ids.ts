@@ -1,5 +1,7 @@
 import { assert } from '../../../std/assert.ts';
+import type { Random } from '../../../std/environment.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { PRODUCER_IDS_SKIPPED } from './retire-stores.ts';
 
 /**
  * A cluster's producer ids start at a random value above this. A producer can get its id before a backup is restored
@@ -26,7 +28,7 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
   write: (writer, { count }) => writer.uvarint(count),
   read: (reader) => ({ count: reader.uvarint() }),
   plan({ state, random }, { kind, count }) {
-    const skipped = state.nextProducerId === 0 ? FIRST_ID_MIN + Math.floor(random.next() * FIRST_ID_SPREAD) : 0;
+    const skipped = idsToSkip(state.nextProducerId, random);
     return {
       command: { kind, count: skipped + count },
       finish(applied) {
@@ -40,3 +42,10 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
     return { state: state.with({ nextProducerId: first + count }), result: { kind: 'producerIds', first, count } };
   },
 };
+
+function idsToSkip(nextId: number, random: Pick<Random, 'next'>): number {
+  if (nextId === 0) return FIRST_ID_MIN + Math.floor(random.next() * FIRST_ID_SPREAD);
+  // A recovery skipped from 0. The lost entries may have had the random start, which can be above where that ends.
+  const isStartUnknown = nextId % PRODUCER_IDS_SKIPPED === 0;
+  return isStartUnknown ? Math.floor((1 + random.next()) * PRODUCER_IDS_SKIPPED) : 0;
+}

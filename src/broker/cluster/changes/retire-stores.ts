@@ -7,7 +7,7 @@ import type { ChangeDefinition, CommandDefinition } from './change-definition.ts
 
 /** Far more ids than the lost metadata entries can have allocated. */
 const IDS_SKIPPED = 1_000_000;
-const PRODUCER_IDS_SKIPPED = 1_000_000_000;
+export const PRODUCER_IDS_SKIPPED = 1_000_000_000;
 
 /**
  * Retires data directories that an operator declared lost. Their brokers stay registered, so that they can return with
