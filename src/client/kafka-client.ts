@@ -39,6 +39,8 @@ export type Metadata = DecodedResponseOf<typeof metadataApi>;
 const RETRY_MS = 100;
 /** After this long without a response, a lookup is also sent to the next broker. */
 const HEDGE_DELAY_MS = 1_000;
+/** A little shorter, or the next broker could respond before the silence is reported. */
+const SILENCE_MS = 900;
 /** Keeps one unresponsive broker from using up the whole timeout. */
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Long, because brokers delay the response to a failed authentication. */
@@ -291,7 +293,7 @@ export class KafkaClient {
     const report = (reason: string): void => {
       if (!this.#hasReachedBroker && !this.#isClosed) onUnanswered?.(endpoint, reason);
     };
-    const silence = onUnanswered && timers.after(HEDGE_DELAY_MS, () => report('silent for 1 s'));
+    const silence = onUnanswered && timers.after(SILENCE_MS, () => report('silent for 1 s'));
     try {
       const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
       if (this.#isClosed) connection.close();
