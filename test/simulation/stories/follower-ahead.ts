@@ -6,20 +6,10 @@ import { laggingFollower } from './lagging-follower.ts';
 
 const BURST = 5;
 const STEP_MS = 5_000;
-const CAMPAIGN_EVERY_MS = 5;
+const LATE_MS = 500;
 const STALL_MS = 1_500;
 
-/** The story restarts if the other follower wins the election. */
-const ATTEMPTS_MAX = 20;
-
 export async function followerAhead(seed: number): Promise<void> {
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    if (await isTold(seed * ATTEMPTS_MAX + attempt)) return;
-  }
-  throw new Error('The follower that is behind is never elected');
-}
-
-async function isTold(seed: number): Promise<boolean> {
   const { time, random, network, groupOf, until, propose, write, leader, follower, third, expectComplete } =
     await laggingFollower(seed);
   follower.start();
@@ -34,20 +24,15 @@ async function isTold(seed: number): Promise<boolean> {
   network.block(leader.brokerId, third.brokerId);
   await until(() => groupOf(follower)!.appliedIndex === end(), STEP_MS, 'Entries are not applied');
   const ahead = end();
-  // Neither follower sees the connection close, so both time out at about the same time.
+  // Neither follower sees the connection close. The one that times out last rejects the other, and is elected.
   network.block(leader.brokerId, follower.brokerId);
   leader.crash(random, false);
-  const leads = (broker: typeof leader): boolean => groupOf(broker)!.role === 'leader';
-  const campaign = (): void => {
-    if (leads(third) || leads(follower)) return;
-    groupOf(third)!.campaign();
-    time.after(CAMPAIGN_EVERY_MS, campaign);
-  };
-  campaign();
-  await until(() => leads(third) || leads(follower), STEP_MS, 'Nobody is elected');
+  third.pause();
+  await time.runFor(LATE_MS);
+  third.resume();
+  await until(() => groupOf(third)!.role === 'leader', STEP_MS, 'The follower that is behind is not elected');
   network.unblock(leader.brokerId, follower.brokerId);
   network.unblock(leader.brokerId, third.brokerId);
-  if (!leads(third)) return false;
   third.stalledUntilMs = time.now + STALL_MS;
   if (groupOf(third)!.appliedIndex >= ahead) throw new Error('The new leader is not behind its follower');
   // Before anything is acknowledged to it.
@@ -62,5 +47,4 @@ async function isTold(seed: number): Promise<boolean> {
   );
   await time.runFor(500);
   expectComplete();
-  return true;
 }

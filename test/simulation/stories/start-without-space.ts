@@ -13,6 +13,8 @@ export async function startWithoutSpace(seed: number): Promise<void> {
   await cluster.createTopic('large', [{ name: 'segment.bytes', value: isOld ? '20000' : '1000000' }]);
   for (let left = 40; left > 0; left--) {
     await cluster.append('large', random.bytes(5_000), STEP_MS, 'A record is not acknowledged');
+    // Without a checkpoint, a start deletes the files, and the WAL takes the space that the deletion should free.
+    if (left === 20) for (const { driver } of nodes) driver!.checkpoint(cluster.groupIdOf('large')!);
   }
   for (const { log } of cluster.machinesOf('large')) await cluster.settle(log.writeOutNow(), STEP_MS, 'No write');
   if (isOld) for (const { driver } of nodes) driver!.checkpointAgain(cluster.groupIdOf('large')!);
