@@ -46,6 +46,13 @@ const PROBE_FROM_THE_BEGINNING: Edit = {
   replace: 'this.becomeProbe();',
 };
 
+/** After a skip from 0, producer ids continue without a random start. */
+const FIXED_PRODUCER_START: Edit = {
+  file: 'src/broker/cluster/changes/allocate-producer-ids.ts',
+  find: 'nextId % PRODUCER_IDS_SKIPPED === 0',
+  replace: 'false',
+};
+
 /** A replica that is told to campaign forgets the announced leader, which it needs to accept a snapshot. */
 const LEAVES_ANNOUNCED_LEADER: Edit = {
   file: 'src/raft/core/raft-core.ts',
@@ -1376,6 +1383,14 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/cluster/changes/restore-cluster.ts',
     find: '2 ** 44',
     replace: '1',
+    also: [FIXED_PRODUCER_START],
+  },
+  {
+    name: 'recovery-repeats-producer-ids',
+    bug: 'After a recovery, producer ids start below those that the lost brokers gave out (found by this simulation)',
+    harness: 'story',
+    story: 'lostForGood',
+    ...FIXED_PRODUCER_START,
   },
   {
     name: 'groups-rewound-last',
