@@ -39,8 +39,7 @@ export type Metadata = DecodedResponseOf<typeof metadataApi>;
 const RETRY_MS = 100;
 /** After this long without a response, a lookup is also sent to the next broker. */
 const HEDGE_DELAY_MS = 1_000;
-/** A little shorter, or the next broker could respond before the silence is reported. */
-const SILENCE_MS = 900;
+const SILENT = `silent for ${HEDGE_DELAY_MS / 1000} s`;
 /** Keeps one unresponsive broker from using up the whole timeout. */
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Long, because brokers delay the response to a failed authentication. */
@@ -221,8 +220,14 @@ export class KafkaClient {
         this.#lastAnswering = server;
         resolve(response);
       };
-      for (const [index, server] of this.#serversInTurn().entries()) {
-        if (index > 0) waits.push(timers.after(index * HEDGE_DELAY_MS, () => askToo(server).catch(() => undefined)));
+      const servers = this.#serversInTurn();
+      const hedge = (index: number): void => {
+        // The next server could respond before this one's own timer reports it.
+        this.#reportUnanswered(servers[index - 1]!, SILENT);
+        askToo(servers[index]!).catch(() => undefined);
+      };
+      for (let index = 1; index < servers.length; index++) {
+        waits.push(timers.after(index * HEDGE_DELAY_MS, () => hedge(index)));
       }
       this.ask(question).then(resolve, reject);
     }).finally(() => {
@@ -290,10 +295,7 @@ export class KafkaClient {
 
   async #openBroker(endpoint: Endpoint, timeoutMs: number): Promise<OpenBroker> {
     const { timers, clientId, connect, onUnanswered } = this.#options;
-    const report = (reason: string): void => {
-      if (!this.#hasReachedBroker && !this.#isClosed) onUnanswered?.(endpoint, reason);
-    };
-    const silence = onUnanswered && timers.after(SILENCE_MS, () => report('silent for 1 s'));
+    const silence = onUnanswered && timers.after(HEDGE_DELAY_MS, () => this.#reportUnanswered(endpoint, SILENT));
     try {
       const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
       if (this.#isClosed) connection.close();
@@ -303,11 +305,15 @@ export class KafkaClient {
       const versions = new Map(apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]));
       return this.#logIn({ connection, versions, renewAtMs: Number.POSITIVE_INFINITY });
     } catch (error) {
-      report(isConnectionRefused(error) ? 'connection refused' : (error as Error).message);
+      this.#reportUnanswered(endpoint, isConnectionRefused(error) ? 'connection refused' : (error as Error).message);
       throw error;
     } finally {
       silence?.cancel();
     }
+  }
+
+  #reportUnanswered(endpoint: Endpoint, reason: string): void {
+    if (!this.#hasReachedBroker && !this.#isClosed) this.#options.onUnanswered?.(endpoint, reason);
   }
 
   async #logIn(broker: OpenBroker): Promise<OpenBroker> {
