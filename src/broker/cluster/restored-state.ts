@@ -8,12 +8,10 @@ import { sortedConfigs } from './config-entries.ts';
 import type { TopicImage } from './metadata-image.ts';
 import type { MetadataState, StateFields } from './metadata-state.ts';
 import { restoredOwnership } from './ownership-state.ts';
+import { PRODUCER_IDS_SKIPPED } from './producer-ids-skipped.ts';
 import type { BackupOrigin, RestoredFrom } from './restored-from.ts';
 import { restoredAgain } from './restored-topic.ts';
 import { restoredSecurity } from './security-state.ts';
-
-/** More ids than the source cluster can have allocated since the recovery point. Its producers may still use them. */
-const PRODUCER_IDS_SKIPPED = 1_000_000_000;
 
 interface Restoring {
   /** The target cluster's state. */

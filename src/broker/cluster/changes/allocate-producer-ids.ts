@@ -1,7 +1,7 @@
 import { assert } from '../../../std/assert.ts';
 import type { Random } from '../../../std/environment.ts';
+import { PRODUCER_IDS_SKIPPED } from '../producer-ids-skipped.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
-import { PRODUCER_IDS_SKIPPED } from './retire-stores.ts';
 
 /**
  * A cluster's producer ids start at a random value above this. A producer can get its id before a backup is restored
@@ -45,7 +45,7 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
 
 function idsToSkip(nextId: number, random: Pick<Random, 'next'>): number {
   if (nextId === 0) return FIRST_ID_MIN + Math.floor(random.next() * FIRST_ID_SPREAD);
-  // A recovery skipped from 0. The lost entries may have had the random start, which can be above where that ends.
+  // A recovery or restore skipped from 0. The missing entries may have had the random start, which can be higher.
   const isStartUnknown = nextId % PRODUCER_IDS_SKIPPED === 0;
   return isStartUnknown ? Math.floor((1 + random.next()) * PRODUCER_IDS_SKIPPED) : 0;
 }

@@ -2,12 +2,12 @@ import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { OK } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
+import { PRODUCER_IDS_SKIPPED } from '../producer-ids-skipped.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
 /** Far more ids than the lost metadata entries can have allocated. */
 const IDS_SKIPPED = 1_000_000;
-export const PRODUCER_IDS_SKIPPED = 1_000_000_000;
 
 /**
  * Retires data directories that an operator declared lost. Their brokers stay registered, so that they can return with
