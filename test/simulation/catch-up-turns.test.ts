@@ -1,11 +1,12 @@
 /** Snapshot transfers repeat while they reduce the lag, and voters do not wait for learners. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { encodeCommand } from './list-state-machine.ts';
+import { ObservedPartition } from './observed-partition.ts';
 import { smallCluster } from './small-cluster.ts';
 
 const GROUP = groupId(1);
@@ -83,11 +84,12 @@ test('a voter does not wait for the snapshot transfer of a learner', async () =>
   };
   const open = lacking!.stateMachine.openCatchUp.bind(lacking!.stateMachine);
   lacking!.stateMachine.openCatchUp = (position) => (hasBegun ? open(position) : Promise.resolve(undefined));
+  const installs = vi.spyOn(ObservedPartition.prototype, 'installCatchUp');
+  onTestFinished(() => installs.mockRestore());
   follower.start();
   await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === id / 2, 20_000);
-  // A transfer is counted after its flush. A group that the follower led may have needed one too.
   await time.runFor(100);
   expect(hasBegun).toBe(true);
-  expect(follower.driver!.metrics.catchUpsInstalled).toBeGreaterThan(0);
+  expect(installs.mock.contexts.filter((list) => list === follower.listOf(lacking!.groupId))).toHaveLength(1);
   expect(follower.listOf(moving!.groupId)!.items).toEqual([]);
 });

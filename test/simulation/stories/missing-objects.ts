@@ -53,9 +53,6 @@ export async function emptiedFolder(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC, ROOMY_CONFIGS);
   await fillTieredTopic(cluster);
   const { clusterId } = imageOf(cluster.nodes[0]!)!;
-  // A replay may precede the topic's configs, and write one segment that is too large for local retention to delete.
-  for (const { driver } of cluster.nodes) driver!.checkpoint(cluster.groupIdOf(TOPIC)!);
-  await time.runFor(1_000);
   for (const node of cluster.nodes) node.crash(random, true);
 
   const heir = new StoryCluster(seed + 1, [1, 1, 1], {}, { time, backup });
@@ -77,6 +74,8 @@ export async function emptiedFolder(seed: number): Promise<void> {
     return answer?.errorCode === ErrorCode.NONE || undefined;
   };
   await cluster.retry(reopen, STEP_MS, 'The cluster is not reopened');
+  // If the replay preceded the topic's configs, the first filling is one segment. Retention deletes it only as a whole.
+  await fillTieredTopic(cluster);
   await pushOffDisks(cluster, backup);
 }
 

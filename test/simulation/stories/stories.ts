@@ -71,7 +71,7 @@ import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
 import { stalledAdministration } from './stalled-administration.ts';
 import { explainedStalls } from './stalls/explained-stalls.ts';
-import { startWithoutSpace } from './start-without-space.ts';
+import { replayWithoutSpace, startWithoutSpace } from './start-without-space.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { swallowedUploads } from './swallowed-uploads.ts';
 import { takenOver } from './taken-over.ts';
@@ -168,6 +168,7 @@ export const STORIES = {
   stalledAdministration,
   stalledDataVolume,
   startWithoutSpace,
+  replayWithoutSpace,
   supersededRows,
   swallowedUploads,
   takenOver,
