@@ -29,30 +29,6 @@ export function campaign(replica: Replica): void {
   askForVotes(replica, role);
 }
 
-/**
- * The follower campaigns after `delayMs`, which gives the survivors their turns. If it has just rejected one of them
- * because it noticed the loss later, that turn is over.
- */
-export function leaderLost(replica: Replica, delayMs: number): void {
-  const { role, nowMs } = replica;
-  if (role.kind !== 'follower') return;
-  role.leaderId = 0;
-  role.held = false;
-  role.deadlineMs = Math.max(nowMs + delayMs, pledgedUntilMs(replica));
-  const hasJustRejected = nowMs - role.stuckMs < replica.options.electionTimeoutMs * TURNS_SHARE;
-  if (role.deadlineMs <= nowMs || (hasJustRejected && awaitsTurn(replica))) campaign(replica);
-}
-
-/** The turns of all survivors fit into this share of the election timeout. */
-const TURNS_SHARE = 0.25;
-
-/** Whether this is a follower that will campaign soon, unless another replica asks for its vote first. */
-function awaitsTurn(replica: Replica): boolean {
-  const { role, nowMs, options } = replica;
-  if (role.kind !== 'follower' || role.leaderId !== 0 || nowMs < pledgedUntilMs(replica)) return false;
-  return role.deadlineMs - nowMs < options.electionTimeoutMs * TURNS_SHARE;
-}
-
 /** The leader asked this replica to take over: skips the pre-vote and overrides leader stickiness. */
 export function campaignByTransfer(replica: Replica): void {
   if (replica.role.kind === 'leader' || !replica.isPromotable) return;
@@ -181,9 +157,7 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
       term: granted ? request.term : replica.currentTerm,
       granted,
     });
-    const { role } = replica;
-    if (role.kind === 'follower' && sticksToLeader(replica) && from !== role.leaderId) role.stuckMs = replica.nowMs;
-    else if (!upToDate) takeOverFrom(replica, from);
+    if (!upToDate) askAgain(replica, from);
     return;
   }
   let granted = false;
@@ -201,20 +175,19 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
 }
 
 /**
- * A requester with an older log cannot get this vote, so a survivor need not wait for its own turn. The requester has
- * evidently lost its leader too: if it rejected our pre-vote because of that leader, it will grant it now. With one of
- * three voters down, both would otherwise wait for a timeout.
+ * A requester with an older log cannot win, but has evidently lost its leader. If it rejected our pre-vote because of
+ * that leader, it will grant it now. With one of three voters down, both would otherwise wait for a timeout.
  */
-function takeOverFrom(replica: Replica, from: ReplicaId): void {
+function askAgain(replica: Replica, from: ReplicaId): void {
   const { role } = replica;
-  if (awaitsTurn(replica) || (role.kind === 'preCandidate' && role.votes.get(from) === false)) campaign(replica);
+  if (role.kind === 'preCandidate' && role.votes.get(from) === false) campaign(replica);
 }
 
 /** As a share of the election timeout. Driver time never outruns pending messages, so this is many round trips. */
 const PLEDGE_SHARE = 0.5;
 
 /** When the pledge to another candidate ends; in the past if there is none. */
-function pledgedUntilMs({ id, pledge }: Replica): number {
+export function pledgedUntilMs({ id, pledge }: Replica): number {
   return pledge === undefined || pledge.to === id ? Number.NEGATIVE_INFINITY : pledge.untilMs;
 }
 

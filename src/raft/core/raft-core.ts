@@ -224,7 +224,7 @@ export class RaftCore {
       case 'leaderAnnounced':
         return this.#leaderAnnounced(event.leader, event.term);
       case 'leaderLost':
-        return election.leaderLost(replica, event.delayMs);
+        return this.#leaderLost(event.delayMs);
       case 'quorumCheck':
         return this.#checkQuorum(event.active);
       case 'peerReset':
@@ -406,6 +406,16 @@ export class RaftCore {
     if (term < replica.currentTerm) return follower.refuseAppend(replica, leaderId, false);
     if (term > replica.currentTerm) replica.becomeFollower(term, leaderId);
     follower.followLeader(replica, leaderId).held = true;
+  }
+
+  #leaderLost(delayMs: number): void {
+    const replica = this.#replica;
+    const role = replica.role;
+    if (role.kind !== 'follower') return;
+    role.leaderId = 0;
+    role.held = false;
+    role.deadlineMs = Math.max(replica.nowMs + delayMs, election.pledgedUntilMs(replica));
+    if (role.deadlineMs <= replica.nowMs) election.campaign(replica);
   }
 
   #checkQuorum(active: ReadonlySet<ReplicaId>): void {

@@ -245,7 +245,6 @@ export class Replica {
       held: false,
       deadlineMs: this.nowMs + timeoutMs,
       timeoutMs,
-      stuckMs: Number.NEGATIVE_INFINITY,
       verifiedIndex: logIndex(0),
       ackOwed: false,
       ackedIndex: logIndex(0),

@@ -13,8 +13,6 @@ export interface FollowerState {
   deadlineMs: number;
   /** How far a message from the leader postpones the deadline. */
   readonly timeoutMs: number;
-  /** When it last rejected a pre-vote because it had a leader. */
-  stuckMs: number;
   /** The log equals this leader's up to here. */
   verifiedIndex: LogIndex;
   /** The leader is waiting for an acknowledgement of the verified entries. */
