@@ -128,8 +128,9 @@ export class SpaceWatcher {
         isCrowded = position > 0 && !this.#canSpare((await disk.space()).freeBytes, reserveBytes - position);
         if (isCrowded) break;
         await file.write(position, [zeros.subarray(0, Math.min(WRITE_BYTES, reserveBytes - position))]);
+        // The WAL's flushes would wait behind one large sync.
+        await file.sync();
       }
-      await file.sync();
     } finally {
       await file.close();
     }
