@@ -9,6 +9,8 @@ import { alterPartitionReassignmentsApi } from './messages/alter-partition-reass
 import { alterReplicaLogDirsApi } from './messages/alter-replica-log-dirs.ts';
 import { alterUserScramCredentialsApi } from './messages/alter-user-scram-credentials.ts';
 import { apiVersionsApi } from './messages/api-versions.ts';
+import { consumerGroupDescribeApi } from './messages/consumer-group-describe.ts';
+import { consumerGroupHeartbeatApi } from './messages/consumer-group-heartbeat.ts';
 import { createAclsApi } from './messages/create-acls.ts';
 import { createPartitionsApi } from './messages/create-partitions.ts';
 import { createTopicsApi } from './messages/create-topics.ts';
@@ -101,6 +103,8 @@ export const ALL_APIS: readonly AnyApi[] = [
   unregisterBrokerApi,
   describeTransactionsApi,
   listTransactionsApi,
+  consumerGroupHeartbeatApi,
+  consumerGroupDescribeApi,
 ];
 
 export const ApiKey = {
@@ -153,6 +157,8 @@ export const ApiKey = {
   UnregisterBroker: 64,
   DescribeTransactions: 65,
   ListTransactions: 66,
+  ConsumerGroupHeartbeat: 68,
+  ConsumerGroupDescribe: 69,
 } as const;
 
 /** Name of an API key, for logs and metrics. */

@@ -103,7 +103,10 @@ export class Message<F extends Fields> {
 }
 
 function compile(type: FieldType, nullable: boolean, context: Context): Codec {
-  if (type.kind === 'struct') return structCodec(type.fields, context);
+  if (type.kind === 'struct') {
+    const codec = structCodec(type.fields, context);
+    return nullable ? nullableStructCodec(codec) : codec;
+  }
   if (type.kind === 'array')
     return arrayCodec(
       compile(type.element, false, context),
@@ -303,6 +306,18 @@ function structCodec(fields: Fields, context: Context): Codec {
         slot.codec.write(writer, given === undefined ? slot.defaultValue : given);
       }
       if (flexible) writeTagged(writer, tagged, values);
+    },
+  };
+}
+
+/** One byte precedes the struct: -1 for null, and 1 otherwise. */
+function nullableStructCodec({ read, write }: Codec): Codec {
+  return {
+    bytesMin: 1,
+    read: (reader) => (reader.int8() < 0 ? null : read(reader)),
+    write(writer, value) {
+      writer.int8(value === null ? -1 : 1);
+      if (value !== null) write(writer, value);
     },
   };
 }

@@ -176,6 +176,14 @@ export function struct<
   return field({ kind: 'struct', fields }, versions, defaultsOf(fields), options);
 }
 
+/** A nested struct that is null by default. */
+export function nullableStruct<const Versions extends string, const F extends Fields>(
+  versions: Versions,
+  fields: F,
+): Field<Decoded<F> | null, Encodable<F, Versions> | null, Versions, true> {
+  return field({ kind: 'struct', fields }, versions, null, { nullable: versions });
+}
+
 export function defaultsOf(fields: Fields): Readonly<Record<string, unknown>> {
   return Object.freeze(
     Object.fromEntries(Object.entries(fields).map(([name, { defaultValue }]) => [name, defaultValue])),

@@ -36,6 +36,8 @@ export const LEVEL = {
   typedTables: 11,
   /** Registrations carry broker.host. */
   hosts: 12,
+  /** Groups of the consumer protocol (KIP-848), and configs of groups. */
+  consumerGroups: 13,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -5,6 +5,9 @@
 
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
+import { CONFIG_CANARIES } from './config-canaries.ts';
+import { FETCH_CANARIES } from './fetch-canaries.ts';
+import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
@@ -1564,6 +1567,9 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (false) await',
   },
   ...TRANSACTION_CANARIES,
+  ...FETCH_CANARIES,
+  ...CONFIG_CANARIES,
+  ...GROUP_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...VOLUME_CANARIES,

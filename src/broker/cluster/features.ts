@@ -15,6 +15,7 @@ const LEVELS = Array.from({ length: HIGHEST_FEATURE_LEVEL }, (_, index) => index
 export const FEATURES: readonly Feature[] = [
   // Exposes the level itself, for changes without a Kafka equivalent.
   { name: 'flotilla.level', versions: LEVELS },
+  { name: 'group.version', versions: LEVELS.map((level) => (level < LEVEL.consumerGroups ? 0 : 1)) },
   { name: 'transaction.version', versions: LEVELS.map((level) => (level < LEVEL.transactions ? 0 : 2)) },
 ];
 

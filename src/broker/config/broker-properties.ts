@@ -11,7 +11,9 @@ import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
 import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
+import { FETCH_PROPERTIES } from './fetch-properties.ts';
 import { GATEWAY_PROPERTIES } from './gateway-properties.ts';
+import { GROUP_PROPERTIES } from './group-properties.ts';
 import { LAKE_PROPERTIES } from './lake-properties.ts';
 import { parseAdvertisedListeners, parseListeners, parseProtocolMap } from './listener.ts';
 import { OAUTH_PROPERTIES } from './oauth-properties.ts';
@@ -266,6 +268,7 @@ export const BROKER_PROPERTIES = {
     documentation: 'Time without a request after which a connection is closed.',
   }),
   ...CONNECTION_PROPERTIES,
+  ...FETCH_PROPERTIES,
   'queued.max.request.bytes': {
     ...QUEUED_BYTES_MAX,
     allowed: `-1, or ${QUEUED_BYTES_MAX.allowed}`,
@@ -330,22 +333,7 @@ export const BROKER_PROPERTIES = {
     min: 0,
     documentation: 'Maximum length of offset commit metadata, in characters.',
   }),
-  'group.initial.rebalance.delay.ms': int({
-    default: 3000,
-    min: 0,
-    documentation: 'How long the first rebalance of an empty group waits for more members.',
-  }),
-  'group.min.session.timeout.ms': int({
-    default: 6000,
-    min: 1,
-    documentation: 'Minimum session timeout that a group member may request.',
-  }),
-  'group.max.session.timeout.ms': int({
-    default: 1_800_000,
-    min: 1,
-    documentation: 'Maximum session timeout that a group member may request.',
-  }),
-  'group.max.size': int({ default: 10_000, min: 1, documentation: 'Maximum members per group.' }),
+  ...GROUP_PROPERTIES,
 
   // Raft
   'replica.lag.time.max.ms': long({

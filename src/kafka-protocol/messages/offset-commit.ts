@@ -1,11 +1,11 @@
-/** v9 adds the member epochs of the newer group protocol. */
+/** v9 adds the member epochs of the newer group protocol. v10 names topics by id. */
 import { defineApi, type ResponseOf } from '../api.ts';
-import { array, bound64, int16, int32, int64, string } from '../schema.ts';
+import { array, bound64, int16, int32, int64, string, uuid } from '../schema.ts';
 
 export const offsetCommitApi = defineApi({
   key: 8,
   name: 'OffsetCommit',
-  versions: '1-9',
+  versions: '1-10',
   flexible: '8+',
   request: {
     groupId: string('0+'),
@@ -14,7 +14,8 @@ export const offsetCommitApi = defineApi({
     groupInstanceId: string('7+', { nullable: '7+', default: null }),
     retentionTimeMs: bound64('2-4', { default: -1, ignorable: true }),
     topics: array('0+', {
-      name: string('0+'),
+      name: string('0-9', { ignorable: true }),
+      topicId: uuid('10+', { ignorable: true }),
       partitions: array('0+', {
         partitionIndex: int32('0+'),
         committedOffset: int64('0+'),
@@ -27,7 +28,8 @@ export const offsetCommitApi = defineApi({
   response: {
     throttleTimeMs: int32('3+', { ignorable: true }),
     topics: array('0+', {
-      name: string('0+'),
+      name: string('0-9', { ignorable: true }),
+      topicId: uuid('10+', { ignorable: true }),
       partitions: array('0+', {
         partitionIndex: int32('0+'),
         errorCode: int16('0+'),

@@ -1,11 +1,11 @@
-/** From v2, null topics means all of the group's topics. */
+/** From v2, null topics means all of the group's topics. v10 names topics by id. */
 import { defineApi, type ResponseOf } from '../api.ts';
-import { array, bool, int16, int32, int64, string } from '../schema.ts';
+import { array, bool, int16, int32, int64, string, uuid } from '../schema.ts';
 
 export const offsetFetchApi = defineApi({
   key: 9,
   name: 'OffsetFetch',
-  versions: '1-9',
+  versions: '1-10',
   flexible: '6+',
   request: {
     groupId: string('0-7'),
@@ -24,7 +24,8 @@ export const offsetFetchApi = defineApi({
       topics: array(
         '8+',
         {
-          name: string('8+'),
+          name: string('8-9', { ignorable: true }),
+          topicId: uuid('10+', { ignorable: true }),
           partitionIndexes: array('8+', 'int32'),
         },
         { nullable: '8+' },
@@ -48,7 +49,8 @@ export const offsetFetchApi = defineApi({
     groups: array('8+', {
       groupId: string('8+'),
       topics: array('8+', {
-        name: string('8+'),
+        name: string('8-9', { ignorable: true }),
+        topicId: uuid('10+', { ignorable: true }),
         partitions: array('8+', {
           partitionIndex: int32('8+'),
           committedOffset: int64('8+'),

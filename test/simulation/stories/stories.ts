@@ -8,6 +8,7 @@ import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
 import { changedPolicies } from './changed-policies.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
+import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
@@ -17,8 +18,10 @@ import { earlierRejects } from './earlier-rejects.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { evictedProducers } from './evicted-producers.ts';
 import { expiredNeighbour } from './expired-neighbour.ts';
+import { FETCH_STORIES } from './fetch/fetch-stories.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
+import { GROUP_STORIES } from './groups/group-stories.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
@@ -75,6 +78,7 @@ import { replayWithoutSpace, startWithoutSpace } from './start-without-space.ts'
 import { supersededRows } from './superseded-rows.ts';
 import { swallowedUploads } from './swallowed-uploads.ts';
 import { takenOver } from './taken-over.ts';
+import { TOOL_STORIES } from './tools/tool-stories.ts';
 import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
 import { trimmedDamage } from './trimmed-damage.ts';
@@ -85,6 +89,10 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  ...FETCH_STORIES,
+  ...CONFIG_STORIES,
+  ...TOOL_STORIES,
+  ...GROUP_STORIES,
   abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,

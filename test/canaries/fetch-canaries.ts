@@ -1,0 +1,3 @@
+import type { Canary } from './canaries.ts';
+
+export const FETCH_CANARIES: readonly Canary[] = [];
