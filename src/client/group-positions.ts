@@ -47,7 +47,7 @@ export async function committedOffsetsAt(
 ): Promise<Map<string, CommittedOffset[]>> {
   if (groups.length === 0) return new Map();
   const body = { groups: groups.map((groupId) => ({ groupId, topics: null })) };
-  const fetched = await client.askBroker(broker, { api: offsetFetchApi, body });
+  const fetched = await client.askBroker(broker, { api: offsetFetchApi, body, maxVersion: 9 });
   const answered = fetched.groups.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
   return new Map(answered.map(({ groupId, topics }) => [groupId, offsetsIn(topics)]));
 }
@@ -68,6 +68,7 @@ export async function commitOffsets(
   }));
   const answer = await client.askCoordinator(group, {
     api: offsetCommitApi,
+    maxVersion: 9,
     body: {
       groupId: group,
       memberId: member?.memberId ?? '',

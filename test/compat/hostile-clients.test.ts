@@ -218,7 +218,7 @@ describe('a request that names one resource many times', () => {
     const producers = await client.ask({ api: describeProducersApi, body: { topics } });
     expect(producers.topics.flatMap(({ partitions }) => partitions)).toHaveLength(1);
     const groups = [{ groupId: 'g', topics }, ...often({ groupId: 'h', topics: null })];
-    const offsets = await client.ask({ api: offsetFetchApi, body: { groups } });
+    const offsets = await client.ask({ api: offsetFetchApi, maxVersion: 9, body: { groups } });
     expect(offsets.groups.map((group) => group.topics.flatMap(({ partitions }) => partitions).length)).toEqual([1, 0]);
     const partitions = often({ partitionIndex: 0, timestamp: 0 }, 2);
     const listed = await client.ask({
@@ -239,6 +239,7 @@ describe('a request that names one resource many times', () => {
     const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: 'm'.repeat(4096) }];
     await client.ask({
       api: offsetCommitApi,
+      maxVersion: 9,
       body: { groupId: 'g', topics: [{ name: TOPIC, partitions }] },
       codeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode,
     });

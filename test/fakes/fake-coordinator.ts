@@ -1,5 +1,6 @@
 /** The group coordinator of a {@link FakeBroker}. Its commands are applied one turn later. */
 
+import { consumerGroupTimes } from '../../src/broker/config/group-config.ts';
 import { decodeGroupCommand } from '../../src/modules/groups/group-command.ts';
 import { GroupCoordinator } from '../../src/modules/groups/group-coordinator.ts';
 import { GroupShard } from '../../src/modules/groups/group-shard.ts';
@@ -16,7 +17,11 @@ const CONFIG = {
   membersMax: 20,
   offsetMetadataLengthMax: 4096,
   offsetsRetentionMs: 1_000_000,
-};
+  consumerMembersMax: 20,
+  assignors: ['uniform', 'range'],
+  migrationPolicy: 'bidirectional',
+  ordersConnections: true,
+} as const;
 
 export function fakeCoordinator(broker: FakeBroker, random = new SeededRandom(1)): GroupCoordinator {
   const { cluster, timers, clock } = broker.services;
@@ -43,7 +48,9 @@ export function fakeCoordinator(broker: FakeBroker, random = new SeededRandom(1)
     config: CONFIG,
     deletionTimeMs: () => undefined,
     stampMs: () => 0,
-    topicIdOf: (topic) => cluster.image.topics.get(topic)?.topicId,
+    image: () => cluster.image,
+    timesOf: (groupId) => consumerGroupTimes(groupId, cluster.image, broker.core.config),
+    events: broker.core.log,
     refreshTopics: () => coordinator.refreshTopics(),
   });
   shard.leadershipChanged();

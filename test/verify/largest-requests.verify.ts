@@ -87,6 +87,7 @@ async function startTarget(): Promise<Target> {
   }));
   const committed = await client.ask({
     api: offsetCommitApi,
+    maxVersion: 9,
     body: { groupId: KNOWN, topics: [{ name: KNOWN, partitions }] },
     codeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode,
   });

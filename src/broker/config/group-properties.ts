@@ -80,11 +80,6 @@ export const GROUP_PROPERTIES = {
     anyCase: true,
     documentation: 'Whether a group with members may change to the consumer protocol (upgrade), and back (downgrade).',
   }),
-  'group.consumer.regex.refresh.interval.ms': int({
-    default: 600_000,
-    min: 10_000,
-    documentation: 'Maximum time until a subscribed regular expression is matched against the topics again.',
-  }),
 };
 
 /** Kafka also accepts the class names of its assignors. */

@@ -8,8 +8,22 @@ import { snapshotPieces } from '../../broker/coordinator/snapshot-pieces.ts';
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
-import { array, bool, bytes, type Fields, int8, int32, int64, string, uuid } from '../../kafka-protocol/schema.ts';
+import {
+  array,
+  bool,
+  bytes,
+  type Fields,
+  int8,
+  int32,
+  int64,
+  nullableStruct,
+  string,
+  struct,
+  uuid,
+} from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
+import { consumerChangeFields, fromStoredChange, toStoredChange } from './consumer/consumer-change-codec.ts';
+import type { ConsumerChange } from './consumer/consumer-state.ts';
 
 export interface CommittedOffset {
   readonly offset: number;
@@ -31,7 +45,7 @@ export interface DurableMember {
   readonly assignment: Uint8Array;
 }
 
-/** A generation with its assignment; empty groups have no members. */
+/** A generation with its assignment. A KIP-848 group has its epoch as the generation, and no members here. */
 export interface DurableGroup {
   readonly groupId: string;
   readonly protocolType: string;
@@ -71,6 +85,12 @@ export type GroupCommand =
   /** These offsets take effect when their transaction commits. */
   | ({ readonly kind: 'commitPending' } & OffsetCommit)
   | { readonly kind: 'deleteGroup'; readonly groupId: string }
+  | {
+      readonly kind: 'changeConsumerGroup';
+      readonly groupId: string;
+      readonly timestampMs: number;
+      readonly change: ConsumerChange;
+    }
   | {
       readonly kind: 'deleteOffsets';
       readonly groupId: string;
@@ -129,6 +149,11 @@ const commitOffsets = define('CommitOffsets', {
   timestampMs: int64('0+'),
   offsets: array('0+', committedOffset),
 });
+const changeConsumerGroup = define('ChangeConsumerGroup', {
+  groupId: string('0+'),
+  timestampMs: int64('0+'),
+  change: struct('0+', consumerChangeFields),
+});
 const deleteGroup = define('DeleteGroup', { groupId: string('0+') });
 const deleteOffsets = define('DeleteOffsets', {
   groupId: string('0+'),
@@ -136,7 +161,7 @@ const deleteOffsets = define('DeleteOffsets', {
   committedBeforeMs: int64('0+'),
   dropGroupIfEmpty: bool('0+'),
 });
-const snapshot = new Message('GroupSnapshot', { min: 0, max: 1 }, VERSIONS, {
+const snapshot = new Message('GroupSnapshot', { min: 0, max: 2 }, VERSIONS, {
   formatVersion: int8('0+'),
   groups: array('0+', {
     ...durableGroup,
@@ -147,6 +172,7 @@ const snapshot = new Message('GroupSnapshot', { min: 0, max: 1 }, VERSIONS, {
       ...committedOffset,
       commitTimestampMs: int64('0+'),
     }),
+    consumers: nullableStruct('2+', consumerChangeFields),
   }),
 });
 
@@ -158,6 +184,7 @@ const KIND = {
   deleteGroup: 4,
   deleteOffsets: 5,
   commitPending: 6,
+  changeConsumerGroup: 7,
 } as const;
 
 /** A group's full state, for checkpoints. */
@@ -165,6 +192,8 @@ export interface GroupSnapshot {
   readonly group: DurableGroup;
   readonly offsets: readonly { topic: string; partition: number; value: CommittedOffset }[];
   readonly pending: readonly PendingOffset[];
+  /** The whole state of a KIP-848 group. */
+  readonly consumers?: ConsumerChange | undefined;
 }
 
 export interface PendingOffset {
@@ -191,6 +220,9 @@ export function encodeGroupCommand(command: GroupCommand): Uint8Array {
     case 'commitPending':
       commitOffsets.write(writer, command, VERSION);
       break;
+    case 'changeConsumerGroup':
+      changeConsumerGroup.write(writer, { ...command, change: toStoredChange(command.change) }, VERSION);
+      break;
     case 'deleteGroup':
       deleteGroup.write(writer, command, VERSION);
       break;
@@ -216,6 +248,10 @@ export function decodeGroupCommand(command: Uint8Array): GroupCommand {
       return { kind: 'commitOffsets', ...commitOffsets.read(reader, VERSION) };
     case KIND.commitPending:
       return { kind: 'commitPending', ...commitOffsets.read(reader, VERSION) };
+    case KIND.changeConsumerGroup: {
+      const { change, ...fields } = changeConsumerGroup.read(reader, VERSION);
+      return { kind: 'changeConsumerGroup', ...fields, change: fromStoredChange(change) };
+    }
     case KIND.deleteGroup:
       return { kind: 'deleteGroup', ...deleteGroup.read(reader, VERSION) };
     case KIND.deleteOffsets:
@@ -228,8 +264,11 @@ export function decodeGroupCommand(command: Uint8Array): GroupCommand {
 const SNAPSHOT_FORMAT = 0;
 /** Used only if there are pending offsets, because brokers without transactions cannot read it. */
 const SNAPSHOT_FORMAT_PENDING = 1;
+/** Likewise, used only if there is a KIP-848 group. */
+const SNAPSHOT_FORMAT_CONSUMERS = 2;
 
 function formatOf(groups: readonly GroupSnapshot[]): number {
+  if (groups.some(({ consumers }) => consumers !== undefined)) return SNAPSHOT_FORMAT_CONSUMERS;
   return groups.some(({ pending }) => pending.length > 0) ? SNAPSHOT_FORMAT_PENDING : SNAPSHOT_FORMAT;
 }
 
@@ -240,8 +279,9 @@ export function groupSnapshotPieces(groups: readonly GroupSnapshot[]): Iterable<
 }
 
 export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVersion = formatOf(groups)): Uint8Array {
-  const flat = groups.map(({ group, offsets, pending }) => ({
+  const flat = groups.map(({ group, offsets, pending, consumers }) => ({
     ...group,
+    consumers: consumers && toStoredChange(consumers),
     // Spreading two objects takes several times as long, and there may be millions.
     offsets: offsets.map(({ topic, partition, value }) => {
       const { offset, leaderEpoch, metadata, topicId, commitTimestampMs } = value;
@@ -254,10 +294,11 @@ export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVers
 
 export function decodeGroupSnapshot(encoded: Uint8Array): GroupSnapshot[] {
   const formatVersion = encoded[0] ?? SNAPSHOT_FORMAT;
-  assert(formatVersion <= SNAPSHOT_FORMAT_PENDING, `Unknown format ${formatVersion} of a group snapshot`);
+  assert(formatVersion <= SNAPSHOT_FORMAT_CONSUMERS, `Unknown format ${formatVersion} of a group snapshot`);
   const { groups } = snapshot.decodeOwn(encoded, formatVersion);
-  return groups.map(({ offsets, pending, ...group }) => ({
+  return groups.map(({ offsets, pending, consumers, ...group }) => ({
     group: ownGroup(group),
+    ...(consumers && { consumers: fromStoredChange(consumers) }),
     offsets: offsets.map(({ topic, partition, ...value }) => ({ topic, partition, value })),
     pending: pending.map(({ producerId, index, topic, partition, ...value }) => {
       return { producerId, index, topic, partition, value };

@@ -1,13 +1,30 @@
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+
 export interface GroupConfig {
-  /** group.initial.rebalance.delay.ms */
   readonly initialRebalanceDelayMs: number;
-  /** group.min.session.timeout.ms, group.max.session.timeout.ms */
   readonly sessionTimeoutMinMs: number;
   readonly sessionTimeoutMaxMs: number;
-  /** group.max.size */
   readonly membersMax: number;
-  /** offset.metadata.max.bytes, which counts characters. */
+  /** In characters, although the property says bytes. */
   readonly offsetMetadataLengthMax: number;
-  /** offsets.retention.minutes */
   readonly offsetsRetentionMs: number;
+  readonly consumerMembersMax: number;
+  readonly assignors: BrokerConfig['group.consumer.assignors'];
+  readonly migrationPolicy: BrokerConfig['group.consumer.migration.policy'];
+  readonly ordersConnections: boolean;
+}
+
+export function groupConfigOf(config: BrokerConfig): GroupConfig {
+  return {
+    initialRebalanceDelayMs: config['group.initial.rebalance.delay.ms'],
+    sessionTimeoutMinMs: config['group.min.session.timeout.ms'],
+    sessionTimeoutMaxMs: config['group.max.session.timeout.ms'],
+    membersMax: config['group.max.size'],
+    offsetMetadataLengthMax: config['offset.metadata.max.bytes'],
+    offsetsRetentionMs: config['offsets.retention.minutes'] * 60_000,
+    consumerMembersMax: config['group.consumer.max.size'],
+    assignors: config['group.consumer.assignors'],
+    migrationPolicy: config['group.consumer.migration.policy'],
+    ordersConnections: config['transaction.connection.order.enable'],
+  };
 }

@@ -47,7 +47,7 @@ describe('positions', () => {
     }));
     coordinator.addShard(0, {
       availability: () => ErrorCode.NONE,
-      committedOffsets: () => committed,
+      offsets: { committed: () => committed },
     } as unknown as GroupShard);
     expect([...coordinator.positions()].map(({ highWatermark }) => highWatermark)).toEqual([1]);
   });
@@ -59,7 +59,7 @@ describe('positions', () => {
     const value = { offset: 0, leaderEpoch: 0, metadata: '', topicId, commitTimestampMs: 0 };
     coordinator.addShard(0, {
       availability: () => ErrorCode.NOT_COORDINATOR,
-      committedOffsets: () => [{ groupId: 'g', topic: 't', partition: 0, value }],
+      offsets: { committed: () => [{ groupId: 'g', topic: 't', partition: 0, value }] },
     } as unknown as GroupShard);
     expect([...coordinator.positions()]).toEqual([]);
     broker.leaders.delete(placement!.groupId);

@@ -1,6 +1,7 @@
 /** A broker's group coordinator, with one shard for each partition of `__consumer_offsets`. */
 
 import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
+import { consumerGroupTimes } from '../../broker/config/group-config.ts';
 import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
@@ -8,8 +9,9 @@ import type { Partition } from '../../broker/partition/partition.ts';
 import { GROUP } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
-import type { GroupConfig } from './group-config.ts';
+import { type GroupConfig, groupConfigOf } from './group-config.ts';
 import { GroupShard } from './group-shard.ts';
 import { GroupTransactions } from './group-transactions.ts';
 
@@ -38,14 +40,14 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       right: GROUP.describe,
       expiryIntervalMs: config['offsets.retention.check.interval.ms'],
     });
-    this.config = {
-      initialRebalanceDelayMs: config['group.initial.rebalance.delay.ms'],
-      sessionTimeoutMinMs: config['group.min.session.timeout.ms'],
-      sessionTimeoutMaxMs: config['group.max.session.timeout.ms'],
-      membersMax: config['group.max.size'],
-      offsetMetadataLengthMax: config['offset.metadata.max.bytes'],
-      offsetsRetentionMs: config['offsets.retention.minutes'] * 60_000,
-    };
+    this.config = groupConfigOf(config);
+  }
+
+  /** Why the cluster cannot have KIP-848 groups yet, if it cannot. */
+  get consumerObstacle(): string | undefined {
+    const { featureLevel } = this.core.cluster.image;
+    if (featureLevel >= LEVEL.consumerGroups) return undefined;
+    return needsLevel('group.protocol=consumer', LEVEL.consumerGroups, featureLevel);
   }
 
   protected createExtension(): ConsumerOffsetsExtension {
@@ -53,7 +55,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
   }
 
   protected createShard(partition: Partition, { state }: ConsumerOffsetsExtension): GroupShard {
-    const { cluster, environment, time } = this.core;
+    const { cluster, config, environment, log, time } = this.core;
     const deletionTime = new DeletionTime(() => time.agreedMs(), environment.clock);
     return new GroupShard({
       log: replicatedLog(partition),
@@ -63,19 +65,25 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       config: this.config,
       deletionTimeMs: () => deletionTime.next(),
       stampMs: () => time.stampNowMs(),
-      topicIdOf: (topic) => cluster.image.topics.get(topic)?.topicId,
+      image: () => cluster.image,
+      timesOf: (groupId) => consumerGroupTimes(groupId, cluster.image, config),
+      events: log,
       refreshTopics: () => this.refreshTopics(),
     });
   }
 
   protected expire(): void {
-    for (const shard of this.shards()) shard.expireOffsets();
+    for (const shard of this.shards()) shard.offsets.expire();
   }
 
   /** Undefined if the topic or partition does not exist. */
   topicIdOf(topic: string, partition: number): string | undefined {
     const image = this.core.cluster.image.topics.get(topic);
     return image !== undefined && partition >= 0 && partition < image.partitions.length ? image.topicId : undefined;
+  }
+
+  topicNameOf(topicId: string): string | undefined {
+    return this.core.cluster.image.topicById(topicId)?.name;
   }
 
   /** Catches up with the controller's metadata. Returns false on timeout. */
@@ -90,7 +98,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
   *positions(): Generator<CommittedPosition> {
     for (const [partition, shard] of this.shardsByPartition()) {
       if (shard.availability() !== ErrorCode.NONE && !this.#isLeaderless(partition)) continue;
-      for (const { groupId, topic, partition, value } of shard.committedOffsets()) {
+      for (const { groupId, topic, partition, value } of shard.offsets.committed()) {
         // Skip offsets of a deleted topic, even if its name is in use again.
         if (this.topicIdOf(topic, partition) !== value.topicId) continue;
         const highWatermark = this.core.cluster.partition(topic, partition)?.highWatermark;

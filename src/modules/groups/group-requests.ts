@@ -62,8 +62,8 @@ export interface CommitRequest extends MemberIdentity {
   readonly offsets: readonly OffsetToCommit[];
   /** Overrides offsets.retention.minutes. */
   readonly retentionMs: number | undefined;
-  /** For a commit with a generation: GROUP_ID_NOT_FOUND from version 9 on, and ILLEGAL_GENERATION before. */
-  readonly unknownGroupError: ErrorCode;
+  /** OffsetCommit ≥ 9: the client understands GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+  readonly knowsMemberEpochs: boolean;
 }
 
 export interface TransactionalCommitRequest extends MemberIdentity, ProducerTransaction {
@@ -91,6 +91,16 @@ export interface OffsetToCommit {
 
 /** State names as Kafka's tools print them. */
 export type GroupStateName = 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Empty';
+
+export type ConsumerStateName = 'Assigning' | 'Reconciling' | 'Stable' | 'Empty';
+
+export interface GroupSummary {
+  readonly groupId: string;
+  readonly type: 'classic' | 'consumer';
+  readonly protocolType: string;
+  readonly state: GroupStateName | ConsumerStateName;
+  readonly memberCount: number;
+}
 
 export interface GroupDescription {
   readonly groupId: string;

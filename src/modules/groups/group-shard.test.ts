@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome } from '../../raft/raft-group.ts';
 import { logIndex, term } from '../../std/brands.ts';
+import { SILENT_LOG } from '../../std/log.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import {
   decodeGroupCommand,
@@ -13,8 +15,9 @@ import {
   encodeGroupSnapshot,
   type GroupCommand,
 } from './group-command.ts';
+import type { OffsetAnswer } from './group-offsets.ts';
 import type { JoinRequest, JoinResult, SyncResult } from './group-requests.ts';
-import { GroupShard, type OffsetAnswer } from './group-shard.ts';
+import { GroupShard } from './group-shard.ts';
 import { GroupState } from './group-state.ts';
 
 const CONFIG = {
@@ -24,7 +27,11 @@ const CONFIG = {
   membersMax: 5,
   offsetMetadataLengthMax: 4096,
   offsetsRetentionMs: 1_000_000,
-};
+  consumerMembersMax: 20,
+  assignors: ['uniform', 'range'],
+  migrationPolicy: 'bidirectional',
+  ordersConnections: true,
+} as const;
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 /** For commands outside a transaction. */
 const AT = { index: 1, producerId: undefined };
@@ -79,7 +86,9 @@ class Harness {
       config: CONFIG,
       deletionTimeMs: () => this.clusterTimeMs,
       stampMs: () => this.clusterTimeMs ?? this.latestWallMs ?? this.time.wallMs(),
-      topicIdOf: () => this.topicId,
+      image: () => ({ topics: { get: () => this.topicId && { topicId: this.topicId } } }) as unknown as MetadataImage,
+      timesOf: () => ({ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0 }),
+      events: SILENT_LOG,
       refreshTopics: () => {
         this.topicId = this.topicIdAfterRefresh ?? this.topicId;
         return Promise.resolve(this.refreshes);
@@ -163,19 +172,16 @@ class Harness {
   async commit(
     offset: number,
     joined?: JoinResult,
-    {
-      unknownGroupError = ErrorCode.ILLEGAL_GENERATION as ErrorCode,
-      retentionMs = undefined as number | undefined,
-    } = {},
+    { knowsMemberEpochs = false, retentionMs = undefined as number | undefined } = {},
   ) {
     let code: ErrorCode | undefined;
-    this.shard.commit(
+    this.shard.offsets.commit(
       {
         groupId: 'g',
         generation: joined?.generation ?? -1,
         memberId: joined?.memberId ?? '',
         groupInstanceId: null,
-        unknownGroupError,
+        knowsMemberEpochs,
         retentionMs,
         offsets: [{ topic: 't', topicId: TOPIC_ID, partition: 0, offset, leaderEpoch: 3, metadata: 'm' }],
       },
@@ -189,7 +195,7 @@ class Harness {
 
   async committed(): Promise<number | undefined> {
     let offset: number | undefined;
-    this.shard.fetchOffsets('g', [{ topic: 't', partition: 0 }], (_code, [answer]) => {
+    this.shard.offsets.fetch({ groupId: 'g', wanted: [{ topic: 't', partition: 0 }] }, (_code, [answer]) => {
       offset = answer?.value?.offset;
     });
     await this.time.runFor(0);
@@ -213,12 +219,12 @@ class Harness {
   describe(): Promise<{ state: string; members: number; protocol: string }> {
     return this.time.settle(
       new Promise((resolve) => {
-        this.shard.describe('g', (_code, group) =>
-          resolve({
-            state: group?.state ?? 'Dead',
-            members: group?.members.length ?? 0,
-            protocol: group?.protocol ?? '',
-          }),
+        this.shard.describe('g', (group) =>
+          resolve(
+            typeof group === 'number'
+              ? { state: 'Dead', members: 0, protocol: '' }
+              : { state: group.state, members: group.members.length, protocol: group.protocol },
+          ),
         );
       }),
     );
@@ -535,9 +541,9 @@ describe('offsets', () => {
   it('rejects a small commit whose records would be huge because each repeats the group id', () => {
     const offset = { topic: 't', topicId: TOPIC_ID, partition: 0, offset: 1, leaderEpoch: 3, metadata: '' };
     const member = { generation: -1, memberId: '', groupInstanceId: null, retentionMs: undefined };
-    const request = { ...member, groupId: 'g'.repeat(32_000), unknownGroupError: ErrorCode.ILLEGAL_GENERATION };
+    const request = { ...member, groupId: 'g'.repeat(32_000), knowsMemberEpochs: false };
     const codes: ErrorCode[] = [];
-    h.shard.commit({ ...request, offsets: new Array(600).fill(offset) }, (code) => codes.push(code));
+    h.shard.offsets.commit({ ...request, offsets: new Array(600).fill(offset) }, (code) => codes.push(code));
     expect(codes).toEqual([ErrorCode.INVALID_COMMIT_OFFSET_SIZE]);
   });
 
@@ -580,11 +586,11 @@ describe('offsets', () => {
     const fields = { groupId: 'g', generation: 1, memberId, groupInstanceId: null, timestampMs: 1_000 };
     h.state.apply({ kind: 'commitOffsets', ...fields, offsets: [other] }, AT);
     h.clusterTimeMs = 1_000_999;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect([...h.state.offsets('g').keys()]).toEqual(['t', 'gone']);
     h.clusterTimeMs = 1_001_001;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect([...h.state.offsets('g').keys()]).toEqual(['t']);
   });
@@ -596,15 +602,15 @@ describe('offsets', () => {
     const commitAs = (member: { generation: number; memberId: string }) => {
       const codes: ErrorCode[] = [];
       const request = { ...producer, groupId: 'g', ...member, groupInstanceId: null, offsets };
-      h.shard.commitInTransaction(request, (errorCode) => codes.push(errorCode));
+      h.shard.offsets.commitInTransaction(request, (errorCode) => codes.push(errorCode));
       return codes;
     };
     expect(commitAs({ generation: 4, memberId: 'm' })).toEqual([ErrorCode.UNKNOWN_MEMBER_ID]);
     expect(commitAs({ generation: -1, memberId: '' })).toEqual([ErrorCode.NONE]);
     const seen: OffsetAnswer[] = [];
-    h.shard.fetchOffsets('g', undefined, (_, answers) => void seen.push(...answers));
+    h.shard.offsets.fetch({ groupId: 'g', wanted: undefined }, (_, answers) => void seen.push(...answers));
     h.clusterTimeMs = Number.MAX_SAFE_INTEGER;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect(seen).toMatchObject([{ topic: 't', isUnstable: true, value: { offset: 9 } }]);
     expect(await h.committed()).toBe(9);
@@ -618,9 +624,7 @@ describe('offsets', () => {
     h.shard = h.newShard();
     h.shard.leadershipChanged();
     h.state.apply({ kind: 'deleteGroup', groupId: 'g' }, AT);
-    expect(await h.commit(1, stranger, { unknownGroupError: ErrorCode.GROUP_ID_NOT_FOUND })).toBe(
-      ErrorCode.GROUP_ID_NOT_FOUND,
-    );
+    expect(await h.commit(1, stranger, { knowsMemberEpochs: true })).toBe(ErrorCode.GROUP_ID_NOT_FOUND);
   });
 
   it('rejects a commit at apply if its member was removed meanwhile', async () => {
@@ -628,13 +632,13 @@ describe('offsets', () => {
     h.applyAtOnce = false;
     h.shard.leave('g', [{ memberId: leader.memberId, groupInstanceId: null }], () => {});
     let code: ErrorCode | undefined;
-    h.shard.commit(
+    h.shard.offsets.commit(
       {
         groupId: 'g',
         generation: 1,
         memberId: follower.memberId,
         groupInstanceId: null,
-        unknownGroupError: ErrorCode.ILLEGAL_GENERATION,
+        knowsMemberEpochs: false,
         offsets: [],
         retentionMs: undefined,
       },
@@ -657,7 +661,9 @@ describe('offsets', () => {
     h.topicId = undefined;
     h.refreshes = false;
     const codes: ErrorCode[] = [];
-    h.shard.fetchOffsets('g', [{ topic: 't', partition: 0 }], (errorCode) => codes.push(errorCode));
+    h.shard.offsets.fetch({ groupId: 'g', wanted: [{ topic: 't', partition: 0 }] }, (errorCode) =>
+      codes.push(errorCode),
+    );
     await h.time.runFor(0);
     expect(codes).toEqual([ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]);
     h.refreshes = true;
@@ -675,22 +681,22 @@ describe('offsets', () => {
     h.latestWallMs = h.time.wallMs() + 2 * CONFIG.offsetsRetentionMs;
     await h.commit(9);
     h.clusterTimeMs = h.latestWallMs + 1;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect(await h.committed()).toBe(9);
   });
 
   it('expires offsets of an empty group after the retention, by cluster time only', async () => {
     await h.commit(9);
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect(await h.committed()).toBe(9);
     h.clusterTimeMs = h.time.wallMs() + CONFIG.offsetsRetentionMs - 1;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect(await h.committed()).toBe(9);
     h.clusterTimeMs += 1_000;
-    h.shard.expireOffsets();
+    h.shard.offsets.expire();
     await h.time.runFor(0);
     expect(await h.committed()).toBeUndefined();
     expect(h.state.group('g')).toBeUndefined();
@@ -701,11 +707,11 @@ describe('offsets', () => {
     async (retentionMs) => {
       await h.commit(9, undefined, { retentionMs });
       h.clusterTimeMs = h.time.wallMs() + retentionMs - 1;
-      h.shard.expireOffsets();
+      h.shard.offsets.expire();
       await h.time.runFor(0);
       expect(await h.committed()).toBe(9);
       h.clusterTimeMs += 1;
-      h.shard.expireOffsets();
+      h.shard.offsets.expire();
       await h.time.runFor(0);
       expect(await h.committed()).toBeUndefined();
       expect(h.state.group('g')).toBeUndefined();

@@ -1,13 +1,28 @@
 /**
- * The applied state of one `__consumer_offsets` partition: generations, assignments and committed offsets. Joins in
- * progress and session timers exist only on the leader (classic-group.ts).
+ * The applied state of one `__consumer_offsets` partition: groups of both types with their assignments, and committed
+ * offsets. Joins in progress and session timers exist only on the leader.
  *
  * `apply` is deterministic: the leader puts times and topic ids into the command. A commit is checked again here,
  * against the generation and members at its position in the log. A transaction's offsets are pending until it ends.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
-import type { CommittedOffset, DurableGroup, DurableMember, GroupCommand, GroupSnapshot } from './group-command.ts';
+import { checkMemberCommit } from './consumer/check-member-commit.ts';
+import {
+  type AppliedConsumerState,
+  applyConsumerChange,
+  type ConsumerState,
+  wholeChange,
+} from './consumer/consumer-state.ts';
+import { CONSUMER_PROTOCOL_TYPE } from './consumer-subscription.ts';
+import type {
+  CommittedOffset,
+  DurableGroup,
+  DurableMember,
+  GroupCommand,
+  GroupSnapshot,
+  OffsetCommit,
+} from './group-command.ts';
 import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
 import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
 
@@ -30,6 +45,7 @@ export interface GroupCommandPlace {
 
 interface MutableGroup extends DurableGroup {
   readonly offsets: Map<string, Map<number, CommittedOffset>>;
+  readonly consumers?: AppliedConsumerState | undefined;
 }
 
 const REFUSED = (errorCode: ErrorCode): GroupApplyResult => ({ errorCode, records: [] });
@@ -44,6 +60,16 @@ export class GroupState {
 
   group(groupId: string): DurableGroup | undefined {
     return this.#groups.get(groupId);
+  }
+
+  /** Undefined unless the group is a KIP-848 group. */
+  consumerState(groupId: string): ConsumerState | undefined {
+    return this.#groups.get(groupId)?.consumers;
+  }
+
+  hasMembers(groupId: string): boolean {
+    const group = this.#groups.get(groupId);
+    return group !== undefined && (group.consumers?.members.size ?? group.members.length) > 0;
   }
 
   /** By topic and partition. Empty for an unknown group. */
@@ -66,6 +92,8 @@ export class GroupState {
         return this.#commitOffsets(command, place.index);
       case 'commitPending':
         return this.#commitPending(command, place);
+      case 'changeConsumerGroup':
+        return this.#changeConsumerGroup(command);
       case 'deleteGroup':
         return this.#deleteGroup(command.groupId);
       case 'deleteOffsets':
@@ -90,17 +118,24 @@ export class GroupState {
 
   /** Sorted, so that replicas with equal state write identical checkpoints. */
   snapshot(): GroupSnapshot[] {
-    return [...this.#groups.values()]
-      .sort(byKey((group) => group.groupId))
-      .map((group) => ({ group, offsets: sortedOffsets(group), pending: this.#pending.ofGroup(group.groupId) }));
+    return [...this.#groups.values()].sort(byKey((group) => group.groupId)).map((group) => ({
+      group,
+      offsets: sortedOffsets(group),
+      pending: this.#pending.ofGroup(group.groupId),
+      consumers: group.consumers && wholeChange(group.consumers),
+    }));
   }
 
   restore(snapshot: readonly GroupSnapshot[]): void {
     this.#groups.clear();
     this.#pending.clear();
-    for (const { group, offsets, pending } of snapshot) {
+    for (const { group, offsets, pending, consumers } of snapshot) {
       this.#pending.add(group.groupId, pending);
-      const restored: MutableGroup = { ...group, offsets: new Map() };
+      const restored: MutableGroup = {
+        ...group,
+        offsets: new Map(),
+        consumers: consumers && applyConsumerChange(undefined, consumers),
+      };
       for (const { topic, partition, value } of offsets) setOffset(restored, topic, partition, value);
       this.#groups.set(group.groupId, restored);
     }
@@ -109,6 +144,22 @@ export class GroupState {
   #writeGroup(group: DurableGroup): GroupApplyResult {
     this.#groups.set(group.groupId, { ...group, offsets: this.#groups.get(group.groupId)?.offsets ?? new Map() });
     return { errorCode: ErrorCode.NONE, records: [{ kind: 'group', groupId: group.groupId, value: group }] };
+  }
+
+  #changeConsumerGroup(command: Extract<GroupCommand, { kind: 'changeConsumerGroup' }>): GroupApplyResult {
+    const { groupId, timestampMs, change } = command;
+    const known = this.#groups.get(groupId);
+    const consumers = applyConsumerChange(known?.consumers, change);
+    if (consumers === undefined) return REFUSED(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    const offsets = known?.offsets ?? new Map();
+    const group = {
+      ...emptyGroup(groupId, timestampMs),
+      protocolType: CONSUMER_PROTOCOL_TYPE,
+      generation: change.epoch,
+    };
+    this.#groups.set(groupId, { ...group, offsets, consumers });
+    const wasClassic = known !== undefined && known.consumers === undefined;
+    return { errorCode: ErrorCode.NONE, records: wasClassic ? [{ kind: 'group', groupId, value: null }] : [] };
   }
 
   #removeMembers(groupId: string, memberIds: readonly string[], timestampMs: number): GroupApplyResult {
@@ -164,16 +215,7 @@ export class GroupState {
 
   /** A group that only stores offsets (its consumer assigns partitions itself). */
   #addSimpleGroup(groupId: string, timestampMs: number): MutableGroup {
-    const group: MutableGroup = {
-      groupId,
-      protocolType: '',
-      generation: 0,
-      protocol: null,
-      leader: null,
-      stateTimestampMs: timestampMs,
-      members: [],
-      offsets: new Map(),
-    };
+    const group: MutableGroup = { ...emptyGroup(groupId, timestampMs), offsets: new Map() };
     this.#groups.set(groupId, group);
     return group;
   }
@@ -181,7 +223,7 @@ export class GroupState {
   #deleteGroup(groupId: string): GroupApplyResult {
     const group = this.#groups.get(groupId);
     if (group === undefined) return REFUSED(ErrorCode.GROUP_ID_NOT_FOUND);
-    if (group.members.length > 0) return REFUSED(ErrorCode.NON_EMPTY_GROUP);
+    if (this.hasMembers(groupId)) return REFUSED(ErrorCode.NON_EMPTY_GROUP);
     this.#groups.delete(groupId);
     this.#pending.drop(groupId);
     return { errorCode: ErrorCode.NONE, records: tombstones(group) };
@@ -202,7 +244,8 @@ export class GroupState {
       removeOffset(group, topic, partition);
       records.push({ kind: 'offset', groupId: group.groupId, topic, partition, value: null });
     }
-    const isEmpty = group.members.length === 0 && group.offsets.size === 0 && this.pending(group.groupId).length === 0;
+    const isEmpty =
+      !this.hasMembers(group.groupId) && group.offsets.size === 0 && this.pending(group.groupId).length === 0;
     if (command.dropGroupIfEmpty && isEmpty) {
       this.#groups.delete(group.groupId);
       records.push({ kind: 'group', groupId: group.groupId, value: null });
@@ -211,11 +254,13 @@ export class GroupState {
   }
 }
 
+function emptyGroup(groupId: string, stateTimestampMs: number): DurableGroup {
+  return { groupId, protocolType: '', generation: 0, protocol: null, leader: null, stateTimestampMs, members: [] };
+}
+
 /** A commit must come from a member of the current generation, or have no generation while the group is empty. */
-function checkCommit(
-  group: DurableGroup | undefined,
-  commit: { generation: number; memberId: string; groupInstanceId: string | null },
-): ErrorCode {
+function checkCommit(group: MutableGroup | undefined, commit: OffsetCommit): ErrorCode {
+  if (group?.consumers !== undefined) return checkMemberCommit(group.consumers, commit);
   if (commit.generation < 0 && (group === undefined || group.members.length === 0)) return ErrorCode.NONE;
   if (group === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
   const member = findDurableMember(group, commit);
@@ -225,13 +270,12 @@ function checkCommit(
 }
 
 /** Like {@link checkCommit}, but a producer that identifies no member is fenced only by its epoch. */
-function checkPendingCommit(
-  group: DurableGroup | undefined,
-  commit: { generation: number; memberId: string; groupInstanceId: string | null },
-): ErrorCode {
+function checkPendingCommit(group: MutableGroup | undefined, commit: OffsetCommit): ErrorCode {
   const isMember = commit.generation >= 0 || commit.memberId !== '' || commit.groupInstanceId !== null;
   if (!isMember) return ErrorCode.NONE;
-  return group === undefined ? ErrorCode.ILLEGAL_GENERATION : checkCommit(group, commit);
+  const errorCode = group === undefined ? ErrorCode.ILLEGAL_GENERATION : checkCommit(group, commit);
+  // Producers do not know this code.
+  return errorCode === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : errorCode;
 }
 
 function findDurableMember(

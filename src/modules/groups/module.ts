@@ -1,5 +1,6 @@
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
+import { groupFindings } from './group-findings.ts';
 import { GROUP_METRICS } from './group-metrics.ts';
 import { groupHandlers } from './handlers/group-handlers.ts';
 
@@ -11,6 +12,7 @@ export function groupsModule(core: BrokerCore): BrokerModule & { readonly coordi
     start: () => ({
       handlers: groupHandlers(coordinator, core.audit),
       metrics: (registry) => GROUP_METRICS.register(registry, coordinator),
+      findings: () => groupFindings(coordinator),
     }),
   };
 }

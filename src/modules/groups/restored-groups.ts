@@ -1,4 +1,5 @@
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
+import { emptyConsumerState, wholeChange } from './consumer/consumer-state.ts';
 import type { GroupSnapshot } from './group-command.ts';
 
 /**
@@ -6,7 +7,8 @@ import type { GroupSnapshot } from './group-command.ts';
  * at once. Offsets are capped at the restored log end, or consumers would skip new records.
  */
 export function restoredGroups(groups: readonly GroupSnapshot[], { timeMs, endOf }: RestoredLogs): GroupSnapshot[] {
-  return groups.map(({ group, offsets }) => ({
+  return groups.map(({ group, offsets, consumers }) => ({
+    consumers: consumers && wholeChange(emptyConsumerState(group.generation + 1)),
     group: {
       ...group,
       generation: group.generation + 1,

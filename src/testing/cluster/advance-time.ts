@@ -39,7 +39,7 @@ async function keepHouse({ partitions, coordinators }: Assembly, skipped: Skippe
   const timeFor = (limitMs: number): number => nowMs + (limitMs - shorten(limitMs));
   for (const each of coordinators) {
     if (each instanceof GroupCoordinator) {
-      for (const shard of each.shards()) shard.expireOffsets(timeFor(each.config.offsetsRetentionMs));
+      for (const shard of each.shards()) shard.offsets.expire(timeFor(each.config.offsetsRetentionMs));
     } else if (each instanceof TransactionCoordinator) {
       for (const shard of each.shards()) shard.expire(timeFor(each.config.idExpirationMs));
     }

@@ -3,6 +3,10 @@ import { assignedPartitions } from '../../client/groups.ts';
 import type { DecodedResponseOf, RequestOf } from '../../kafka-protocol/api.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
 import type { joinGroupApi } from '../../kafka-protocol/messages/join-group.ts';
@@ -44,6 +48,8 @@ export class ClientRequests {
         return this.#metadata.handle(handler, request as MetadataRequest, context);
       case ApiKey.SyncGroup:
         return this.#sync(handler, request as RequestOf<typeof syncGroupApi>, context);
+      case ApiKey.ConsumerGroupHeartbeat:
+        return this.#heartbeat(handler, request as ConsumerGroupHeartbeatRequest, context);
       case ApiKey.JoinGroup:
         this.fetches.rejoined((request as RequestOf<typeof joinGroupApi>).memberId);
         return handler.handle(request, context);
@@ -71,6 +77,21 @@ export class ClientRequests {
     }
     const maxWaitMs = Math.min(request.maxWaitMs, FETCH_WAIT_MS_MAX);
     return this.faults.handle(handler, { ...request, maxWaitMs }, context);
+  }
+
+  async #heartbeat(
+    handler: AnyHandler,
+    request: ConsumerGroupHeartbeatRequest,
+    context: RequestContext,
+  ): Promise<unknown> {
+    if (request.memberEpoch === 0) this.fetches.rejoined(request.memberId);
+    const response = (await handler.handle(request, context)) as ConsumerGroupHeartbeatResponse;
+    if (response.assignment === null) return response;
+    const partitions = response.assignment.topicPartitions.flatMap(({ topicId, partitions }) =>
+      partitions.map((partition) => ({ topic: this.#topicName(undefined, topicId) ?? '', partition })),
+    );
+    this.fetches.reassigned(request.groupId, response.memberId!, context.clientId, partitions);
+    return response;
   }
 
   async #sync(handler: AnyHandler, request: RequestOf<typeof syncGroupApi>, context: RequestContext): Promise<unknown> {

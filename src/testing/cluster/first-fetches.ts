@@ -8,6 +8,7 @@ interface Assignment {
   readonly group: string;
   readonly clientId: string | null;
   readonly sinceMs: number;
+  readonly partitions: ReadonlySet<string>;
   readonly unfetched: Set<string>;
 }
 
@@ -43,7 +44,21 @@ export class FirstFetches {
       if (earlier.group === group) for (const name of unfetched) earlier.unfetched.delete(name);
     }
     this.#assignments.delete(memberId);
-    this.#assignments.set(memberId, { group, clientId, sinceMs: this.#clock.monotonicMs(), unfetched });
+    this.#assignments.set(memberId, {
+      group,
+      clientId,
+      sinceMs: this.#clock.monotonicMs(),
+      partitions: new Set(unfetched),
+      unfetched,
+    });
+  }
+
+  /** A KIP-848 member keeps fetching the partitions that it had before. */
+  reassigned(group: string, memberId: string, clientId: string | null, partitions: readonly TopicPartition[]): void {
+    const before = this.#assignments.get(memberId);
+    const fetched = [...(before?.partitions ?? [])].filter((name) => !before!.unfetched.has(name));
+    this.assigned(group, memberId, clientId, partitions);
+    for (const name of fetched) this.#assignments.get(memberId)!.unfetched.delete(name);
   }
 
   fetched({ clientId, connection }: Fetcher, partition: TopicPartition, offset: number): void {

@@ -75,17 +75,17 @@ const fetch: ShapeOf<typeof fetchApi> = {
 };
 
 const offsetCommit: ShapeOf<typeof offsetCommitApi> = {
-  names: ({ topics }, isTarget) => topics.some(({ name }) => isTarget(name)),
+  names: ({ topics }, isTarget) => topics.some(({ name, topicId }) => isTarget(name, topicId)),
   without(request, isTarget) {
-    const topics = request.topics.filter(({ name }) => !isTarget(name));
+    const topics = request.topics.filter(({ name, topicId }) => !isTarget(name, topicId));
     return topics.length === 0 ? undefined : { ...request, topics };
   },
   fail({ topics }, isTarget, errorCode, rest) {
-    const targets = topics.filter(({ name }) => isTarget(name));
+    const targets = topics.filter(({ name, topicId }) => isTarget(name, topicId));
     return { topics: [...(rest?.topics ?? []), ...refuseCommit(targets, errorCode).topics] };
   },
   hasSucceeded: ({ topics }, isTarget) =>
-    topics.some(({ name, partitions }) => isTarget(name) && partitions.some(isSuccess)),
+    topics.some(({ name, topicId, partitions }) => isTarget(name, topicId) && partitions.some(isSuccess)),
 };
 
 const endTxn: ShapeOf<typeof endTxnApi> = {

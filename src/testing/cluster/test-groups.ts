@@ -74,7 +74,9 @@ export class TestGroups {
     return shards
       .flatMap((shard) => (shard.availability() === ErrorCode.NONE ? shard.list() : []))
       .filter(({ state }) => state !== 'Stable')
-      .map(({ groupId, state, members }) => conditionOf({ group: groupId, state, members }));
+      .map(({ groupId, state, memberCount }) =>
+        conditionOf({ group: groupId, state, members: { length: memberCount } }),
+      );
   }
 
   async coordinator(group: string): Promise<{ id: number; shard: GroupShard }> {
@@ -123,7 +125,7 @@ function coordinatorOn({ coordinators }: Assembly): GroupCoordinator {
   return coordinators.find((each) => each instanceof GroupCoordinator)!;
 }
 
-function conditionOf({ group, state, members }: { group: string; state: string; members: readonly unknown[] }): string {
+function conditionOf({ group, state, members }: { group: string; state: string; members: { length: number } }): string {
   if (members.length === 0) return `${group} has no members`;
   return state === 'Stable' ? `${group} has ${counted(members.length, 'member')}` : `${group} is rebalancing`;
 }

@@ -15,12 +15,13 @@ import { decodePartitionCommand } from '../../../src/broker/partition/partition-
 import { type BatchResult, PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
-import { decodeGroupCommand, type GroupCommand } from '../../../src/modules/groups/group-command.ts';
+import { decodeGroupCommand } from '../../../src/modules/groups/group-command.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { AppliedEntry, StateMachine } from '../../../src/raft/state-machine.ts';
 import type { Channel } from '../../../src/raft/transport.ts';
 import { assert } from '../../../src/std/assert.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { GroupOracle } from '../consumers/group-oracle.ts';
 import { RaftOracle, Violation } from '../raft-oracle.ts';
 import type { DurableTail } from './durable-tail.ts';
 import { ageTransactionalIds } from './transactions/aged-ids.ts';
@@ -42,11 +43,6 @@ interface GroupFacts {
   timeMs: number;
   /** The true time at which each term's leader was elected. */
   readonly ledSinceMs: Map<number, number>;
-}
-
-interface Generation {
-  readonly number: number;
-  readonly members: ReadonlySet<string>;
 }
 
 export interface ClusterOracleOptions {
@@ -78,9 +74,7 @@ export class ClusterOracle {
   readonly #raft = new RaftOracle();
   readonly #groups = new Map<number, GroupFacts>();
   readonly #options: ClusterOracleOptions;
-  /** Offsets of consumer groups that were committed: `group/topic/partition/offset`. */
-  readonly #commits = new Set<string>();
-  readonly #generations = new Map<string, Generation>();
+  readonly groups = new GroupOracle((what) => this.#fail(what));
   #untilLookUp = 0;
   /** Called when a leader is the first to apply an entry. Followers may not know of the commit yet. */
   onCommitted: (brokerId: number, group: RaftGroup, isGeneration: boolean) => void = () => undefined;
@@ -164,7 +158,7 @@ export class ClusterOracle {
   }
 
   offsetCommitted(group: string, topic: string, partition: number, offset: number): void {
-    if (this.#commits.has(`${group}/${topic}/${partition}/${offset}`)) return;
+    if (this.groups.isCommitted(group, topic, partition, offset)) return;
     this.#fail(`The commit of ${offset} for ${topic}/${partition} by ${group} is acknowledged, and nobody applied it`);
   }
 
@@ -215,7 +209,7 @@ export class ClusterOracle {
       // Records that coordinators write for tools are not checked.
       if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#ended(group, machine);
     } else if (command.kind === 'extension' && machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) {
-      isGeneration = this.#groupChanged(decodeGroupCommand(command.body), result as ErrorCode);
+      isGeneration = this.groups.applied(decodeGroupCommand(command.body), result as ErrorCode);
     }
     if (group.role === 'leader') this.onCommitted(brokerId, group, isGeneration);
   }
@@ -293,36 +287,6 @@ export class ClusterOracle {
       }
     }
     this.lookedUp++;
-  }
-
-  #groupChanged(command: GroupCommand, result: ErrorCode): boolean {
-    if (result !== ErrorCode.NONE) return false;
-    switch (command.kind) {
-      case 'commitOffsets':
-      case 'commitPending':
-        for (const { topic, partition, offset } of command.offsets) {
-          this.#commits.add(`${command.groupId}/${topic}/${partition}/${offset}`);
-        }
-        return false;
-      case 'writeGroup': {
-        const { groupId, generation, members } = command.group;
-        const ids = members.map(({ memberId, groupInstanceId }) => groupInstanceId ?? memberId);
-        const known = this.#generations.get(groupId);
-        if (known !== undefined && generation < known.number) {
-          this.#fail(`Group ${groupId} goes back from generation ${known.number} to ${generation}`);
-        }
-        const stranger = generation === known?.number ? ids.find((id) => !known.members.has(id)) : undefined;
-        if (stranger !== undefined) this.#fail(`Generation ${generation} of ${groupId} has a new member ${stranger}`);
-        this.#generations.set(groupId, { number: generation, members: new Set(ids) });
-        return true;
-      }
-      case 'deleteGroup':
-      case 'deleteOffsets':
-        this.#generations.delete(command.groupId);
-        return false;
-      case 'removeMembers':
-        return false;
-    }
   }
 
   #fail(what: string): void {

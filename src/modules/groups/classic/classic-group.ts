@@ -14,13 +14,15 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import type { TimerHandle } from '../../../std/environment.ts';
-import { CONSUMER_PROTOCOL_TYPE, isSameSubscription } from '../consumer-subscription.ts';
+import { CONSUMER_PROTOCOL_TYPE, isSameSubscription, subscribedTopics } from '../consumer-subscription.ts';
+import type { Group, GroupClock, LeaveDone } from '../group.ts';
 import { joinError, syncError } from '../group-answers.ts';
-import type { DurableGroup } from '../group-command.ts';
+import type { DurableGroup, GroupCommand } from '../group-command.ts';
 import type { GroupConfig } from '../group-config.ts';
 import type {
   GroupDescription,
   GroupStateName,
+  GroupSummary,
   JoinRequest,
   JoinResult,
   MemberIdentity,
@@ -28,11 +30,11 @@ import type {
   SyncResult,
 } from '../group-requests.ts';
 import { GroupMember } from './group-member.ts';
-import { GroupRoster, type RosterHost } from './group-roster.ts';
+import { GroupRoster } from './group-roster.ts';
 import { commonProtocols, sameProtocols, selectProtocol } from './select-protocol.ts';
 
 /** What a group needs from its coordinator. */
-export interface GroupHost extends RosterHost {
+export interface GroupHost extends GroupClock {
   readonly config: GroupConfig;
   /** A unique member id, in Kafka's form `prefix-uuid`. */
   newMemberId(prefix: string): string;
@@ -40,6 +42,7 @@ export interface GroupHost extends RosterHost {
   timestampMs(): number;
   /** Makes a generation durable. `done` gets NONE after apply, and is never called synchronously. */
   persist(group: DurableGroup, done: (errorCode: ErrorCode) => void): void;
+  propose(command: GroupCommand, done: (errorCode: ErrorCode) => void): void;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -47,7 +50,7 @@ const NO_BYTES = new Uint8Array(0);
 const ABSENCE_CHECK_MIN_MS = 1000;
 const PERSIST_EMPTY_RETRY_MS = 1000;
 
-export class ClassicGroup {
+export class ClassicGroup implements Group {
   readonly groupId: string;
   readonly #host: GroupHost;
   readonly #roster: GroupRoster;
@@ -83,16 +86,15 @@ export class ClassicGroup {
     if (this.#leader === undefined) this.#prepareRebalance();
   }
 
-  get state(): GroupStateName {
-    return this.#state;
-  }
   get generation(): number {
     return this.#generation;
   }
   get protocolType(): string {
     return this.#protocolType;
   }
-  /** No current or pending members, so the durable state describes the group fully. */
+  get protocolName(): string | undefined {
+    return this.#protocolName;
+  }
   get isIdle(): boolean {
     return this.#state === 'Empty' && this.#roster.pendingCount === 0;
   }
@@ -114,7 +116,7 @@ export class ClassicGroup {
     }
     if (!this.#supports(request)) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
     if (request.memberId !== '' && request.memberId === this.#surplus) {
-      this.leave([request]);
+      this.#removeAll([request]);
       return ErrorCode.GROUP_MAX_SIZE_REACHED;
     }
     const isNew = this.#roster.get(request.memberId) === undefined && !this.#roster.isExpected(request.memberId);
@@ -401,11 +403,19 @@ export class ClassicGroup {
     return this.#state === 'PreparingRebalance' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
   }
 
-  /**
-   * Removes members at once. The caller makes that durable before it responds. An instance id with an empty member id
-   * is an admin's request to remove a static member.
-   */
-  leave(identities: readonly MemberIdentity[]): { errorCode: ErrorCode; removedMemberId: string | undefined }[] {
+  leave(identities: readonly MemberIdentity[], done: LeaveDone): void {
+    const results = this.#removeAll(identities);
+    const codes = results.map(({ errorCode }) => errorCode);
+    const memberIds = results.flatMap(({ removedMemberId }) => removedMemberId ?? []);
+    if (memberIds.length === 0) return done(ErrorCode.NONE, codes);
+    const { groupId } = this;
+    const timestampMs = this.#host.timestampMs();
+    this.#host.propose({ kind: 'removeMembers', groupId, memberIds, timestampMs }, (errorCode) =>
+      done(errorCode, codes),
+    );
+  }
+
+  #removeAll(identities: readonly MemberIdentity[]): { errorCode: ErrorCode; removedMemberId: string | undefined }[] {
     const results = identities.map((identity) => this.#leaveOne(identity));
     if (results.some(({ removedMemberId }) => removedMemberId !== undefined)) this.rebalance();
     return results;
@@ -443,9 +453,14 @@ export class ClassicGroup {
     return generation === this.#assignedGeneration ? ErrorCode.NONE : ErrorCode.REBALANCE_IN_PROGRESS;
   }
 
-  describe(): GroupDescription {
+  summary(): GroupSummary {
+    const [state, memberCount] = [this.#state, this.#roster.size];
+    return { groupId: this.groupId, type: 'classic', protocolType: this.#protocolType, state, memberCount };
+  }
+
+  describe(done: (result: GroupDescription) => void): void {
     const assigned = this.#state === 'Stable';
-    return {
+    done({
       groupId: this.groupId,
       state: this.#state,
       protocolType: this.#protocolType,
@@ -458,15 +473,24 @@ export class ClassicGroup {
         metadata: assigned ? member.metadataFor(this.#protocolName) : NO_BYTES,
         assignment: assigned ? member.assignment : NO_BYTES,
       })),
-    };
+    });
   }
 
-  /** Each member's metadata for the selected protocol, or for its first one if none is selected. */
-  memberMetadata(): Uint8Array[] {
-    return this.#roster.members().map((member) => member.metadataFor(this.#protocolName ?? member.protocols[0]?.name));
+  members(): readonly GroupMember[] {
+    return this.#roster.members();
   }
 
-  /** Fails all parked requests with `errorCode` and stops the timers. */
+  subscribedTopics(): ReadonlySet<string> | 'unknown' {
+    const topics = new Set<string>();
+    for (const member of this.#roster.members()) {
+      const metadata = member.metadataFor(this.#protocolName ?? member.protocols[0]?.name);
+      const subscribed = this.#protocolType === CONSUMER_PROTOCOL_TYPE ? subscribedTopics(metadata) : undefined;
+      if (subscribed === undefined) return 'unknown';
+      for (const topic of subscribed) topics.add(topic);
+    }
+    return topics;
+  }
+
   close(errorCode: ErrorCode): void {
     this.#state = 'Dead';
     this.#phaseTimer?.cancel();

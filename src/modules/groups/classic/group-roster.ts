@@ -6,20 +6,13 @@
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { TimerHandle } from '../../../std/environment.ts';
+import { type GroupClock, LATE_TIMER_MS } from '../group.ts';
 import { joinError, syncError } from '../group-answers.ts';
 import type { MemberIdentity } from '../group-requests.ts';
 import type { GroupMember } from './group-member.ts';
 
-/** A session timer that fires this late means that the broker was paused. */
-const LATE_TIMER_MS = 1000;
-
-export interface RosterHost {
-  nowMs(): number;
-  after(delayMs: number, callback: () => void): TimerHandle;
-}
-
 export class GroupRoster {
-  readonly #host: RosterHost;
+  readonly #host: GroupClock;
   /** Called when sessions or pending ids have expired. */
   readonly #shrunk: (membersLeft: boolean) => void;
   readonly #members = new Map<string, GroupMember>();
@@ -30,7 +23,7 @@ export class GroupRoster {
   #sessionTimer: TimerHandle | undefined;
   #sessionTimerAtMs = Number.POSITIVE_INFINITY;
 
-  constructor(host: RosterHost, shrunk: (membersLeft: boolean) => void) {
+  constructor(host: GroupClock, shrunk: (membersLeft: boolean) => void) {
     this.#host = host;
     this.#shrunk = shrunk;
   }

@@ -1,5 +1,5 @@
 /**
- * DescribeGroups (15): the state and members of groups.
+ * DescribeGroups (15): the state and members of groups. KIP-848 groups are shown in the classic form.
  *
  * Version notes: 3+ authorized operations; 6+ an unknown group gets GROUP_ID_NOT_FOUND instead of just `Dead`.
  */
@@ -42,9 +42,9 @@ function describeGroup(coordinator: GroupCoordinator, groupId: string, apiVersio
   return new Promise((resolve) => {
     const shard = coordinator.shardOf(groupId);
     if (typeof shard === 'number') return resolve(withoutMembers(groupId, '', shard));
-    shard.describe(groupId, (errorCode, group) => {
-      if (errorCode !== ErrorCode.NONE) return resolve(withoutMembers(groupId, '', errorCode));
-      if (group !== undefined) return resolve(toDescribed(group));
+    shard.describe(groupId, (group) => {
+      if (typeof group !== 'number') return resolve(toDescribed(group));
+      if (group !== ErrorCode.GROUP_ID_NOT_FOUND) return resolve(withoutMembers(groupId, '', group));
       if (apiVersion < 6) return resolve(withoutMembers(groupId, 'Dead', ErrorCode.NONE));
       const errorMessage = `Group ${groupId} does not exist`;
       resolve({ ...withoutMembers(groupId, 'Dead', ErrorCode.GROUP_ID_NOT_FOUND), errorMessage });

@@ -1,6 +1,8 @@
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { AuditLog } from '../../../broker/security/audit-log.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
+import { consumerGroupDescribeHandler } from './consumer-group-describe.ts';
+import { consumerGroupHeartbeatHandler } from './consumer-group-heartbeat.ts';
 import { deleteGroupsHandler } from './delete-groups.ts';
 import { describeGroupsHandler } from './describe-groups.ts';
 import { heartbeatHandler } from './heartbeat.ts';
@@ -24,5 +26,7 @@ export function groupHandlers(coordinator: GroupCoordinator, audit: AuditLog): A
     describeGroupsHandler,
     deleteGroupsHandler,
     offsetDeleteHandler,
+    consumerGroupHeartbeatHandler,
+    consumerGroupDescribeHandler,
   ].map((make) => make(coordinator, audit));
 }

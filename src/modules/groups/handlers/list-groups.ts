@@ -1,7 +1,7 @@
 /**
  * ListGroups (16): the groups that this broker coordinates. Clients merge the responses of all brokers.
  *
- * Version notes: 4+ states; 5+ types (always classic). Both can be filtered, ignoring case as Kafka does.
+ * Version notes: 4+ states; 5+ types. Both can be filtered, ignoring case as Kafka does.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -9,8 +9,6 @@ import { CLUSTER, GROUP } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { listGroupsApi } from '../../../kafka-protocol/messages/list-groups.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
-
-const GROUP_TYPE = 'classic';
 
 export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
   return defineHandler({
@@ -26,10 +24,10 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
         // Otherwise a loading shard would make the list silently incomplete.
         if (availability === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = availability;
         if (availability !== ErrorCode.NONE) continue;
-        for (const { groupId, protocolType, state } of shard.list()) {
-          if (!hasState(state) || !hasType(GROUP_TYPE)) continue;
+        for (const { groupId, type, protocolType, state } of shard.list()) {
+          if (!hasState(state) || !hasType(type)) continue;
           if (!maySeeAll && !rights.has(GROUP.describe, groupId)) continue;
-          groups.push({ groupId, protocolType, groupState: state, groupType: GROUP_TYPE });
+          groups.push({ groupId, protocolType, groupState: state, groupType: type });
         }
       }
       return { errorCode, groups };

@@ -5,7 +5,7 @@
  * generation are checked here and again at apply. As in Kafka, the metadata limit counts UTF-16 units, not bytes.
  *
  * Version notes: 1 has a timestamp, which is ignored; 2–4 a retention time, −1 for the default; 6+ leader epochs; 7+
- * static members; 9 GROUP_ID_NOT_FOUND for an unknown group.
+ * static members; 9+ member epochs, and GROUP_ID_NOT_FOUND for an unknown group; 10+ topic ids.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -15,19 +15,23 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type OffsetCommitResponse, offsetCommitApi } from '../../../kafka-protocol/messages/offset-commit.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import { offsetsToCommit, refuseCommit } from './offsets-to-commit.ts';
+import { TOPIC_IDS_SINCE_VERSION, withTopicNames } from './with-topic-names.ts';
 
 export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
   return defineHandler({
     api: offsetCommitApi,
     access: [GROUP.read, TOPIC.read],
-    handle(request, context) {
+    async handle(request, context) {
       if (!context.isAllowed(GROUP.read, request.groupId)) return refuseCommit(request.topics, GROUP.read.errorCode);
-      const { offsets, respond } = offsetsToCommit(request.topics, coordinator, context);
+      const hasIds = context.apiVersion >= TOPIC_IDS_SINCE_VERSION;
+      const topics = hasIds ? await withTopicNames(request.topics, coordinator) : request.topics;
+      if (topics === undefined) return refuseCommit(request.topics, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+      const { offsets, respond } = offsetsToCommit(topics, coordinator, context);
       const shard = coordinator.shardOf(request.groupId);
       if (typeof shard === 'number') return respond(shard);
       if (offsets.length === 0) return respond(shard.availability());
       return new Promise<OffsetCommitResponse>((resolve) => {
-        shard.commit(
+        shard.offsets.commit(
           {
             groupId: request.groupId,
             generation: request.generationIdOrMemberEpoch,
@@ -35,7 +39,7 @@ export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditL
             groupInstanceId: request.groupInstanceId,
             offsets,
             retentionMs: request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs,
-            unknownGroupError: context.apiVersion >= 9 ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION,
+            knowsMemberEpochs: context.apiVersion >= 9,
           },
           (errorCode) => {
             if (errorCode === ErrorCode.NONE && request.memberId === '') audit.movedOffsets(context, request.groupId);

@@ -28,7 +28,7 @@ export function offsetDeleteHandler(coordinator: GroupCoordinator, audit: AuditL
       // This broker's metadata may be stale.
       if (asked.some(({ topic, partition }) => !forbidden.has(topic) && isUnknown(topic, partition)))
         await coordinator.refreshTopics();
-      const subscribed = shard.subscribedTopics(groupId);
+      const subscribed = shard.offsets.subscribedTopics(groupId);
       const refusalOf = (topic: string, partition: number): ErrorCode => {
         if (forbidden.has(topic)) return TOPIC.read.errorCode;
         if (isUnknown(topic, partition)) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
@@ -44,7 +44,7 @@ export function offsetDeleteHandler(coordinator: GroupCoordinator, audit: AuditL
       }));
       const removed = asked.filter(({ topic, partition }) => refusalOf(topic, partition) === ErrorCode.NONE);
       return new Promise<OffsetDeleteResponse>((resolve) => {
-        shard.deleteOffsets(groupId, removed, (errorCode) => {
+        shard.offsets.delete(groupId, removed, (errorCode) => {
           if (errorCode !== ErrorCode.NONE) return resolve(failed(errorCode));
           const deleted = [...new Set(removed.map(({ topic }) => topic))];
           if (deleted.length > 0) audit.changed(context, 'offsets', { group: shortened(groupId), deleted });

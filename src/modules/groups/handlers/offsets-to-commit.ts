@@ -2,12 +2,15 @@
 
 import type { RequestContext } from '../../../broker/network/dispatch.ts';
 import { TOPIC } from '../../../broker/security/rights.ts';
+import { ZERO_UUID } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import type { OffsetToCommit } from '../group-requests.ts';
 
 type WantedTopics = readonly {
+  /** Empty for an unknown topic id. */
   readonly name: string;
+  readonly topicId?: string;
   readonly partitions: readonly {
     readonly partitionIndex: number;
     readonly committedOffset: number;
@@ -18,8 +21,8 @@ type WantedTopics = readonly {
 
 export function refuseCommit(topics: WantedTopics, errorCode: ErrorCode) {
   return {
-    topics: topics.map(({ name, partitions }) => ({
-      name,
+    topics: topics.map(({ partitions, ...topic }) => ({
+      ...topic,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
     })),
   };
@@ -31,7 +34,8 @@ export function offsetsToCommit(
   context: Pick<RequestContext, 'isAllowed'>,
 ) {
   const offsets: OffsetToCommit[] = [];
-  const refusals = topics.map(({ name, partitions }) => {
+  const refusals = topics.map(({ name, topicId: askedId = ZERO_UUID, partitions }) => {
+    if (name === '' && askedId !== ZERO_UUID) return partitions.map(() => ErrorCode.UNKNOWN_TOPIC_ID);
     if (!context.isAllowed(TOPIC.read, name)) return partitions.map(() => TOPIC.read.errorCode);
     return partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const metadata = committedMetadata ?? '';
@@ -51,8 +55,8 @@ export function offsetsToCommit(
   });
   /** `errorCode` applies to the offsets that passed validation. */
   const respond = (errorCode: ErrorCode) => ({
-    topics: topics.map(({ name, partitions }, t) => ({
-      name,
+    topics: topics.map(({ partitions, ...topic }, t) => ({
+      ...topic,
       partitions: partitions.map(({ partitionIndex }, p) => {
         const refusal = refusals[t]![p]!;
         return { partitionIndex, errorCode: refusal === ErrorCode.NONE ? errorCode : refusal };

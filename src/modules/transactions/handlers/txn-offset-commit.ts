@@ -39,7 +39,7 @@ export function txnOffsetCommitHandler(coordinator: GroupCoordinator, connection
       const isJoining = context.apiVersion >= JOINING_SINCE_VERSION;
       return new Promise<TxnOffsetCommitResponse>((resolve) => {
         const { generationId: generation } = commit;
-        shard.commitInTransaction({ ...commit, generation, isJoining, offsets }, (errorCode) => {
+        shard.offsets.commitInTransaction({ ...commit, generation, isJoining, offsets }, (errorCode) => {
           if (errorCode === ErrorCode.NONE) connections.accept(transactionalId, identity, context);
           const isUnknown =
             errorCode === ErrorCode.TRANSACTION_ABORTABLE && context.apiVersion < ABORTABLE_SINCE_VERSION;

@@ -1,0 +1,231 @@
+/** Commits, reads, deletes and expires the offsets of the groups on one `__consumer_offsets` partition. */
+
+import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { CoordinatorLog } from '../../broker/coordinator/coordinator-log.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { COMMITTED_ANY_TIME, type CommittedOffset, encodeGroupCommand, type GroupCommand } from './group-command.ts';
+import type { GroupConfig } from './group-config.ts';
+import { COMMIT_BYTES_MAX, offsetRecordBytes } from './group-records.ts';
+import type { CommitRequest, TransactionalCommitRequest } from './group-requests.ts';
+import type { GroupState } from './group-state.ts';
+import type { GroupTransactions } from './group-transactions.ts';
+import type { RunningGroups } from './running-groups.ts';
+
+export interface OffsetsOptions {
+  readonly transactions: Pick<GroupTransactions, 'write'>;
+  readonly state: GroupState;
+  readonly config: GroupConfig;
+  /** Called once per expiry round. If it returns undefined, nothing expires. */
+  readonly deletionTimeMs: () => number | undefined;
+  /** An integer timestamp for commits and group states. */
+  readonly stampMs: () => number;
+  readonly image: () => MetadataImage;
+  /** Brings {@link image} up to date with the controller. Returns false on timeout. */
+  readonly refreshTopics: () => Promise<boolean>;
+}
+
+export interface OffsetQuery {
+  readonly groupId: string;
+  /** Undefined for all. */
+  readonly wanted: readonly { topic: string; partition: number }[] | undefined;
+  /** A KIP-848 member says who it is. */
+  readonly member?: { readonly memberId: string; readonly epoch: number } | undefined;
+}
+
+export interface OffsetAnswer {
+  /** An open transaction is about to replace it. */
+  readonly isUnstable: boolean;
+  readonly topic: string;
+  readonly partition: number;
+  readonly value: CommittedOffset | undefined;
+}
+
+const NO_TOPICS: ReadonlySet<string> = new Set();
+
+export class GroupOffsets {
+  readonly #log: CoordinatorLog;
+  readonly #groups: RunningGroups;
+  readonly #state: GroupState;
+  readonly #options: OffsetsOptions;
+
+  constructor(log: CoordinatorLog, groups: RunningGroups, options: OffsetsOptions) {
+    this.#log = log;
+    this.#groups = groups;
+    this.#state = options.state;
+    this.#options = options;
+  }
+
+  commit(request: CommitRequest, done: (errorCode: ErrorCode) => void): void {
+    const unavailable = this.#log.availability();
+    if (unavailable !== ErrorCode.NONE) return done(unavailable);
+    if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+    const group = this.#groups.find(request.groupId);
+    if (group === undefined && request.generation >= 0) {
+      const unknown = request.knowsMemberEpochs ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION;
+      // A deposed coordinator may never have heard of the group.
+      return this.#log.confirmed((deposed) => done(deposed || unknown));
+    }
+    const member = this.#state.consumerState(request.groupId)?.members.get(request.memberId);
+    if (member?.profile.classic === null && !request.knowsMemberEpochs) return done(ErrorCode.UNSUPPORTED_VERSION);
+    const refusal = group?.checkCommit(request, request.generation) ?? ErrorCode.NONE;
+    if (refusal !== ErrorCode.NONE) return done(refusal);
+    const { groupId, generation, memberId, groupInstanceId, offsets } = request;
+    const timestampMs = this.#commitStampMs(request.retentionMs);
+    this.#propose(
+      { kind: 'commitOffsets', groupId, generation, memberId, groupInstanceId, timestampMs, offsets },
+      done,
+    );
+  }
+
+  /** Stores offsets that take effect when the transaction commits. */
+  commitInTransaction(request: TransactionalCommitRequest, done: (errorCode: ErrorCode) => void): void {
+    const unavailable = this.#log.availability();
+    if (unavailable !== ErrorCode.NONE) return done(unavailable);
+    if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+    const { groupId, generation, memberId, groupInstanceId, offsets } = request;
+    // Without these fields, only the producer epoch fences the commit.
+    const isMember = generation >= 0 || memberId !== '' || groupInstanceId !== null;
+    const group = isMember ? this.#groups.find(groupId) : undefined;
+    if (isMember) {
+      const refusal = group?.checkCommit(request, generation) ?? ErrorCode.ILLEGAL_GENERATION;
+      // The Java producer treats REBALANCE_IN_PROGRESS as fatal.
+      if (refusal === ErrorCode.REBALANCE_IN_PROGRESS) return done(ErrorCode.ILLEGAL_GENERATION);
+      if (refusal !== ErrorCode.NONE) return done(refusal);
+    }
+    const timestampMs = this.#commitStampMs();
+    const commit = { groupId, generation, memberId, groupInstanceId, timestampMs, offsets };
+    this.#options.transactions.write(request, encodeGroupCommand({ kind: 'commitPending', ...commit }), done);
+  }
+
+  /** The replicated state has no expiry time, so a custom retention shifts the commit timestamp instead. */
+  #commitStampMs(retentionMs = this.#options.config.offsetsRetentionMs): number {
+    const stampMs = this.#options.stampMs() + retentionMs - this.#options.config.offsetsRetentionMs;
+    return Math.min(Math.max(0, stampMs), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** A linearizable read of the `wanted` offsets, or of all. Offsets of deleted topics count as absent. */
+  fetch(
+    { groupId, wanted, member }: OffsetQuery,
+    done: (errorCode: ErrorCode, offsets: readonly OffsetAnswer[]) => void,
+  ): void {
+    this.#log.confirmed((unavailable) => {
+      const refusal = unavailable || this.#checkReader(groupId, member);
+      if (refusal !== ErrorCode.NONE) return done(refusal, []);
+      const committed = this.#state.offsets(groupId);
+      const keys =
+        wanted ??
+        [...committed].flatMap(([topic, partitions]) =>
+          [...partitions.keys()].map((partition) => ({ topic, partition })),
+        );
+      const pending = new Set(this.#state.pending(groupId).map(({ topic, partition }) => `${partition}/${topic}`));
+      const found = keys.map((key) => ({
+        ...key,
+        value: committed.get(key.topic)?.get(key.partition),
+        isUnstable: pending.has(`${key.partition}/${key.topic}`),
+      }));
+      const isCurrent = ({ topic, value }: OffsetAnswer): boolean =>
+        value === undefined || value.topicId === this.#options.image().topics.get(topic)?.topicId;
+      const answer = (): void => {
+        const answers = found.map((each) => (isCurrent(each) ? each : { ...each, value: undefined }));
+        done(ErrorCode.NONE, wanted === undefined ? answers.filter(({ value }) => value !== undefined) : answers);
+      };
+      if (found.every(isCurrent)) return answer();
+      // The topic was deleted, or this broker does not know it yet. A wrong "no offset" would reset the consumer.
+      void this.#options.refreshTopics().then((isFresh) => {
+        if (isFresh) answer();
+        else done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, []);
+      });
+    });
+  }
+
+  /**
+   * Unlike in Kafka, the previous epoch is enough. A read can race with the heartbeat that raises the epoch, and some
+   * clients reset their position on this error.
+   */
+  #checkReader(groupId: string, reader: OffsetQuery['member']): ErrorCode {
+    const members = this.#state.consumerState(groupId)?.members;
+    if (members === undefined || reader === undefined || reader.epoch <= 0) return ErrorCode.NONE;
+    const member = members.get(reader.memberId);
+    if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
+    const { epoch, previousEpoch } = member.current;
+    if (reader.epoch === epoch || reader.epoch === previousEpoch) return ErrorCode.NONE;
+    return member.profile.classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION;
+  }
+
+  /** Includes offsets of deleted topics. */
+  *committed(): Generator<{ groupId: string; topic: string; partition: number; value: CommittedOffset }> {
+    for (const { groupId } of this.#state.groups()) {
+      for (const [topic, partitions] of this.#state.offsets(groupId)) {
+        for (const [partition, value] of partitions) yield { groupId, topic, partition, value };
+      }
+    }
+  }
+
+  /** Returns `unknown` if any topic may be subscribed. */
+  subscribedTopics(groupId: string): ReadonlySet<string> | 'unknown' {
+    return this.#groups.activeOne(groupId)?.subscribedTopics() ?? NO_TOPICS;
+  }
+
+  delete(
+    groupId: string,
+    partitions: readonly { topic: string; partition: number }[],
+    done: (errorCode: ErrorCode) => void,
+  ): void {
+    const unavailable = this.#log.availability();
+    if (unavailable !== ErrorCode.NONE) return done(unavailable);
+    this.#propose(
+      { kind: 'deleteOffsets', groupId, partitions, committedBeforeMs: COMMITTED_ANY_TIME, dropGroupIfEmpty: false },
+      done,
+    );
+  }
+
+  /**
+   * Proposes the removal of offsets older than offsets.retention.minutes. In an empty group, age counts from the commit
+   * or from when the group became empty, whichever is later. In a stable consumer group, only offsets of unsubscribed
+   * topics expire, counted from the commit.
+   */
+  expire(nowMs = this.#options.deletionTimeMs()): void {
+    if (nowMs === undefined || this.#log.availability() !== ErrorCode.NONE) return;
+    const expiredBeforeMs = nowMs - this.#options.config.offsetsRetentionMs;
+    for (const { groupId, stateTimestampMs } of [...this.#state.groups()]) {
+      if (this.#state.pending(groupId).length > 0) continue;
+      const running = this.#groups.activeOne(groupId);
+      const hasMembers = running !== undefined || this.#state.hasMembers(groupId);
+      if (hasMembers ? running?.summary().state !== 'Stable' : stateTimestampMs > expiredBeforeMs) continue;
+      const inUse = this.subscribedTopics(groupId);
+      if (inUse === 'unknown') continue;
+      const expired: { topic: string; partition: number }[] = [];
+      let kept = 0;
+      for (const [topic, partitions] of this.#state.offsets(groupId)) {
+        for (const [partition, { commitTimestampMs }] of partitions) {
+          if (commitTimestampMs <= expiredBeforeMs && !inUse.has(topic)) expired.push({ topic, partition });
+          else kept += 1;
+        }
+      }
+      if (expired.length === 0 && (kept > 0 || hasMembers)) continue;
+      this.#propose(
+        {
+          kind: 'deleteOffsets',
+          groupId,
+          partitions: expired,
+          committedBeforeMs: expiredBeforeMs,
+          dropGroupIfEmpty: !hasMembers,
+        },
+        () => {
+          // After a failure, the next round proposes it again.
+        },
+      );
+    }
+  }
+
+  #propose(command: GroupCommand, done: (errorCode: ErrorCode) => void): void {
+    this.#log.propose(encodeGroupCommand(command), ErrorCode.INVALID_COMMIT_OFFSET_SIZE, done);
+  }
+}
+
+function isTooLarge({ groupId, offsets }: Pick<CommitRequest, 'groupId' | 'offsets'>): boolean {
+  return (
+    offsets.reduce((sum, { topic, metadata }) => sum + offsetRecordBytes(groupId, topic, metadata), 0) >
+    COMMIT_BYTES_MAX
+  );
+}
