@@ -1,4 +1,4 @@
-// franz-go and sarama behind the commands of driven-client.ts. Arguments: franz-go|sarama BOOTSTRAP
+// franz-go and sarama behind the commands of driven-client.ts. Arguments: franz-go|sarama|members BOOTSTRAP
 package main
 
 import (
@@ -27,6 +27,10 @@ var producers = map[string]producer{}
 
 func main() {
 	brokers := strings.Split(os.Args[2], ",")
+	if os.Args[1] == "members" {
+		runMembers(brokers)
+		return
+	}
 	client := map[string]library{"franz-go": franzLibrary(brokers), "sarama": saramaLibrary(brokers)}[os.Args[1]]
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		if values, err := execute(client, strings.Fields(lines.Text())); err != nil {
