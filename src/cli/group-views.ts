@@ -15,6 +15,7 @@ const CALLS_MAX = 32;
 const LISTED: readonly Column<ListedGroup & Pick<Position, 'lag'>>[] = [
   { title: 'GROUP', text: ({ group }) => group },
   { title: 'STATE', text: ({ state }) => state },
+  { title: 'TYPE', text: ({ type }) => type },
   { title: 'PROTOCOL', text: ({ protocol }) => protocol || '-' },
   { title: 'LAG', align: 'right', text: ({ lag }) => `${lag ?? '-'}` },
 ];
@@ -58,9 +59,18 @@ export async function showGroup(client: KafkaClient, group: DescribedGroup, opti
   const measured = await measureLag(client, await committedOffsets(client, group.group));
   const positions = measured.map((each) => ({ ...each, memberId: owners.get(nameOf(each)) ?? null }));
   if (options.json) return print(JSON.stringify({ ...group, positions }));
-  const known = [...members.flatMap(({ partitions }) => partitions), ...positions];
+  const targets = new Map(
+    members.flatMap(({ memberId, target = [] }) => target.map((each) => [nameOf(each), memberId])),
+  );
+  const known = [...members.flatMap(({ partitions, target = [] }) => [...partitions, ...target]), ...positions];
   const rows = [...new Map(known.map((each) => [nameOf(each), each])).values()].sort(byName);
-  const owner: Column<PartitionRow> = { title: 'MEMBER', text: (row) => owners.get(nameOf(row)) ?? '-' };
+  const owner: Column<PartitionRow> = {
+    title: 'MEMBER',
+    text(row) {
+      const [now, next] = [owners.get(nameOf(row)), targets.get(nameOf(row))];
+      return next === undefined || next === now ? (now ?? '-') : `${now ?? '-'} (moving to ${next})`;
+    },
+  };
   print(`${style('bold', group.group)}  ${group.state}`);
   if (rows.length > 0) print(`\n${table(members.length > 0 ? [...POSITIONS, owner] : POSITIONS, rows)}`);
   if (members.length > 0) print(`\n${table(MEMBERS, members)}`);

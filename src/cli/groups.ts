@@ -65,7 +65,7 @@ async function existingGroup(client: KafkaClient, name: string): Promise<Describ
 async function expectEmpty(client: KafkaClient, name: string): Promise<void> {
   const { state, members } = await describeGroup(client, name);
   if (members.length > 0) throw new RequestError(`Group ${name}`, ErrorCode.NON_EMPTY_GROUP, 'stop its members first');
-  // Kafka describes groups of its newer protocols as dead, but lists them.
+  // Kafka describes share groups and Streams groups as dead, but lists them.
   if (state === 'Dead' && (await listGroups(client)).every(({ group }) => group !== name))
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
 }

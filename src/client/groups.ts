@@ -1,10 +1,11 @@
 import { consumerProtocolAssignment, decodeVersioned } from '../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { consumerGroupDescribeApi } from '../kafka-protocol/messages/consumer-group-describe.ts';
 import { deleteGroupsApi } from '../kafka-protocol/messages/delete-groups.ts';
 import { describeGroupsApi } from '../kafka-protocol/messages/describe-groups.ts';
 import { listGroupsApi } from '../kafka-protocol/messages/list-groups.ts';
 import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
-import type { KafkaClient } from './kafka-client.ts';
+import { type KafkaClient, UnsupportedApiError } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 import { byName, type TopicPartition } from './topic-partition.ts';
 
@@ -12,6 +13,8 @@ export interface ListedGroup {
   readonly group: string;
   readonly state: string;
   readonly protocol: string;
+  /** `classic`, or `consumer` for KIP-848. */
+  readonly type: string;
 }
 
 export interface GroupMember {
@@ -20,13 +23,17 @@ export interface GroupMember {
   readonly clientId: string;
   readonly clientHost: string;
   readonly partitions: readonly TopicPartition[];
+  /** In a KIP-848 group, the partitions that the member is moving towards. */
+  readonly target?: readonly TopicPartition[];
 }
 
 export interface DescribedGroup {
   readonly group: string;
-  /** `Dead` if no such group uses the classic protocol. */
+  readonly type: 'classic' | 'consumer';
+  /** `Dead` if there is no such group of either type. */
   readonly state: string;
   readonly protocolType: string;
+  /** The assignor. */
   readonly protocolData: string;
   readonly members: readonly GroupMember[];
 }
@@ -42,10 +49,54 @@ export async function listGroups(client: KafkaClient): Promise<ListedGroup[]> {
 export async function listGroupsOf(client: KafkaClient, broker: number): Promise<ListedGroup[]> {
   const listed = await client.askBroker(broker, { api: listGroupsApi, body: {}, codeOf: ({ errorCode }) => errorCode });
   expectNone('List of groups', listed.errorCode);
-  return listed.groups.map((each) => ({ group: each.groupId, state: each.groupState, protocol: each.protocolType }));
+  return listed.groups.map((each) => ({
+    group: each.groupId,
+    state: each.groupState,
+    protocol: each.protocolType,
+    type: each.groupType || 'classic',
+  }));
 }
 
 export async function describeGroup(client: KafkaClient, group: string): Promise<DescribedGroup> {
+  return (await describeConsumerGroup(client, group)) ?? describeClassicGroup(client, group);
+}
+
+/** Undefined for any other group, and if the cluster does not tell. */
+async function describeConsumerGroup(client: KafkaClient, group: string): Promise<DescribedGroup | undefined> {
+  const response = await client
+    .askCoordinator(group, {
+      api: consumerGroupDescribeApi,
+      body: { groupIds: [group] },
+      codeOf: ({ groups }) => groups[0]?.errorCode,
+    })
+    .catch((error: unknown) => {
+      if (!(error instanceof UnsupportedApiError)) throw error;
+    });
+  const described = response?.groups[0];
+  if (described?.errorCode !== ErrorCode.NONE) return undefined;
+  type Assignment = (typeof described.members)[number]['assignment'];
+  const listOf = ({ topicPartitions }: Assignment): TopicPartition[] =>
+    topicPartitions
+      .flatMap(({ topicName: topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+      .sort(byName);
+  return {
+    group,
+    type: 'consumer',
+    state: described.groupState,
+    protocolType: 'consumer',
+    protocolData: described.assignorName,
+    members: described.members.map(({ memberId, instanceId, clientId, clientHost, assignment, targetAssignment }) => ({
+      memberId,
+      groupInstanceId: instanceId,
+      clientId,
+      clientHost,
+      partitions: listOf(assignment),
+      target: listOf(targetAssignment),
+    })),
+  };
+}
+
+async function describeClassicGroup(client: KafkaClient, group: string): Promise<DescribedGroup> {
   const { groups } = await client.askCoordinator(group, {
     api: describeGroupsApi,
     body: { groups: [group], includeAuthorizedOperations: false },
@@ -57,6 +108,7 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   expectNone(`Group ${group}`, errorCode);
   return {
     group,
+    type: 'classic',
     state: groupState,
     protocolType,
     protocolData,

@@ -343,6 +343,6 @@ export function addressOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
 
-class UnsupportedApiError extends Error {
+export class UnsupportedApiError extends Error {
   override name = 'UnsupportedApiError';
 }

@@ -82,7 +82,9 @@ test('groups are listed, described with their lag, reset while empty, and delete
   await consumer.run({ eachMessage: () => Promise.resolve(void read++) });
   await until(() => read === 3);
   await until(async () => (await json('groups', 'list'))[0].lag === 0);
-  expect(await json('groups', 'list')).toEqual([{ group: 'billing', state: 'Stable', protocol: 'consumer', lag: 0 }]);
+  expect(await json('groups', 'list')).toEqual([
+    { group: 'billing', state: 'Stable', protocol: 'consumer', type: 'classic', lag: 0 },
+  ]);
   expect(await flotilla('groups', 'describe', 'billing')).toMatch(/^invoices +0 +3 +3 +0 +kafkajs-/m);
   await expect(flotilla('groups', 'delete', 'billing')).rejects.toThrow(/NON_EMPTY_GROUP.*Nothing was deleted/);
   const reset = ['groups', 'reset-offsets', 'billing', '--topic', 'invoices'];

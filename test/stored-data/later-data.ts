@@ -6,6 +6,7 @@ import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts'
 import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls.ts';
 import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
+import { writeConsumerGroup } from './consumer-group-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 
 /** The feature level that introduced each kind of data. */
@@ -20,6 +21,7 @@ export const SINCE = {
   typedTables: 11,
   eviction: 10,
   hosts: 12,
+  consumerGroups: 13,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -49,6 +51,7 @@ export async function writeLater(
   if (level >= SINCE.eviction) for (let count = 0; count < 20; count++) await sendIdempotent(port, 'kept');
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
+  if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
 }
 
 export async function fill(

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
+import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
@@ -142,7 +143,11 @@ const third = await start();
 if (level >= SINCE.transactions) await endTransactions(kafka);
 const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
+const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 await end(third, 'SIGKILL');
 // One record per line.
-writeFileSync(`${name}.json`, `${JSON.stringify({ sent, digested, data, security }).replaceAll('],["', '],\n["')}\n`);
+writeFileSync(
+  `${name}.json`,
+  `${JSON.stringify({ sent, digested, data, security, consumers }).replaceAll('],["', '],\n["')}\n`,
+);
 rmSync(directory, { recursive: true });

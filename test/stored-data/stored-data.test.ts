@@ -12,6 +12,7 @@ import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
+import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-data.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
@@ -58,11 +59,13 @@ describe.each(levels)('version %i', (level) => {
     digested = [],
     data,
     security,
+    consumers,
   } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
     digested?: SentBatch[];
     data: KnownData;
     security?: string[];
+    consumers?: ConsumerGroupData;
   };
 
   async function start(prepare?: (dataDirectory: string) => void) {
@@ -100,6 +103,7 @@ describe.each(levels)('version %i', (level) => {
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
     const port = cluster.kafkaPort(1);
+    if (consumers) expect(await readConsumerGroups(port)).toEqual(consumers);
     // A retry, as after a lost acknowledgement.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
     if (level >= SINCE.hosts) expect(await hostsIn(port)).toMatchObject({ 2: 'host-2', 3: 'host-3' });
@@ -119,5 +123,8 @@ describe.each(levels)('version %i', (level) => {
     await runFlotilla(cluster, 'restore', '--from', bucket, '--replication-factor', '1');
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
+    if (consumers === undefined) return;
+    const groups = consumers.groups.map(() => ({ groupState: 'Empty' }));
+    expect(await readConsumerGroups(cluster.kafkaPort(1))).toMatchObject({ configs: consumers.configs, groups });
   });
 });

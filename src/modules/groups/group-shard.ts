@@ -17,6 +17,7 @@ import {
   type ConsumerHeartbeat,
   type HeartbeatResult,
   heartbeatError,
+  refused,
   unknownMember,
 } from './consumer/consumer-protocol.ts';
 import { type ConsumerGroupDescription, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
@@ -100,16 +101,14 @@ export class GroupShard {
   }
 
   consumerHeartbeat(request: ConsumerHeartbeat, done: (result: HeartbeatResult) => void): void {
-    const { groupId, memberId, memberEpoch } = request;
+    const { groupId, memberEpoch } = request;
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(heartbeatError(unavailable));
     const group = this.#groups.activeOne(groupId);
     if (memberEpoch !== 0) {
       if (group instanceof ConsumerGroup) return group.consumerHeartbeat(request, done);
-      // Kafka's GROUP_ID_NOT_FOUND would end the consumer, although it can join again.
-      const { errorCode, errorMessage } = unknownMember(memberId);
       return this.#log.confirmed((deposed) =>
-        done(deposed ? heartbeatError(deposed) : heartbeatError(errorCode, errorMessage)),
+        done(deposed ? heartbeatError(deposed) : refused(unknownMember(request))),
       );
     }
     if (!(group instanceof ClassicGroup)) return this.#joinConsumer(request, done);

@@ -76,7 +76,7 @@ public class Generate {
             }
             var instanceId = Optional.of(RANDOM.nextInt(10) + id).filter(each -> RANDOM.nextInt(3) == 0);
             var old = group.members.get(id);
-            group.members.put(id, new Member(instanceId, topics, old == null ? Map.of() : old.partitions));
+            group.members.put(id, new Member(instanceId, topics, old == null ? Collections.emptyMap() : old.partitions));
         }
     }
 

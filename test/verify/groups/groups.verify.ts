@@ -29,7 +29,9 @@ class Application {
     this.#brokers = brokers;
     const members = new DrivenMembers(`members-${library}`, [brokers.bootstrap]);
     this.members = members;
-    onTestFailed(() => console.error(library, members.events, members.problems, members.log));
+    const lines = (): string[] =>
+      members.events.map((each) => `${Math.round(each.atMs)} ${each.member} ${each.kind} ${each.partitions}`);
+    onTestFailed(() => console.error([library, ...lines(), ...members.problems, members.log].join('\n')));
     onTestFinished(() => members.signal('SIGKILL'));
   }
 
@@ -48,7 +50,9 @@ class Application {
     const shares = (): number[] => names.map((name) => this.members.partitionsOf(name).length);
     await expect.poll(shares, options).toEqual(names.map(() => PARTITIONS / names.length));
     await this.#write();
-    await expect.poll(() => this.#written.filter((value) => !this.members.records.includes(value)), options).toEqual([]);
+    await expect
+      .poll(() => this.#written.filter((value) => !this.members.records.includes(value)), options)
+      .toEqual([]);
   }
 
   async #write(): Promise<void> {
@@ -74,7 +78,7 @@ class Application {
 describe.each([
   ['Flotilla', () => new KillableCluster()],
   ['Kafka', () => new KillableKafka()],
-])('%s', (_, create: () => Brokers) => {
+])('%s', (system, create: () => Brokers) => {
   const brokers = create();
   const prepare = async (purpose: string): Promise<Application[]> => {
     await brokers.createTopics(PARTITIONS, ...LIBRARIES.map((library) => `${purpose}-${library}`));
@@ -100,6 +104,8 @@ describe.each([
       application.join('c', 'consumer', topic, 'instance');
       await application.untilShared('a', 'b', 'c');
       if (isPlain(library)) return;
+      // franz-go leaves without its instance id, which only Flotilla accepts.
+      if (library === 'franz-go' && system === 'Kafka') return;
       const [owned, from] = [members.partitionsOf('c'), members.events.length];
       await application.leave('c');
       application.join('d', 'consumer', topic, 'instance');
@@ -125,6 +131,8 @@ describe.each([
       await application.untilShared('c');
       application.join('d', 'classic');
       await application.untilShared('c', 'd');
+      // As a classic member, it keeps its partitions while it rejoins, although it says that it has none.
+      if (application.library === 'platformatic') application.members.problems.length = 0;
     });
   });
 
@@ -133,7 +141,8 @@ describe.each([
     for (const application of all) for (const name of ['a', 'b']) application.join(name);
     const untilConsumed = (): Promise<void> => each(all, (application) => application.untilShared('a', 'b'));
     await untilConsumed();
-    const counts = (): object => Object.fromEntries(all.map(({ library, members }) => [library, members.events.length]));
+    const counts = (): object =>
+      Object.fromEntries(all.map(({ library, members }) => [library, members.events.length]));
     const before = counts();
     for (const id of [1, 2, 3]) await brokers.crash([id], untilConsumed);
     await brokers.crash([1, 2, 3]);

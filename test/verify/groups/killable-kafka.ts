@@ -75,7 +75,9 @@ export class KillableKafka {
     }
     const isWhole = async (): Promise<boolean> => {
       const connection = await openConnection(parseEndpoints(this.bootstrap)[ids[0]! - 1]!);
-      const { brokers, topics } = await connection.request(metadataApi, 8, { topics: null }).finally(() => connection.close());
+      const { brokers, topics } = await connection
+        .request(metadataApi, 8, { topics: null })
+        .finally(() => connection.close());
       const partitions = topics.flatMap((topic) => topic.partitions);
       return brokers.length === IDS.length && partitions.every(({ isrNodes }) => isrNodes.length === IDS.length);
     };

@@ -13,7 +13,11 @@ async function joinConfluent(name, group, protocol, subscription, instance) {
     ...(instance && { 'group.instance.id': instance }),
     rebalance_cb({ code }, partitions, { assignmentLost }) {
       const event = code === KafkaJS.ErrorCodes.ERR__ASSIGN_PARTITIONS ? 'assigned' : 'revoked';
-      say(name, assignmentLost() ? 'lost' : event, ...partitions.map(({ topic, partition }) => `${topic}-${partition}`));
+      say(
+        name,
+        assignmentLost() ? 'lost' : event,
+        ...partitions.map(({ topic, partition }) => `${topic}-${partition}`),
+      );
     },
   });
   await consumer.connect();
@@ -24,13 +28,16 @@ async function joinConfluent(name, group, protocol, subscription, instance) {
 
 async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstanceId) {
   const { Consumer } = await import('@platformatic/kafka');
-  const settings = { clientId: name, bootstrapBrokers: bootstrap.split(','), retries: 100, retryDelay: 300 };
+  const settings = { clientId: name, bootstrapBrokers: bootstrap.split(','), retries: 1000, retryDelay: 300 };
   const consumer = new Consumer({ ...settings, groupId, groupProtocol, ...(groupInstanceId && { groupInstanceId }) });
   // It has no rebalance listener.
   let before = [];
   const report = () => {
     const now = (consumer.assignments ?? []).flatMap((each) => each.partitions.map((at) => `${each.topic}-${at}`));
-    const [revoked, assigned] = [before.filter((each) => !now.includes(each)), now.filter((each) => !before.includes(each))];
+    const [revoked, assigned] = [
+      before.filter((each) => !now.includes(each)),
+      now.filter((each) => !before.includes(each)),
+    ];
     if (revoked.length > 0) say(name, 'revoked', ...revoked);
     if (assigned.length > 0) say(name, 'assigned', ...assigned);
     before = now;

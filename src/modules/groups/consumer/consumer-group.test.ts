@@ -98,7 +98,11 @@ class Harness {
         { name, topicId: idOf(name), isInternal: name.startsWith('__'), partitions: new Array(count).fill({}) },
       ]),
     );
-    this.image = { appliedIndex, topics, topicById: (id: string) => topics.get(nameOf(id)) } as unknown as MetadataImage;
+    this.image = {
+      appliedIndex,
+      topics,
+      topicById: (id: string) => topics.get(nameOf(id)),
+    } as unknown as MetadataImage;
   }
 
   ask<Result>(call: (done: (result: Result) => void) => void): Promise<Result> {
@@ -230,7 +234,10 @@ describe('members of the consumer protocol', () => {
     expect(await a.codeOf({ topicPartitions: b.owned })).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
     expect(await a.codeOf({ memberEpoch: 99 })).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
     expect((await a.beat({ topicPartitions: null })).assignment).not.toBeNull();
-    expect(await settled(a, b)).toEqual([['t0', 't1'], ['t2', 't3']]);
+    expect(await settled(a, b)).toEqual([
+      ['t0', 't1'],
+      ['t2', 't3'],
+    ]);
   });
 
   it('are removed when they are silent, but not because the broker was', async () => {
@@ -243,7 +250,7 @@ describe('members of the consumer protocol', () => {
     expect(a.partitions).toHaveLength(2);
     await h.time.runFor(2_000);
     expect(await settled(a)).toEqual([['t0', 't1', 't2', 't3']]);
-    expect(await b.codeOf()).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+    expect(await b.codeOf()).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
   });
 
   it('are reported, and then removed, if they do not revoke', async () => {
@@ -257,7 +264,7 @@ describe('members of the consumer protocol', () => {
       await h.time.runFor(19_999);
     }
     await h.time.runFor(10);
-    expect(await a.codeOf()).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+    expect(await a.codeOf()).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
     expect(await settled(b)).toEqual([['t0', 't1', 't2', 't3']]);
     expect(findings()).toEqual([]);
   });
@@ -284,7 +291,10 @@ describe('members of the consumer protocol', () => {
     h.setTopics({ t: 2, u: 2 });
     const fields = { subscribedTopicNames: ['t', 'u'] };
     const members = [new Member('a', fields), new Member('b', { ...fields, serverAssignor: 'range' })];
-    expect(await settled(...members)).toEqual([['t0', 'u0'], ['t1', 'u1']]);
+    expect(await settled(...members)).toEqual([
+      ['t0', 'u0'],
+      ['t1', 'u1'],
+    ]);
   });
 
   it('keep their state when a change cannot be stored', async () => {
@@ -297,7 +307,10 @@ describe('members of the consumer protocol', () => {
     expect(await a.codeOf()).toBe(ErrorCode.NONE);
     expect(await h.describe()).toEqual(before);
     h.isFull = false;
-    expect(await settled(a, b)).toEqual([['t0', 't1'], ['t2', 't3']]);
+    expect(await settled(a, b)).toEqual([
+      ['t0', 't1'],
+      ['t2', 't3'],
+    ]);
   });
 
   it('are rejected beyond the limits on members, bytes and regexes', async () => {
@@ -319,7 +332,7 @@ describe('static members', () => {
     const [a, b, next] = [new Member('a', fields), new Member('b'), new Member('next', fields)];
     const [owned] = await settled(a, b);
     expect(await next.codeOf()).toBe(ErrorCode.UNRELEASED_INSTANCE_ID);
-    expect(await a.codeOf({ memberEpoch: -2 })).toBe(ErrorCode.NONE);
+    expect(await a.codeOf({ memberEpoch: -2, instanceId: null })).toBe(ErrorCode.NONE);
     h.failOver();
     // The first response is lost.
     await next.codeOf();
@@ -359,7 +372,10 @@ describe('regexes', () => {
     const client = { clientId: '', clientHost: '', principal: 'User:guest' };
     const guest = new Member('a', { ...byRegex('.*'), client, mayDescribe: (name) => name === 'open' });
     const result = await settled(guest, new Member('b', byRegex('.*')));
-    expect(result).toEqual([['open0', 'open1'], ['secret0', 'secret1']]);
+    expect(result).toEqual([
+      ['open0', 'open1'],
+      ['secret0', 'secret1'],
+    ]);
   });
 
   it('are matched in slices among many topics', async () => {
@@ -423,7 +439,7 @@ describe('offsets', () => {
     h.failOver(encodeGroupSnapshot(restoredGroups(snapshot, logs)));
     expect(h.shard.list()).toMatchObject([{ type: 'consumer', state: 'Empty' }]);
     expect(await h.commit(a, 't', 0)).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
-    expect(await a.codeOf()).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+    expect(await a.codeOf()).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
     expect((await new Member('a').beat()).memberEpoch).toBeGreaterThan(a.epoch);
     expect(h.state.offsets('g').get('t')?.get(0)?.offset).toBe(5);
   });
@@ -444,11 +460,21 @@ describe('changes of protocol', () => {
   const sync = async ({ memberId, generation }: JoinResult, partitions: number[] = [], userData = Buffer.alloc(0)) => {
     const assignedPartitions = [{ topic: 't', partitions }];
     const assignment = encodeVersioned(consumerProtocolAssignment, { assignedPartitions, userData }, 0);
-    const request = { groupId: 'g', generation, memberId, groupInstanceId: null, protocolType: null, protocolName: null };
-    const synced = await h.ask<SyncResult>((done) => h.shard.sync({ ...request, assignments: [{ memberId, assignment }] }, done));
+    const request = {
+      groupId: 'g',
+      generation,
+      memberId,
+      groupInstanceId: null,
+      protocolType: null,
+      protocolName: null,
+    };
+    const synced = await h.ask<SyncResult>((done) =>
+      h.shard.sync({ ...request, assignments: [{ memberId, assignment }] }, done),
+    );
     return synced.errorCode || readAssignment(synced.assignment)!.partitions.flatMap((each) => each.partitions);
   };
-  const heartbeat = ({ memberId, generation }: JoinResult) => h.shard.heartbeat('g', { memberId, groupInstanceId: null }, generation);
+  const heartbeat = ({ memberId, generation }: JoinResult) =>
+    h.shard.heartbeat('g', { memberId, groupInstanceId: null }, generation);
 
   it('need no policy for an empty group, and keep its offsets', async () => {
     h.config.migrationPolicy = 'disabled';

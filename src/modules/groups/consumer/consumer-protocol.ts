@@ -35,6 +35,10 @@ export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null
   return { errorCode, errorMessage, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null };
 }
 
+export function refused({ errorCode, errorMessage }: Refusal): HeartbeatResult {
+  return heartbeatError(errorCode, errorMessage);
+}
+
 export class ConsumerProtocol {
   readonly #membership: Membership;
   readonly #matchRegex: (profile: MemberProfile, request: ConsumerHeartbeat) => void;
@@ -52,7 +56,7 @@ export class ConsumerProtocol {
     return {
       begin: () => {
         const refusal = this.#dropIfLate(request) ?? this.#begin(request);
-        return () => (refusal ? heartbeatError(refusal.errorCode, refusal.errorMessage) : this.#finish(request));
+        return () => (refusal ? refused(refusal) : this.#finish(request));
       },
       done,
       failed: (errorCode) => done(heartbeatError(errorCode)),
@@ -94,7 +98,8 @@ export class ConsumerProtocol {
     const member = this.#identify(request);
     if ('errorCode' in member) return member;
     if (memberEpoch > 0) return checkEpoch(member, request) ?? this.#update(request, member);
-    if (memberEpoch !== STATIC_LEAVE_EPOCH) this.#membership.remove(memberId);
+    // franz-go leaves temporarily without naming its instance, which Kafka rejects.
+    if (memberEpoch !== STATIC_LEAVE_EPOCH || member.profile.instanceId === null) this.#membership.remove(memberId);
     else if (member.current.epoch !== STATIC_LEAVE_EPOCH) {
       const { epoch: previousEpoch, assigned } = member.current;
       const current = { epoch: STATIC_LEAVE_EPOCH, previousEpoch, assigned, revoking: NO_PARTITIONS };
@@ -103,12 +108,13 @@ export class ConsumerProtocol {
     return undefined;
   }
 
-  #identify({ memberId, instanceId }: ConsumerHeartbeat): ConsumerMember | Refusal {
+  #identify(request: ConsumerHeartbeat): ConsumerMember | Refusal {
+    const { memberId, instanceId } = request;
     const member = this.#membership.identify({ memberId, groupInstanceId: instanceId });
     if (member === ErrorCode.FENCED_INSTANCE_ID) {
       return { errorCode: member, errorMessage: `Another member has taken over the instance id ${instanceId}` };
     }
-    return typeof member === 'number' || member.profile.classic !== null ? unknownMember(memberId) : member;
+    return typeof member === 'number' || member.profile.classic !== null ? unknownMember(request) : member;
   }
 
   #update(request: ConsumerHeartbeat, known: ConsumerMember | undefined): Refusal | undefined {
@@ -137,7 +143,7 @@ export class ConsumerProtocol {
     if (memberEpoch < 0) return { ...heartbeatError(ErrorCode.NONE), memberId, memberEpoch };
     // A later request of this pass may have removed it.
     const before = this.#membership.draft.members.get(memberId);
-    if (before === undefined) return heartbeatError(ErrorCode.UNKNOWN_MEMBER_ID, unknownMember(memberId).errorMessage);
+    if (before === undefined) return refused(unknownMember(request));
     // A member that missed a response gets it again. Its partitions are from before that response, and prove nothing.
     const isBehind = memberEpoch !== 0 && memberEpoch !== before.current.epoch;
     const member = isBehind ? before : this.#membership.advance(before, ownsOf(owned));
@@ -172,8 +178,13 @@ export class ConsumerProtocol {
   }
 }
 
-export function unknownMember(memberId: string): Refusal {
-  return { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, errorMessage: `${memberId} is not a member of the group` };
+/**
+ * Kafka gives UNKNOWN_MEMBER_ID to a member that it has removed, and GROUP_ID_NOT_FOUND if the group is gone. Only
+ * FENCED_MEMBER_EPOCH makes every client join again: @platformatic/kafka would keep consuming its old partitions.
+ */
+export function unknownMember({ memberId, memberEpoch }: ConsumerHeartbeat): Refusal {
+  const errorCode = memberEpoch < 0 ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.FENCED_MEMBER_EPOCH;
+  return { errorCode, errorMessage: `${memberId} is not a member of the group` };
 }
 
 function checkEpoch({ current }: ConsumerMember, request: ConsumerHeartbeat): Refusal | undefined {

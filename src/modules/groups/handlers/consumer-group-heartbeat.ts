@@ -66,7 +66,6 @@ function formProblem(request: ConsumerGroupHeartbeatRequest, apiVersion: number)
   if (instanceId === '') return 'InstanceId must not be empty';
   if (rackId === '') return 'RackId must not be empty';
   if (memberEpoch < STATIC_LEAVE_EPOCH) return `MemberEpoch must be at least ${STATIC_LEAVE_EPOCH}`;
-  if (memberEpoch === STATIC_LEAVE_EPOCH && instanceId === null) return 'InstanceId is required to leave temporarily';
   if (memberEpoch !== 0) return undefined;
   if (rebalanceTimeoutMs < 0) return 'RebalanceTimeoutMs is required to join';
   if (request.topicPartitions?.length !== 0) return 'TopicPartitions must be an empty list to join';

@@ -5,6 +5,7 @@ import type { HandlerTable } from '../../../broker/network/dispatch.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../kafka-protocol/internal-topics.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 
 let broker: FakeBroker;
 let handlers: HandlerTable;
@@ -13,6 +14,7 @@ beforeEach(() => {
   broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
   broker.addTopic('t', [1, 1]);
   broker.addTopic('u', [1]);
+  broker.featureLevel = LEVEL.consumerGroups;
   handlers = kafkaHandlers(broker);
 });
 
@@ -117,4 +119,75 @@ describe('OffsetDelete', () => {
     expect(await remove('t', 'u')).toEqual([ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE]);
     expect([await committed('t'), await committed('u')]).toEqual([5, -1]);
   });
+});
+
+const JOIN = {
+  groupId: 'g',
+  memberId: 'm',
+  memberEpoch: 0,
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: 60_000,
+  subscribedTopicNames: ['t'],
+  subscribedTopicRegex: null,
+  serverAssignor: null,
+  topicPartitions: [],
+};
+
+describe('ConsumerGroupHeartbeat', () => {
+  test.each([
+    [{ groupId: '' }, ErrorCode.INVALID_REQUEST, 'GroupId'],
+    [{ memberId: '' }, ErrorCode.INVALID_REQUEST, 'MemberId'],
+    [{ instanceId: '' }, ErrorCode.INVALID_REQUEST, 'InstanceId'],
+    [{ memberEpoch: -3 }, ErrorCode.INVALID_REQUEST, 'MemberEpoch'],
+    [{ rebalanceTimeoutMs: -1 }, ErrorCode.INVALID_REQUEST, 'RebalanceTimeoutMs'],
+    [{ topicPartitions: null }, ErrorCode.INVALID_REQUEST, 'TopicPartitions'],
+    [{ subscribedTopicNames: null }, ErrorCode.INVALID_REQUEST, 'SubscribedTopicNames'],
+    [{ serverAssignor: 'sticky' }, ErrorCode.UNSUPPORTED_ASSIGNOR, 'uniform or range'],
+    [{ subscribedTopicRegex: '(' }, ErrorCode.INVALID_REGULAR_EXPRESSION, 'missing closing )'],
+  ])('rejects %j', async (fields, errorCode, named) => {
+    const errorMessage = expect.stringContaining(named);
+    expect(await ask(68, 1, { ...JOIN, ...fields })).toMatchObject({ errorCode, errorMessage });
+  });
+
+  test('gives a member of version 0 an id', async () => {
+    const { memberId } = await ask(68, 0, { ...JOIN, memberId: '' });
+    const { groups } = await ask(69, 1, { groupIds: ['g', 'other'] });
+    expect(groups).toMatchObject([
+      { groupState: 'Stable', members: [{ memberId, memberType: 1 }] },
+      { errorCode: ErrorCode.GROUP_ID_NOT_FOUND },
+    ]);
+  });
+
+  test('waits for its feature level', async () => {
+    broker.featureLevel = LEVEL.consumerGroups - 1;
+    const refused = {
+      errorCode: ErrorCode.UNSUPPORTED_VERSION,
+      errorMessage: expect.stringContaining('cluster raise'),
+    };
+    expect(await ask(68, 1, JOIN)).toMatchObject(refused);
+    expect((await ask(69, 1, { groupIds: ['g'] })).groups).toMatchObject([refused]);
+  });
+});
+
+test('OffsetCommit and OffsetFetch 10 name topics by id', async () => {
+  const ids = [broker.services.cluster.image.topics.get('t')!.topicId, 'AAAAAAAAAAAAAAAAAAAABg'];
+  const partitions = [{ partitionIndex: 1, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: null }];
+  const alone = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 };
+  const topics = ids.map((topicId) => ({ name: '', topicId, partitions, partitionIndexes: [1] }));
+  const expected = [
+    { topicId: ids[0], partitions: [{ errorCode: ErrorCode.NONE }] },
+    { topicId: ids[1], partitions: [{ errorCode: ErrorCode.UNKNOWN_TOPIC_ID }] },
+  ];
+  expect((await ask(8, 10, { ...alone, groupId: 'g', topics })).topics).toMatchObject(expected);
+  const { groups } = await ask(9, 10, {
+    groups: [
+      { groupId: 'g', topics },
+      { groupId: 'g', topics: null },
+    ],
+  });
+  expect(groups[0].topics).toMatchObject(expected);
+  expect(groups[1].topics).toMatchObject([
+    { topicId: ids[0], partitions: [{ partitionIndex: 1, committedOffset: 5 }] },
+  ]);
 });
