@@ -1,8 +1,10 @@
 /** `npm run generate` writes docs/configuration.md from the broker's property tables. */
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { CONFIGURED_GROUPS_MAX } from '../src/broker/cluster/changes/next-group-configs.ts';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';
 import type { ConfigDefinition } from '../src/broker/config/config-definition.ts';
+import { GROUP_CONFIGS, GROUP_TIMES, isGroupTime } from '../src/broker/config/group-config.ts';
 import { PER_BROKER_CONFIGS } from '../src/broker/config/per-broker-configs.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
@@ -32,11 +34,22 @@ export function configurationPage(): string {
         definition.documentation,
       ]),
     );
+  const groupRows = Object.entries(GROUP_CONFIGS).map(([name, definition]) =>
+    row([
+      code(name),
+      isGroupTime(name) ? code(GROUP_TIMES[name].property) : defaultOf(definition),
+      definition.allowed,
+      definition.documentation,
+    ]),
+  );
   return `# Configuration
 
 A broker reads one Java properties file: \`flotilla-broker FILE.properties\`. Properties have Kafka's names where Kafka
 has an equivalent. An invalid value stops the broker with an error that gives the property, the value and what is
 allowed. An unknown property logs a warning. \`cluster.sh start KEY=VALUE ...\` adds properties to every broker's file.
+
+Earlier releases ignored \`group.consumer.*\` and \`compression.*.level\`, so an invalid value there only logs a warning,
+and the default applies. Times of groups that contradict their bounds or each other also log a warning.
 
 This page is generated from the code.
 
@@ -70,6 +83,20 @@ and \`flotilla configs describe\` point it out. Most such values need [feature l
 | config | falls back to | allowed | meaning |
 |---|---|---|---|
 ${topicRows.join('\n')}
+
+## Group configs
+
+Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`. They need
+[feature level](upgrades.md#feature-levels) 13, and apply to groups with \`group.protocol=consumer\` from each member's
+next heartbeat. The group need not exist, and its configs stay when it is deleted. At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have
+configs.
+
+A value outside the controller's bounds fails with INVALID_CONFIG. If the bounds move later, the value is clamped. The
+heartbeat interval must be below the session timeout; if clamping breaks that, a third of the timeout is used.
+
+| config | falls back to | allowed | meaning |
+|---|---|---|---|
+${groupRows.join('\n')}
 
 ## Environment
 

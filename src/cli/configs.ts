@@ -14,6 +14,7 @@ import { type Column, print, show } from './terminal.ts';
 
 interface ConfigOptions extends ConnectionOptions {
   readonly topic?: string;
+  readonly group?: string;
   readonly broker?: number;
   readonly cluster?: boolean;
   readonly all?: boolean;
@@ -26,13 +27,14 @@ interface Changed extends ConfigChange {
 }
 
 export function addConfigCommands(program: Command): void {
-  const configs = program.command('configs').description('show and change topic and broker configs');
+  const configs = program.command('configs').description('show and change topic, group and broker configs');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(
       configs
         .command(name)
         .description(description)
         .option('--topic <TOPIC>', 'configs of this topic')
+        .option('--group <GROUP>', 'configs of this consumer group')
         .option('--broker <BROKER>', 'configs of this broker', wholeNumber(0))
         .option('--cluster', 'dynamic configs shared by all brokers')
         .option('--json', 'print JSON', false),
@@ -59,10 +61,11 @@ export function addConfigCommands(program: Command): void {
     });
 }
 
-function resourceOf({ topic, broker, cluster }: ConfigOptions): ConfigResource {
-  if ([topic, broker, cluster].filter((given) => given !== undefined).length !== 1) {
-    throw new Error('Specify exactly one of --topic, --broker and --cluster');
+function resourceOf({ topic, group, broker, cluster }: ConfigOptions): ConfigResource {
+  if ([topic, group, broker, cluster].filter((given) => given !== undefined).length !== 1) {
+    throw new Error('Specify exactly one of --topic, --group, --broker and --cluster');
   }
+  if (group !== undefined) return { kind: 'group', name: group };
   return topic === undefined ? { kind: 'broker', name: `${broker ?? ''}` } : { kind: 'topic', name: topic };
 }
 

@@ -6,12 +6,12 @@ import type { ClientRequest, KafkaClient } from './kafka-client.ts';
 import { expectNone, unlessRejected } from './request-error.ts';
 
 export interface ConfigResource {
-  readonly kind: 'topic' | 'broker';
-  /** The topic name or broker id. Empty for the configs that all brokers share. */
+  readonly kind: 'topic' | 'broker' | 'group';
+  /** The topic name, broker id or group id. Empty for the configs that all brokers share. */
   readonly name: string;
 }
 
-export type ConfigSource = 'topic' | 'broker' | 'cluster' | 'file' | 'default';
+export type ConfigSource = 'topic' | 'group' | 'broker' | 'cluster' | 'file' | 'default';
 
 export interface Config {
   readonly name: string;
@@ -30,8 +30,14 @@ export interface ConfigChange {
   readonly value: string | null;
 }
 
-const RESOURCE_TYPES = { topic: 2, broker: 4 } as const;
-const SOURCES: Readonly<Record<number, ConfigSource>> = { 1: 'topic', 2: 'broker', 3: 'cluster', 4: 'file' };
+const RESOURCE_TYPES = { topic: 2, broker: 4, group: 32 } as const;
+const SOURCES: Readonly<Record<number, ConfigSource>> = {
+  1: 'topic',
+  2: 'broker',
+  3: 'cluster',
+  4: 'file',
+  8: 'group',
+};
 const SET = 0;
 const DELETE = 1;
 
@@ -84,7 +90,7 @@ async function askAbout<A extends AnyApi>(
   { kind, name }: ConfigResource,
   question: ClientRequest<A>,
 ): Promise<DecodedResponseOf<A>> {
-  if (kind === 'topic' || name === '') return client.ask(question);
+  if (kind !== 'broker' || name === '') return client.ask(question);
   const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
   if (!ids.includes(Number(name))) throw new Error(`Broker ${name} is not running. Live brokers: ${ids.join(', ')}`);
   return client.askBroker(Number(name), question);
@@ -96,6 +102,7 @@ function wireForm({ kind, name }: ConfigResource) {
 
 function subjectOf({ kind, name }: ConfigResource): string {
   if (kind === 'topic') return `Topic ${name}`;
+  if (kind === 'group') return `Group ${name}`;
   return name === '' ? 'All brokers' : `Broker ${name}`;
 }
 

@@ -280,7 +280,9 @@ test('configs are validated in a dry run, set and reset', async () => {
   expect(await flotilla('configs describe --broker 2')).toMatch(/node\.id +file +2/);
   await expect(flotilla('configs set --topic tuned retention.ms=soon --dry-run')).rejects.toThrow('retention.ms');
   await expect(flotilla('configs describe --broker 9')).rejects.toThrow('Broker 9 is not running');
-  await expect(flotilla('configs describe')).rejects.toThrow('Specify exactly one of --topic, --broker and --cluster');
+  await expect(flotilla('configs describe')).rejects.toThrow(
+    'Specify exactly one of --topic, --group, --broker and --cluster',
+  );
 });
 
 test('commands, options, choices and the names in a cluster are completed', async () => {

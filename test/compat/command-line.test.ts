@@ -55,6 +55,20 @@ test('a config without effect is stored, and both the command and the log say so
   await flotilla('topics', 'delete', 'mirrored');
 });
 
+test('configs of a group are set, described and reset', async () => {
+  const configs = (...args: readonly string[]) => flotilla('configs', ...args, '--group', 'billing');
+  await configs('set', 'consumer.session.timeout.ms=50000', 'share.isolation.level=read_committed');
+  const described = await configs('describe');
+  expect(described).toMatch(/^consumer.session.timeout.ms +group +50000$/m);
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['share.isolation.level']);
+  expect(cluster.lines).toContainEqual(expect.stringMatching(/^Config share.isolation.level=read_committed has no/));
+  await expect(configs('set', 'consumer.session.timeout.ms=70000')).rejects.toThrow(
+    /^Group billing: INVALID_CONFIG.*above group.consumer.max.session.timeout.ms=60000/,
+  );
+  await configs('reset', 'consumer.session.timeout.ms', 'share.isolation.level');
+  expect(await configs('describe')).toMatch(/^Nothing is set/);
+});
+
 test('clients of each listener are told the addresses of that listener', async () => {
   const addressesFrom = async (bootstrap: string): Promise<string[]> => {
     const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });

@@ -19,8 +19,8 @@ export interface NewTopicOutcome extends Outcome {
 }
 
 export interface ConfigChange {
-  readonly resource: 'topic' | 'broker';
-  /** Topic name; broker id as text, '' for the cluster default. */
+  readonly resource: 'topic' | 'broker' | 'group';
+  /** Topic name or group id; broker id as text, '' for the cluster default. */
   readonly resourceName: string;
   readonly operations: readonly {
     name: string;

@@ -8,6 +8,7 @@ type LevelRefusal = (image: { readonly featureLevel: number }) => Outcome | unde
 
 export const movesLevelRefusal: LevelRefusal = refuseBelow(LEVEL.reassignment, 'Moving partitions');
 export const securityLevelRefusal: LevelRefusal = refuseBelow(LEVEL.security, 'This request');
+export const groupConfigsLevelRefusal: LevelRefusal = refuseBelow(LEVEL.consumerGroups, 'Configuring a group');
 
 function refuseBelow(level: number, subject: string): LevelRefusal {
   return ({ featureLevel }) =>

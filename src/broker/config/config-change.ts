@@ -4,6 +4,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import { closestName } from './closest-name.ts';
 import { CONFIG_TYPE, type ConfigDefinition } from './config-definition.ts';
+import { GROUP_CONFIGS } from './group-config.ts';
 import { PER_BROKER_CONFIGS } from './per-broker-configs.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from './topic-config.ts';
@@ -33,6 +34,15 @@ export function changeBrokerConfigs(
   operations: readonly ConfigOperation[],
 ): ConfigChangeOutcome {
   return change(current, operations, brokerDefinition);
+}
+
+/** Applies operations to a group's configs. Values are trimmed, which keeps every valid one short. */
+export function changeGroupConfigs(
+  current: ReadonlyMap<string, string>,
+  operations: readonly ConfigOperation[],
+): ConfigChangeOutcome {
+  const trimmed = operations.map((operation) => ({ ...operation, value: operation.value?.trim() ?? null }));
+  return change(current, trimmed, groupDefinition);
 }
 
 /** Applies operations to one broker's configs. Deleting any unset name succeeds, as tools clean up blindly. */
@@ -122,6 +132,11 @@ function edited(
 function topicDefinition(name: string): ConfigDefinition<unknown> {
   if (Object.hasOwn(TOPIC_CONFIGS, name)) return TOPIC_CONFIGS[name as keyof typeof TOPIC_CONFIGS];
   throw unknownConfig('topic', name, Object.keys(TOPIC_CONFIGS));
+}
+
+function groupDefinition(name: string): ConfigDefinition<unknown> {
+  if (Object.hasOwn(GROUP_CONFIGS, name)) return GROUP_CONFIGS[name]!;
+  throw unknownConfig('group', name, Object.keys(GROUP_CONFIGS));
 }
 
 function brokerDefinition(name: string): ConfigDefinition<unknown> {

@@ -6,6 +6,7 @@ import { BrokerConfigError, refusal } from './broker-property.ts';
 import type { ConfigDefinition } from './config-definition.ts';
 import { withoutEffect } from './config-effects.ts';
 import { type Endpoint, isWildcard } from './endpoint.ts';
+import { groupTimeWarnings } from './group-config-rules.ts';
 import { hostedId } from './host-layout.ts';
 import { hostProblem } from './host-problem.ts';
 import { hostedValues } from './hosted-values.ts';
@@ -105,6 +106,7 @@ function parseValues(
       ...propertiesOfNoListener(config),
       ...replicasThatMayBeMissing(config),
       ...valuesThatAreCapped(config),
+      ...groupTimeWarnings(config),
       ...withoutEffect(BROKER_PROPERTIES, fileValues).map((sentence) => `Property ${sentence}`),
       ...openListeners(config).map(({ warning }) => warning),
     ],

@@ -9,6 +9,9 @@ import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './ref
 import { RefusedConfigError } from './refused-config-error.ts';
 import { asksForProtection, protects, refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
+/** Earlier releases ignored these, so an existing file may have any value, such as the class of a custom assignor. */
+const ONCE_IGNORED = /^(group\.consumer\.|compression\.\w+\.level$)/;
+
 export interface SetValues {
   readonly fileValues: ReadonlyMap<string, string>;
   /** The unresolved text of values that are references. */
@@ -41,15 +44,19 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
   for (const [name, value] of values) {
     if (definitionOf(name) === undefined) continue;
     warnings.push(...likelySlips(name, written.get(name)!));
+    // Earlier releases ignored security properties, so existing files may contain invalid values.
+    const isUnused = !isProtected && protects(name);
+    const mayBeInvalid = isUnused || ONCE_IGNORED.test(name);
     try {
       const text = textOf(name, value, elsewhere);
       if (text !== value) references.set(name, value);
-      // Earlier releases ignored security properties, so existing files may contain invalid values.
-      if (!isProtected && protects(name)) parseValue(name, text, references);
+      if (mayBeInvalid) parseValue(name, text, references);
       fileValues.set(name, text);
     } catch (error) {
-      if (isProtected || !protects(name) || !(error instanceof BrokerConfigError)) throw error;
-      warnings.push(`Ignoring an invalid property that this configuration does not use. ${error.message}`);
+      if (!mayBeInvalid || !(error instanceof BrokerConfigError)) throw error;
+      references.delete(name);
+      const which = isUnused ? 'that this configuration does not use' : 'and using its default';
+      warnings.push(`Ignoring an invalid property ${which}. ${error.message}`);
     }
   }
   return { fileValues, references, warnings };

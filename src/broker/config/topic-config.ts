@@ -19,6 +19,7 @@ export const CONFIG_SOURCE = {
   dynamicClusterDefault: 3,
   brokerFile: 4,
   default: 5,
+  group: 8,
 } as const;
 export type ConfigSource = (typeof CONFIG_SOURCE)[keyof typeof CONFIG_SOURCE];
 
@@ -221,6 +222,7 @@ export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Se
     .map((synonym) => synonym.property),
   'log.cleaner.io.max.bytes.per.second',
   'gateway.exempt.client.ids',
+  'group.consumer.assignment.interval.ms',
 ]);
 
 export interface ConfigCandidate {

@@ -11,15 +11,18 @@ import { incrementalAlterConfigsApi } from '../../kafka-protocol/messages/increm
 import type { Outcome } from '../cluster/change-outcomes.ts';
 import type { ConfigChange } from '../cluster/change-requests.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { groupConfigsLevelRefusal } from '../cluster/level-refusals.ts';
 import {
   type ConfigOperation,
   changeBrokerConfigs,
+  changeGroupConfigs,
   changePerBrokerConfigs,
   changeTopicConfigs,
 } from '../config/config-change.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
-import { CLUSTER, TOPIC } from '../security/rights.ts';
-import { CONFIG_RESOURCE } from './config-resource.ts';
+import { configRight } from '../security/config-rights.ts';
+import { CLUSTER, GROUP, TOPIC } from '../security/rights.ts';
+import { resourceKindOf, whyUnsupported } from './config-resource.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { logInertConfigs } from './log-inert-configs.ts';
 
@@ -36,7 +39,7 @@ interface ResourceChange {
 export function incrementalAlterConfigsHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: incrementalAlterConfigsApi,
-    access: [TOPIC.alterConfigs, CLUSTER.alterConfigs],
+    access: [TOPIC.alterConfigs, GROUP.alterConfigs, CLUSTER.alterConfigs],
     handle(request, context) {
       const changes = request.resources.map(({ resourceType, resourceName, configs }) => ({
         resourceType,
@@ -54,7 +57,7 @@ export function incrementalAlterConfigsHandler(services: HandlerServices): AnyHa
 export function alterConfigsHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: alterConfigsApi,
-    access: [TOPIC.alterConfigs, CLUSTER.alterConfigs],
+    access: [TOPIC.alterConfigs, GROUP.alterConfigs, CLUSTER.alterConfigs],
     handle(request, context) {
       const changes = request.resources.map(({ resourceType, resourceName, configs }) => {
         const named = new Set(configs.map(({ name }) => name));
@@ -92,7 +95,7 @@ async function alter(
     accepted.push({
       resource,
       change: {
-        resource: resource.resourceType === CONFIG_RESOURCE.topic ? 'topic' : 'broker',
+        resource: resourceKindOf(resource.resourceType)!,
         resourceName: resource.resourceName,
         operations: resource.operations as readonly ConfigOperation[],
       },
@@ -111,7 +114,7 @@ async function alter(
       audit.changed(context, 'configs', { configs: changed.map(({ change }) => describeChange(change)) });
       for (const { resource, resourceName, operations } of changed.map(({ change }) => change)) {
         const set = operations.filter(({ operation }) => operation === 'set');
-        logInertConfigs(log, resource === 'topic' ? resourceName : undefined, set);
+        logInertConfigs(log, resourceName, set, resource);
       }
     }
   }
@@ -130,21 +133,19 @@ function describeChange({ resource, resourceName, operations }: ConfigChange): s
 }
 
 function accessRefusal(context: RequestContext, { resourceType, resourceName }: ResourceChange): Outcome | undefined {
-  const isTopic = resourceType === CONFIG_RESOURCE.topic;
-  const right = isTopic ? TOPIC.alterConfigs : CLUSTER.alterConfigs;
-  if (context.isAllowed(right, isTopic ? resourceName : undefined)) return undefined;
+  const [right, name] = configRight('alterConfigs', resourceKindOf(resourceType), resourceName);
+  if (context.isAllowed(right, name)) return undefined;
   return { errorCode: right.errorCode, errorMessage: 'Authorization failed.' };
 }
 
 /** Validation that does not need the controller. */
 function refusalOf(cluster: Cluster, { resourceType, resourceName, operations }: ResourceChange): Outcome | undefined {
   const refused = (errorCode: ErrorCode, errorMessage: string): Outcome => ({ errorCode, errorMessage });
-  if (resourceType !== CONFIG_RESOURCE.topic && resourceType !== CONFIG_RESOURCE.broker) {
-    return refused(
-      ErrorCode.INVALID_REQUEST,
-      `Resource type ${resourceType} is not supported: only topics and brokers have configs`,
-    );
-  }
+  const kind = resourceKindOf(resourceType);
+  if (kind === undefined) return refused(ErrorCode.INVALID_REQUEST, whyUnsupported(resourceType));
+  // An older controller would take the group for a broker.
+  const tooNew = kind === 'group' ? groupConfigsLevelRefusal(cluster.image) : undefined;
+  if (tooNew !== undefined) return tooNew;
   const known: ConfigOperation[] = [];
   for (const operation of operations) {
     if (operation === undefined)
@@ -155,14 +156,14 @@ function refusalOf(cluster: Cluster, { resourceType, resourceName, operations }:
     known.push(operation);
   }
   const ofBroker = resourceName === '' ? changeBrokerConfigs : changePerBrokerConfigs;
-  const change = resourceType === CONFIG_RESOURCE.topic ? changeTopicConfigs : ofBroker;
+  const change = { topic: changeTopicConfigs, broker: ofBroker, group: changeGroupConfigs }[kind];
   const outcome = change(currentConfigs(cluster, resourceType, resourceName), known);
   return outcome.kind === 'refused' ? refused(outcome.errorCode, outcome.message) : undefined;
 }
 
 function currentConfigs(cluster: Cluster, resourceType: number, resourceName: string): ReadonlyMap<string, string> {
-  const { topics, brokerConfigs } = cluster.image;
-  const configs =
-    resourceType === CONFIG_RESOURCE.topic ? topics.get(resourceName)?.configs : brokerConfigs.get(resourceName);
-  return configs ?? new Map();
+  const { topics, brokerConfigs, groupConfigs } = cluster.image;
+  const kind = resourceKindOf(resourceType);
+  if (kind === 'topic') return topics.get(resourceName)?.configs ?? new Map();
+  return (kind === 'group' ? groupConfigs : brokerConfigs).get(resourceName) ?? new Map();
 }

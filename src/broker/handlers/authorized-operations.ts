@@ -8,8 +8,8 @@ import { CLUSTER } from '../security/rights.ts';
 
 /** Create, alter, describe, cluster action, describe and alter configs, idempotent write. */
 const CLUSTER_OPERATIONS = 8096;
-/** Read, delete, describe. */
-const GROUP_OPERATIONS = 328;
+/** Read, delete, describe, describe and alter configs. */
+const GROUP_OPERATIONS = 3400;
 /** Read, write, create, delete, alter, describe, describe and alter configs. */
 const TOPIC_OPERATIONS = 3576;
 

@@ -7,6 +7,8 @@ import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-pro
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
 import { whyNoEffect } from '../config/config-effects.ts';
+import { boundedTime, GROUP_CONFIGS, GROUP_TIMES, isGroupTime } from '../config/group-config.ts';
+import { outOfBounds } from '../config/group-config-rules.ts';
 import { PER_BROKER_CONFIGS } from '../config/per-broker-configs.ts';
 import { defaultReplicationFactor, isReplicationFactor } from '../config/replication-factor.ts';
 import {
@@ -38,23 +40,33 @@ export function describeTopicConfigs(
   );
 }
 
+/** The group need not exist. As in Kafka, a value is shown as it was set, even if it is clamped. */
+export function describeGroupConfigs(
+  { cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>,
+  groupId: string,
+): ConfigEntry[] {
+  const configs = cluster.image.groupConfigs.get(groupId);
+  return Object.entries(GROUP_CONFIGS).map(([name, definition]) => {
+    const value = configs?.get(name);
+    const candidates: ConfigCandidate[] = isGroupTime(name)
+      ? propertyCandidates({ cluster, config }, GROUP_TIMES[name].property)
+      : [{ name, value: definition.defaultText!, source: CONFIG_SOURCE.default }];
+    if (value !== undefined) candidates.unshift({ name, value, source: CONFIG_SOURCE.group });
+    const entry = toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
+    if (value === undefined || !isGroupTime(name)) return entry;
+    const beyond = outOfBounds(name, Number(value), config);
+    const why = beyond && `It is ${beyond}, so ${boundedTime(name, value, config)} applies`;
+    return { ...entry, documentation: withNoEffectNote(definition.documentation, why) };
+  });
+}
+
 export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>): ConfigEntry[] {
-  const dynamic = cluster.image.brokerConfigs.get('');
-  const ofAll = (Object.keys(BROKER_PROPERTIES) as BrokerPropertyName[]).map((name) => {
-    const candidates: ConfigCandidate[] = [];
-    const changed = dynamic?.get(name);
-    if (changed !== undefined) candidates.push({ name, value: changed, source: CONFIG_SOURCE.dynamicClusterDefault });
-    const set = writtenValue(config, name);
-    if (set !== undefined) candidates.push({ name, value: set, source: CONFIG_SOURCE.brokerFile });
-    const inherited = isReplicationFactor(name)
-      ? `${defaultReplicationFactor(config, hostCount(cluster.image))}`
-      : BROKER_PROPERTIES[name].defaultText;
-    if (inherited !== null) candidates.push({ name, value: inherited, source: CONFIG_SOURCE.default });
-    return toEntry(name, BROKER_PROPERTIES[name], candidates, {
+  const ofAll = (Object.keys(BROKER_PROPERTIES) as BrokerPropertyName[]).map((name) =>
+    toEntry(name, BROKER_PROPERTIES[name], propertyCandidates({ cluster, config }, name), {
       readOnly: !DYNAMIC_BROKER_PROPERTIES.has(name),
       ownSource: CONFIG_SOURCE.dynamicBroker,
-    });
-  });
+    }),
+  );
   const ofListeners = [...config.fileValues.keys()]
     .filter((name) => !Object.hasOwn(BROKER_PROPERTIES, name))
     .map((name) =>
@@ -71,6 +83,23 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
     return toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
   });
   return [...ofAll, ...ofListeners, ...own];
+}
+
+/** The effective value comes first. */
+function propertyCandidates(
+  { cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>,
+  name: BrokerPropertyName,
+): ConfigCandidate[] {
+  const candidates: ConfigCandidate[] = [];
+  const changed = cluster.image.brokerConfigs.get('')?.get(name);
+  if (changed !== undefined) candidates.push({ name, value: changed, source: CONFIG_SOURCE.dynamicClusterDefault });
+  const set = writtenValue(config, name);
+  if (set !== undefined) candidates.push({ name, value: set, source: CONFIG_SOURCE.brokerFile });
+  const inherited = isReplicationFactor(name)
+    ? `${defaultReplicationFactor(config, hostCount(cluster.image))}`
+    : BROKER_PROPERTIES[name].defaultText;
+  if (inherited !== null) candidates.push({ name, value: inherited, source: CONFIG_SOURCE.default });
+  return candidates;
 }
 
 /** Shows references unresolved, because a referenced value may be a secret, whichever property uses it. */

@@ -1,6 +1,6 @@
 /**
- * DescribeConfigs (32), for topics, this broker, and the dynamic cluster defaults (empty broker name). An empty key
- * list means all keys. Metadata is refreshed before a topic is reported as unknown.
+ * DescribeConfigs (32), for topics, groups, this broker, and the dynamic cluster defaults (empty broker name). An empty
+ * key list means all keys. Metadata is refreshed before a topic is reported as unknown.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -11,32 +11,38 @@ import {
 } from '../../kafka-protocol/messages/describe-configs.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
-import { CLUSTER, TOPIC } from '../security/rights.ts';
+import { configRight } from '../security/config-rights.ts';
+import { CLUSTER, GROUP, TOPIC } from '../security/rights.ts';
 import {
   type ConfigEntry,
   describeBrokerConfigs,
   describeClusterDefaults,
+  describeGroupConfigs,
   describeTopicConfigs,
 } from './config-entries.ts';
-import { CONFIG_RESOURCE } from './config-resource.ts';
+import { CONFIG_RESOURCE, resourceKindOf, whyUnsupported } from './config-resource.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 type Resource = DescribeConfigsRequest['resources'][number];
 
 const REFRESH_TIMEOUT_MS = 2000;
+/** Unlike a topic, any name is a group, and a few bytes of a request become kilobytes of its response. */
+const DESCRIBED_GROUPS_MAX = 2000;
 
 export function describeConfigsHandler(services: HandlerServices): AnyHandler {
   const { cluster } = services;
   return defineHandler({
     api: describeConfigsApi,
-    access: [TOPIC.describeConfigs, CLUSTER.describeConfigs],
+    access: [TOPIC.describeConfigs, GROUP.describeConfigs, CLUSTER.describeConfigs],
     async handle(request, context) {
       const resources = merged(request.resources);
       const forbidden = new Map(
         resources.flatMap((resource) => {
-          const right =
-            resource.resourceType === CONFIG_RESOURCE.topic ? TOPIC.describeConfigs : CLUSTER.describeConfigs;
-          const name = resource.resourceType === CONFIG_RESOURCE.topic ? resource.resourceName : undefined;
+          const [right, name] = configRight(
+            'describeConfigs',
+            resourceKindOf(resource.resourceType),
+            resource.resourceName,
+          );
           return context.isAllowed(right, name) ? [] : [[resource, right.errorCode] as const];
         }),
       );
@@ -45,12 +51,17 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
         !forbidden.has(resource) &&
         !cluster.image.topics.has(resource.resourceName);
       if (resources.some(isUnknown)) await cluster.refresh(REFRESH_TIMEOUT_MS);
+      let groups = 0;
       return {
         throttleTimeMs: 0,
         results: resources.map((resource) => {
           const errorCode = forbidden.get(resource);
-          if (errorCode === undefined) return describe(services, resource, request, context.apiVersion);
           const { resourceType, resourceName } = resource;
+          if (errorCode === undefined && resourceType === CONFIG_RESOURCE.group && ++groups > DESCRIBED_GROUPS_MAX) {
+            const errorMessage = `A request can describe at most ${DESCRIBED_GROUPS_MAX} groups; ask for the others in another one`;
+            return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage, resourceType, resourceName, configs: [] };
+          }
+          if (errorCode === undefined) return describe(services, resource, request, context.apiVersion);
           return { errorCode, errorMessage: null, resourceType, resourceName, configs: [] };
         }),
       };
@@ -100,12 +111,10 @@ function describe(
         `This is broker ${services.cluster.brokerId}; send the request to broker ${resourceName}`,
       );
     }
-  } else {
-    return failed(
-      ErrorCode.INVALID_REQUEST,
-      `Resource type ${resourceType} is not supported: only topics and brokers have configs`,
-    );
-  }
+  } else if (resourceType === CONFIG_RESOURCE.group) {
+    if (resourceName === '') return failed(ErrorCode.INVALID_REQUEST, 'The group id must not be empty');
+    entries = describeGroupConfigs(services, resourceName);
+  } else return failed(ErrorCode.INVALID_REQUEST, whyUnsupported(resourceType));
   const keys = configurationKeys === null ? undefined : new Set(configurationKeys);
   const configs = entries
     .filter((entry) => keys === undefined || keys.has(entry.name))

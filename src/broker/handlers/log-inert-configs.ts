@@ -1,15 +1,21 @@
 import type { Log } from '../../std/log.ts';
+import type { ConfigChange } from '../cluster/change-requests.ts';
 import { BROKER_PROPERTIES } from '../config/broker-properties.ts';
 import { withoutEffect } from '../config/config-effects.ts';
+import { GROUP_CONFIGS } from '../config/group-config.ts';
 import { TOPIC_CONFIGS } from '../config/topic-config.ts';
 
-/** Warns about newly set configs that have no effect. `topic` is undefined for broker configs. */
+const DEFINITIONS = { topic: TOPIC_CONFIGS, broker: BROKER_PROPERTIES, group: GROUP_CONFIGS };
+
+/** Warns about newly set configs that have no effect. `name` is a topic's, unless `resource` says otherwise. */
 export function logInertConfigs(
   log: Log,
-  topic: string | undefined,
+  name: string,
   configs: readonly { readonly name: string; readonly value: string | null }[],
+  resource: ConfigChange['resource'] = 'topic',
 ): void {
   const set = configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const]));
-  const sentences = withoutEffect(topic === undefined ? BROKER_PROPERTIES : TOPIC_CONFIGS, set);
-  if (sentences.length > 0) log.warn({ topic }, `Config ${sentences.join('. Config ')}`);
+  const sentences = withoutEffect(DEFINITIONS[resource], set);
+  const fields = resource === 'broker' ? {} : { [resource]: name };
+  if (sentences.length > 0) log.warn(fields, `Config ${sentences.join('. Config ')}`);
 }

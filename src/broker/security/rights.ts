@@ -34,7 +34,13 @@ export const TOPIC = rightsOn('topic', ErrorCode.TOPIC_AUTHORIZATION_FAILED, [
   'describeConfigs',
   'alterConfigs',
 ]);
-export const GROUP = rightsOn('group', ErrorCode.GROUP_AUTHORIZATION_FAILED, ['read', 'describe', 'delete']);
+export const GROUP = rightsOn('group', ErrorCode.GROUP_AUTHORIZATION_FAILED, [
+  'read',
+  'describe',
+  'delete',
+  'describeConfigs',
+  'alterConfigs',
+]);
 export const CLUSTER = rightsOn('cluster', ErrorCode.CLUSTER_AUTHORIZATION_FAILED, [
   'create',
   'alter',

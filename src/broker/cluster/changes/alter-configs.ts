@@ -7,9 +7,11 @@ import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
 import { changeBrokerConfigs, changePerBrokerConfigs, changeTopicConfigs } from '../../config/config-change.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
 import { EXEMPT_CLIENT_IDS } from '../../config/gateway-properties.ts';
+import { ASSIGNMENT_INTERVAL } from '../../config/group-config.ts';
+import { groupTimeProperties, outOfBounds } from '../../config/group-config-rules.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
-import { CLUSTER, TOPIC } from '../../security/rights.ts';
+import { configRight } from '../../security/config-rights.ts';
 import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
 import type { ConfigChange } from '../change-requests.ts';
@@ -19,12 +21,13 @@ import { readList, writeList } from '../list-codec.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { nextGroupConfigs } from './next-group-configs.ts';
 import type { PlanContext } from './plan.ts';
 import { unsupportedConfig } from './unsupported-config.ts';
 
 interface ResourceConfigs {
-  readonly resource: 'topic' | 'broker';
-  /** Topic id; broker id as text, '' for the cluster default. */
+  readonly resource: ConfigChange['resource'];
+  /** Topic id or group id; broker id as text, '' for the cluster default. */
   readonly name: string;
   /** The complete new set, not a delta. */
   readonly configs: ConfigEntries;
@@ -41,7 +44,10 @@ export interface AlterConfigsChange {
   readonly validateOnly: boolean;
 }
 
-const RESOURCE = { topic: 0, broker: 1 } as const;
+/** By stored code. */
+const RESOURCES = ['topic', 'broker', 'group'] as const;
+/** Broker properties that became dynamic at a later feature level. */
+const DYNAMIC_SINCE = { [EXEMPT_CLIENT_IDS]: LEVEL.gateway, [ASSIGNMENT_INTERVAL]: LEVEL.consumerGroups };
 
 export const alterConfigs: CommandDefinition<AlterConfigs> &
   ChangeDefinition<AlterConfigsChange, readonly Outcome[], AlterConfigs> = {
@@ -49,7 +55,7 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
   code: 5,
   write(writer, { resources }) {
     writeList(writer, resources, (resource) => {
-      writer.int8(RESOURCE[resource.resource]);
+      writer.int8(RESOURCES.indexOf(resource.resource));
       writer.compactString(resource.name);
       writeConfigs(writer, resource.configs);
     });
@@ -64,6 +70,7 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
   plan(context, change) {
     const timesNamed = countBy(change.changes, ({ resource, resourceName }) => `${resource} ${resourceName}`);
     const resources: ResourceConfigs[] = [];
+    let addedGroups = 0;
     const refusals = change.changes.map((item): Outcome | undefined => {
       if ((timesNamed.get(`${item.resource} ${item.resourceName}`) ?? 0) > 1) {
         return refuse(
@@ -71,9 +78,16 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
           `The ${item.resource} ${item.resourceName} is in the request more than once`,
         );
       }
-      const isTopic = item.resource === 'topic';
-      const right = isTopic ? TOPIC.alterConfigs : CLUSTER.alterConfigs;
-      if (!context.isAllowed(right, isTopic ? item.resourceName : undefined)) return notAllowed(right);
+      const [right, name] = configRight('alterConfigs', item.resource, item.resourceName);
+      if (!context.isAllowed(right, name)) return notAllowed(right);
+      if (item.resource === 'group') {
+        const group = nextGroupConfigs(context, item, addedGroups);
+        if ('errorCode' in group) return group;
+        if (group.configs.size === 0 && !context.state.groupConfigs.has(item.resourceName)) return OK;
+        if (group.isAdded) addedGroups++;
+        resources.push({ resource: 'group', name: item.resourceName, configs: [...group.configs] });
+        return undefined;
+      }
       const next = nextConfigs(context, item);
       if ('errorCode' in next) return next;
       resources.push(next);
@@ -89,8 +103,9 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
     };
   },
   apply(state, { resources }) {
-    let next = state;
+    let next = withGroupConfigs(state, resources);
     const outcomes = resources.map(({ resource, name, configs }): ItemOutcome => {
+      if (resource === 'group') return 'done';
       if (resource === 'topic') {
         const topic = next.topicById(name);
         if (topic === undefined) return 'unknownTopic';
@@ -107,10 +122,20 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
   },
 };
 
-function readResource(reader: ByteReader): 'topic' | 'broker' {
+function withGroupConfigs(state: MetadataState, resources: readonly ResourceConfigs[]): MetadataState {
+  const groups = resources.filter(({ resource }) => resource === 'group');
+  const groupConfigs = state.groupConfigs.withChanges(
+    groups.filter(({ configs }) => configs.length > 0).map(({ name, configs }) => [name, sortedConfigs(configs)]),
+    groups.filter(({ configs }) => configs.length === 0).map(({ name }) => name),
+  );
+  return state.with({ groupConfigs });
+}
+
+function readResource(reader: ByteReader): ResourceConfigs['resource'] {
   const code = reader.int8();
-  assert(code === RESOURCE.topic || code === RESOURCE.broker, `Config resource ${code} is not known to this version`);
-  return code === RESOURCE.topic ? 'topic' : 'broker';
+  const resource = RESOURCES[code];
+  assert(resource !== undefined, `Config resource ${code} is not known to this version`);
+  return resource;
 }
 
 /** Applies the operations and validates the resulting configs. */
@@ -128,17 +153,23 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
   if (change.resourceName !== '') return nextOwnConfigs(state, change);
   const next = changeBrokerConfigs(state.brokerConfigs.get('') ?? new Map(), change.operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
-  if (next.configs.has(EXEMPT_CLIENT_IDS) && state.featureLevel < LEVEL.gateway) {
-    return refuse(
-      ErrorCode.INVALID_CONFIG,
-      needsLevel(`Config ${EXEMPT_CLIENT_IDS}`, LEVEL.gateway, state.featureLevel),
-    );
+  for (const [name, level] of Object.entries(DYNAMIC_SINCE)) {
+    if (!next.configs.has(name) || state.featureLevel >= level) continue;
+    return refuse(ErrorCode.INVALID_CONFIG, needsLevel(`Config ${name}`, level, state.featureLevel));
   }
   const flaw =
     levelRefusal(BROKER_PROPERTIES, next.configs, state.featureLevel) ??
+    assignmentIntervalFlaw(context, change) ??
     localRetentionFlaw(resolveTopicSettings(new Map(), new Map([['', next.configs]]), context.defaults));
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   return { resource: 'broker', name: '', configs: [...next.configs] };
+}
+
+function assignmentIntervalFlaw({ defaults }: PlanContext, { operations }: ConfigChange): string | undefined {
+  const set = operations.find(({ name, operation }) => name === ASSIGNMENT_INTERVAL && operation === 'set');
+  const bounds = groupTimeProperties(defaults.fileValues);
+  const why = set && outOfBounds('consumer.assignment.interval.ms', Number(set.value), bounds);
+  return why && `Invalid value ${set?.value} for configuration ${ASSIGNMENT_INTERVAL}: It is ${why}`;
 }
 
 function nextOwnConfigs(state: MetadataState, { resourceName, operations }: ConfigChange): ResourceConfigs | Outcome {

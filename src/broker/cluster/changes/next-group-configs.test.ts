@@ -1,0 +1,116 @@
+import { describe, expect, test } from 'vitest';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { logIndex, term } from '../../../std/brands.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import { GROUP } from '../../security/rights.ts';
+import { applyMetadataCommand } from '../apply-metadata-command.ts';
+import type { ConfigChange } from '../change-requests.ts';
+import { decodeMetadataCommand, encodeMetadataCommand } from '../metadata-command.ts';
+import { MetadataState } from '../metadata-state.ts';
+import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
+import { restoredState } from '../restored-state.ts';
+import { alterConfigs } from './alter-configs.ts';
+import { CONFIGURED_GROUPS_MAX } from './next-group-configs.ts';
+import type { PlanContext } from './plan.ts';
+
+const SESSION = 'consumer.session.timeout.ms';
+const HEARTBEAT = 'consumer.heartbeat.interval.ms';
+const { NONE, INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION } = ErrorCode;
+
+/** Plans and applies changes, and passes commands and states through their stored forms. */
+class Controller {
+  state: MetadataState;
+  fileValues = new Map<string, string>();
+  isAllowed: PlanContext['isAllowed'] = () => true;
+
+  constructor(featureLevel: number = LEVEL.consumerGroups) {
+    this.state = MetadataState.initial('cluster').with({ featureLevel });
+  }
+
+  alter(...changes: ConfigChange[]): number[] {
+    const { state, fileValues, isAllowed } = this;
+    const context = { state, isAllowed, defaults: { fileValues } } as unknown as PlanContext;
+    const { command, finish } = alterConfigs.plan(context, { kind: 'alterConfigs', changes, validateOnly: false });
+    const payload = command && Buffer.concat(encodeMetadataCommand(command, state.featureLevel));
+    const applied = payload && applyMetadataCommand(state, decodeMetadataCommand(payload));
+    this.state = decodeMetadataState(encodeMetadataState(applied?.state ?? state));
+    return finish(applied?.result).map(({ errorCode }) => errorCode);
+  }
+}
+
+function group(resourceName: string, configs: Record<string, string | null>): ConfigChange {
+  const operations = Object.entries(configs).map(
+    ([name, value]) => ({ name, value, operation: value === null ? 'delete' : 'set' }) as const,
+  );
+  return { resource: 'group', resourceName, operations };
+}
+
+const stored = ({ groupConfigs }: MetadataState) =>
+  Object.fromEntries([...groupConfigs].map(([id, configs]) => [id, Object.fromEntries(configs)]));
+
+describe('configs of groups', () => {
+  test('are stored for each group by itself, until the last one is deleted', () => {
+    const controller = new Controller();
+    const changes = [group('a', { [SESSION]: '50000' }), group('b', { [SESSION]: '44999' }), group('', {})];
+    expect(controller.alter(...changes, group('x'.repeat(1025), {}), group('c', { [HEARTBEAT]: '15000' }))).toEqual([
+      NONE,
+      INVALID_CONFIG,
+      INVALID_REQUEST,
+      INVALID_REQUEST,
+      NONE,
+    ]);
+    expect(controller.alter(group('a', { [HEARTBEAT]: '6000' }), group('c', { [HEARTBEAT]: null }))).toEqual([0, 0]);
+    expect(stored(controller.state)).toEqual({ a: { [SESSION]: '50000', [HEARTBEAT]: '6000' } });
+  });
+
+  test('keep the heartbeat below the session timeout, and stay changeable when the bounds move', () => {
+    const controller = new Controller();
+    controller.fileValues.set('group.consumer.min.session.timeout.ms', '1000');
+    expect(controller.alter(group('a', { [SESSION]: '5000' }), group('b', { [SESSION]: '5001' }))).toEqual([
+      INVALID_CONFIG,
+      NONE,
+    ]);
+    controller.fileValues.clear();
+    expect(controller.alter(group('b', { [HEARTBEAT]: '7000' }))).toEqual([NONE]);
+  });
+
+  test('need the feature level, and the permission on the group', () => {
+    const older = new Controller(LEVEL.consumerGroups - 1);
+    expect(older.alter(group('a', { [SESSION]: '50000' }))).toEqual([ErrorCode.UNSUPPORTED_VERSION]);
+    const controller = new Controller();
+    controller.isAllowed = (right, name) => right === GROUP.alterConfigs && name === 'a';
+    expect(controller.alter(group('a', { [SESSION]: '50000' }), group('b', { [SESSION]: '50000' }))).toEqual([
+      NONE,
+      ErrorCode.GROUP_AUTHORIZATION_FAILED,
+    ]);
+  });
+
+  test('are limited to a number of groups', () => {
+    const controller = new Controller();
+    const many = Array.from({ length: CONFIGURED_GROUPS_MAX + 1 }, (_, at) => group(`${at}`, { [SESSION]: '50000' }));
+    expect(controller.alter(...many).slice(-2)).toEqual([NONE, POLICY_VIOLATION]);
+    expect(controller.alter(group('0', { [HEARTBEAT]: '6000' }), many.at(-1)!)).toEqual([NONE, POLICY_VIOLATION]);
+  });
+
+  test('are restored, unless the new cluster has its own for the group', () => {
+    const [old, own] = [new Controller(), new Controller()];
+    old.alter(group('a', { [SESSION]: '50000' }), group('b', { [SESSION]: '50000' }));
+    own.alter(group('b', { [HEARTBEAT]: '6000' }));
+    const seed = { index: logIndex(1), term: term(1) };
+    const origin = { address: 'backups', clusterId: 'old', point: 1, pointMs: 1, timeMs: 2, seed };
+    expect(stored(restoredState(own.state, old.state, origin, [])!)).toEqual({
+      a: { [SESSION]: '50000' },
+      b: { [HEARTBEAT]: '6000' },
+    });
+  });
+});
+
+test.each([
+  ['group.consumer.assignment.interval.ms', '15000', '15001'],
+  ['compression.gzip.level', '9', '0'],
+])('%s can be set for all brokers from the feature level on', (name, valid, invalid) => {
+  const set = (value: string): ConfigChange => ({ ...group('', { [name]: value }), resource: 'broker' });
+  expect(new Controller(LEVEL.consumerGroups - 1).alter(set(valid))).toEqual([INVALID_CONFIG]);
+  expect(new Controller().alter(set(invalid))).toEqual([INVALID_CONFIG]);
+  expect(new Controller().alter(set(valid))).toEqual([NONE]);
+});

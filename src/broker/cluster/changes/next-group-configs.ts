@@ -1,0 +1,42 @@
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { changeGroupConfigs } from '../../config/config-change.ts';
+import { groupConfigFlaw, groupTimeProperties } from '../../config/group-config-rules.ts';
+import { type Outcome, refuse } from '../change-outcomes.ts';
+import type { ConfigChange } from '../change-requests.ts';
+import { groupConfigsLevelRefusal } from '../level-refusals.ts';
+import type { PlanContext } from './plan.ts';
+
+/** A group need not exist, and its configs outlive it. These two limits keep all of them below 20 MB. */
+export const CONFIGURED_GROUPS_MAX = 10_000;
+const GROUP_ID_BYTES_MAX = 1024;
+
+/** A group's complete configs after the change. `added` groups got their first config earlier in the same request. */
+export function nextGroupConfigs(
+  { state, defaults }: Pick<PlanContext, 'state' | 'defaults'>,
+  { resourceName: groupId, operations }: ConfigChange,
+  added: number,
+): { readonly configs: ReadonlyMap<string, string>; readonly isAdded: boolean } | Outcome {
+  const tooNew = groupConfigsLevelRefusal(state);
+  if (tooNew !== undefined) return tooNew;
+  if (groupId === '') return refuse(ErrorCode.INVALID_REQUEST, 'The group id must not be empty');
+  if (Buffer.byteLength(groupId) > GROUP_ID_BYTES_MAX) {
+    return refuse(
+      ErrorCode.INVALID_REQUEST,
+      `The id of a group with configs is limited to ${GROUP_ID_BYTES_MAX} bytes`,
+    );
+  }
+  const current = state.groupConfigs.get(groupId);
+  const next = changeGroupConfigs(current ?? new Map(), operations);
+  if (next.kind === 'refused') return refuse(next.errorCode, next.message);
+  const changed = operations.map(({ name }) => name);
+  const flaw = groupConfigFlaw(next.configs, changed, groupTimeProperties(defaults.fileValues));
+  if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
+  const isAdded = current === undefined && next.configs.size > 0;
+  if (isAdded && state.groupConfigs.size + added >= CONFIGURED_GROUPS_MAX) {
+    return refuse(
+      ErrorCode.POLICY_VIOLATION,
+      `The cluster has reached its limit of ${CONFIGURED_GROUPS_MAX} groups with configs. Delete the configs of groups that are no longer used`,
+    );
+  }
+  return { configs: next.configs, isAdded };
+}
