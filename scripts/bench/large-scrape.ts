@@ -2,20 +2,16 @@
  * `npx tsx scripts/bench/large-scrape.ts`: the cost of `/metrics` with many partitions. Exits with 1 if a turn of the
  * event loop takes more than 50 ms of CPU during the scrapes.
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import type { BenchCluster } from './bench-cluster.ts';
+import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { createTopic } from './raw-client.ts';
 import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 
 const TURN_MS_MAX = 50;
 const TOPIC_PARTITIONS = 500;
 const SETTLE_MS = 15_000;
-const POLL_MS = 200;
-const PROBE = fileURLToPath(new URL('turn-probe.cjs', import.meta.url));
 
 const options = new Command('large-scrape')
   .option('--partitions <N>', 'partitions of replication factor 3', Number, 10_000)
@@ -31,24 +27,15 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
     await createTopic(cluster.endpoints[0]!, { name: `many-${made}`, partitions, replicationFactor: 3 });
   }
   await sleep(SETTLE_MS);
-  const longestTurnMs = async (id: number, work: () => Promise<unknown>): Promise<number> => {
-    const file = join(directory, `broker-${id}`, 'longest-turn');
-    rmSync(file, { force: true });
-    cluster.signal(id, 'SIGUSR2');
-    await sleep(POLL_MS).then(work);
-    cluster.signal(id, 'SIGUSR2');
-    while (!existsSync(file)) await sleep(POLL_MS);
-    return Number(readFileSync(file, 'utf8'));
-  };
   for (const id of cluster.ids) {
     let text = '';
     const scrapeAll = async (): Promise<void> => {
       for (let round = 0; round < options.scrapes; round++) text = await cluster.metrics(id);
     };
     const startedMs = performance.now();
-    const turnMs = await longestTurnMs(id, scrapeAll);
+    const turnMs = await longestTurnMs(cluster, directory, id, scrapeAll);
     const tookMs = performance.now() - startedMs;
-    const idleTurnMs = await longestTurnMs(id, () => sleep(tookMs));
+    const idleTurnMs = await longestTurnMs(cluster, directory, id, () => sleep(tookMs));
     const cpuBefore = cluster.cpuSeconds([id]);
     await scrapeAll();
     const cpuMs = (1000 * (cluster.cpuSeconds([id]) - cpuBefore)) / options.scrapes;
@@ -59,4 +46,4 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
   }
 }
 
-await withCluster({ ...options, nodeArguments: ['--require', PROBE] }, measure);
+await withCluster({ ...options, nodeArguments: ['--require', TURN_PROBE] }, measure);

@@ -10,6 +10,8 @@ export interface ThroughputOptions {
   readonly topic: string;
   readonly recordBytes: number;
   readonly batchBytes: number;
+  /** Replaces the batch of repeated bytes. It must have the same number of records. */
+  readonly batch?: Uint8Array;
   readonly inFlight: number;
   readonly durationMs: number;
   readonly warmupMs: number;
@@ -39,7 +41,8 @@ export async function produceThroughput(target: TopicLeaders, options: Throughpu
   const recordsPerBatch = Math.max(1, Math.floor(options.batchBytes / options.recordBytes));
   const value = Buffer.alloc(options.recordBytes, 'x');
   const timestamp = Date.now();
-  const batch = encodeRecordBatch(Array.from({ length: recordsPerBatch }, () => ({ timestamp, value })));
+  const batch =
+    options.batch ?? encodeRecordBatch(Array.from({ length: recordsPerBatch }, () => ({ timestamp, value })));
   const histogram = new Histogram();
   const errors = new Map<number, number>();
   let records = 0;

@@ -1,4 +1,4 @@
-// large-scrape.ts preloads this into a broker. Between two SIGUSR2 signals it measures the longest event loop turn in
+// Benchmarks preload this into a broker. Between two SIGUSR2 signals it measures the longest event loop turn in
 // CPU time, which hardly depends on the machine's load, and writes it to the file `longest-turn`.
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
 

@@ -1,6 +1,6 @@
 /**
  * Bounded decompression of untrusted batches. {@link decompress} allocates in proportion to the limit, and throws only
- * {@link ProtocolError} for corrupt or oversized input. Brokers store batches as received, so this does not compress.
+ * {@link ProtocolError} for corrupt or oversized input. `compress.ts` is the other direction.
  */
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';

@@ -7,8 +7,8 @@
  * catch only broken producers: the CRC covers the bytes, and offsets come from the checked header. So an authorized
  * producer can store a batch that consumers cannot read, and code that reads records must validate them (`records.ts`).
  *
- * Compressed batches are walked for compacted topics. With CreateTime they are also walked if the topic limits
- * timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
+ * Compressed batches are walked for compacted topics and for recompression. With CreateTime they are also walked if the
+ * topic limits timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
  *
  * - sarama sends −1, which is below the base timestamp.
  * - kafkajs sorts timestamps as strings and skips records without one, so its maximum of several records can be wrong
@@ -44,6 +44,10 @@ export interface InspectionLimits {
   readonly timestampMaxMs?: number | undefined;
   /** True for compacted topics. */
   readonly needsKeys?: boolean | undefined;
+  /** Always walks the records, and returns them as `decompressed`. */
+  readonly keepsRecords?: boolean | undefined;
+  /** Without it, `badRecords` has all invalid records. */
+  readonly listedRecordsMax?: number | undefined;
 }
 
 export type Inspection =
@@ -52,6 +56,7 @@ export type Inspection =
       readonly batch: RecordBatch;
       /** The true maximum, clamped. If the header's differs, it must be restamped. */
       readonly maxTimestamp: number;
+      readonly decompressed?: Uint8Array;
     }
   | {
       readonly kind: 'refused';
@@ -93,9 +98,14 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
   if (fault !== undefined) return fault;
 
   if (!mustWalk(batch, limits)) return { kind: 'accepted', batch, maxTimestamp: boundedTime(batch.maxTimestamp) };
-  const { maxTimestamp, badRecords, isKeyMissing } = walk(batch, limits);
-  if (badRecords.length === 0) return { kind: 'accepted', batch, maxTimestamp };
-  const count = `${badRecords.length} of ${batch.recordCount} records`;
+  const decompressed = decompress(batch.codec, batch.records, limits.decompressedBytesMax);
+  const { maxTimestamp, badRecords, badCount, isKeyMissing } = walk(batch, decompressed, limits);
+  if (badCount === 0) {
+    return limits.keepsRecords === true
+      ? { kind: 'accepted', batch, maxTimestamp, decompressed }
+      : { kind: 'accepted', batch, maxTimestamp };
+  }
+  const count = `${badCount} of ${batch.recordCount} records`;
   return isKeyMissing
     ? refusedRecords(ErrorCode.INVALID_RECORD, `${count} have no key, which a compacted topic needs`, badRecords)
     : refusedRecords(
@@ -144,30 +154,36 @@ function headerFault(batch: RecordBatch, limits: InspectionLimits): Inspection |
 }
 
 function mustWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
-  if (batch.codec === Codec.none || limits.needsKeys === true) return true;
+  if (batch.codec === Codec.none || limits.needsKeys === true || limits.keepsRecords === true) return true;
   if (limits.logAppendTime) return false;
   if (limits.timestampMinMs !== undefined || limits.timestampMaxMs !== undefined) return true;
   if (batch.maxTimestamp < batch.baseTimestamp) return true;
   return batch.recordCount > 1 && batch.leaderEpoch === 0 && limits.produceVersion <= KAFKAJS_PRODUCE_VERSION_MAX;
 }
 
+interface Walked {
+  readonly maxTimestamp: number;
+  readonly badRecords: readonly BadRecord[];
+  readonly badCount: number;
+  readonly isKeyMissing: boolean;
+}
+
 /** Throws {@link ProtocolError} if the records do not match the header. */
-function walk(
-  batch: RecordBatch,
-  limits: InspectionLimits,
-): { readonly maxTimestamp: number; readonly badRecords: readonly BadRecord[]; readonly isKeyMissing: boolean } {
-  const bytes = decompress(batch.codec, batch.records, limits.decompressedBytesMax);
+function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): Walked {
   const cursor = new RecordCursor(bytes, batch.recordCount);
   const { baseTimestamp } = batch;
   const { timestampMinMs = Number.NEGATIVE_INFINITY, timestampMaxMs = Number.POSITIVE_INFINITY } = limits;
   const badRecords: BadRecord[] = [];
   const keyless: BadRecord[] = [];
+  const { listedRecordsMax = batch.recordCount } = limits;
+  let mistimedCount = 0;
+  let keylessCount = 0;
   let max = Number.NEGATIVE_INFINITY;
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
-    if (limits.needsKeys === true && !cursor.hasKey) {
+    if (limits.needsKeys === true && !cursor.hasKey && keylessCount++ < listedRecordsMax) {
       const message = keyless.length < EXPLAINED_RECORDS_MAX ? 'A compacted topic needs a key in every record' : null;
       keyless.push({ index: cursor.index, message });
     }
@@ -175,13 +191,15 @@ function walk(
     if (timestamp > max) max = timestamp;
     const isAllowed = timestamp >= timestampMinMs && timestamp <= timestampMaxMs;
     if (isAllowed || timestamp === NO_TIMESTAMP || limits.logAppendTime) continue;
+    if (mistimedCount++ >= listedRecordsMax) continue;
     const range = `${timestampMinMs} to ${timestampMaxMs}`;
     const isExplained = badRecords.length < EXPLAINED_RECORDS_MAX;
     const message = isExplained ? `Timestamp ${timestamp} is not within ${range}` : null;
     badRecords.push({ index: cursor.index, message });
   }
-  const isKeyMissing = keyless.length > 0;
-  return { maxTimestamp: max, badRecords: isKeyMissing ? keyless : badRecords, isKeyMissing };
+  return keylessCount > 0
+    ? { maxTimestamp: max, badRecords: keyless, badCount: keylessCount, isKeyMissing: true }
+    : { maxTimestamp: max, badRecords, badCount: mistimedCount, isKeyMissing: false };
 }
 
 function refusedRecords(errorCode: ErrorCode, message: string, badRecords: readonly BadRecord[]): Inspection {

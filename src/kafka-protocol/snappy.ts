@@ -8,8 +8,8 @@
  */
 import { ProtocolError } from './protocol-error.ts';
 
-const FRAMING_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
-const FRAMING_HEADER_BYTES = 16;
+export const FRAMING_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
+export const FRAMING_HEADER_BYTES = 16;
 /** A three-byte copy produces at most 64 bytes, so a higher declared ratio is invalid. */
 const EXPANSION_MAX = 22;
 

@@ -11,11 +11,17 @@ import { type PackedMessage, pack, unpack } from './packed-message.ts';
 const NICENESS = 10;
 const NICENESS_MAX = 19;
 
-/** Whole buffers in a result are transferred, and so detached. Only an error's message reaches the caller. */
-export function serveThread(answer: (message: ThreadMessage) => Promise<ThreadMessage>): void {
+/**
+ * Whole buffers in a result are transferred, and so detached. Only an error's message reaches the caller. A thread that
+ * `givesWay` runs with a low priority.
+ */
+export function serveThread(
+  answer: (message: ThreadMessage) => Promise<ThreadMessage>,
+  { givesWay = true } = {},
+): void {
   const port = parentPort;
   assert(port !== null, 'This program must run in a worker thread');
-  giveWay();
+  if (givesWay) giveWay();
   port.on('message', async (message: PackedMessage) => {
     try {
       const packed = await pack(await answer(unpack(message)), true);

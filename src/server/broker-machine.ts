@@ -12,6 +12,7 @@ import type { Environment } from '../std/environment.ts';
 import type { HttpServer } from '../std/http.ts';
 import type { Log } from '../std/log.ts';
 import type { Network } from '../std/network.ts';
+import type { Thread } from '../std/thread.ts';
 
 export interface WalDirectory {
   readonly disk: Disk;
@@ -28,6 +29,8 @@ export interface BrokerMachine extends Environment {
   readonly peers: PeerNetwork;
   readonly http: HttpServer;
   readonly log: Log;
+  /** Runs `answerRecompression`. It is called only for topics whose compression.type is a codec. */
+  readonly recompressionThread: Thread;
   /** Without it, audit lines go to `log`. */
   readonly auditLog?: Log | undefined;
   /** Fetches the public keys of an identity provider. */

@@ -84,13 +84,14 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
 
 export function memoryPools(
   front: ClientFront,
-  { driver, partitions: { tail }, wal: { entryCache }, modules }: Assembly,
+  { driver, partitions: { tail, recompressor }, wal: { entryCache }, modules }: Assembly,
 ): MemoryPool[] {
   const { proposedBytes, receivedBytes, config } = driver;
   return [
     { name: 'requests', ...usageOf(front.requestMemory) },
     { name: 'responses', ...usageOf(front.responseMemory) },
     { name: 'forwarded', ...usageOf(front.forwardedMemory) },
+    recompressor.pool,
     { name: 'proposed', usedBytes: proposedBytes, limitBytes: config.brokerProposedBytesMax },
     { name: 'received', usedBytes: receivedBytes, limitBytes: config.brokerReceivedBytesMax },
     { name: 'tail', usedBytes: tail.usedBytes, limitBytes: tail.budgetBytes },
@@ -100,7 +101,7 @@ export function memoryPools(
 }
 
 function countersOf(
-  { front, processSources }: StartContext,
+  { config, front, processSources }: StartContext,
   assembly: Assembly,
 ): Omit<MetricSources, 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
   const { driver, partitions, services, quotas, time } = assembly;
@@ -128,6 +129,8 @@ function countersOf(
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,
     producerBudget: partitions.producerBudget,
+    recompressor: partitions.recompressor,
+    fileValues: config.fileValues,
     replacedReplicas: () => services.replacement.replaced,
     barredReplicas: () => driver.damagedReplicas().length,
     time,

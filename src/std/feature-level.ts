@@ -38,6 +38,8 @@ export const LEVEL = {
   hosts: 12,
   /** Groups of the consumer protocol (KIP-848), and configs of groups. */
   consumerGroups: 13,
+  /** A codec in compression.type takes effect. */
+  recompression: 13,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

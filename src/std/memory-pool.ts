@@ -10,11 +10,13 @@ export interface MemoryPool {
  * proposed: not applied yet. received: from other leaders, not flushed yet. entries: recent WAL entries.
  * tail: the newest records, and those not yet in partition files. cold: from the bucket, for consumers.
  * copies: being uploaded to the bucket. restored: from a backup, for consumers.
+ * recompressed: converted to their topic's codec, not answered yet.
  */
 export type MemoryPoolName =
   | 'requests'
   | 'responses'
   | 'forwarded'
+  | 'recompressed'
   | 'proposed'
   | 'received'
   | 'tail'

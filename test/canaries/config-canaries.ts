@@ -1,3 +1,83 @@
 import type { Canary } from './canaries.ts';
 
-export const CONFIG_CANARIES: readonly Canary[] = [];
+const LINE = 'src/broker/partition/recompression/recompression-line.ts';
+const PARTITION = 'src/broker/partition/partition.ts';
+const DELAYED = { harness: 'story', story: 'delayedRecompression' } as const;
+const SWITCHED = { harness: 'story', story: 'switchedCodecs' } as const;
+
+export const CONFIG_CANARIES: readonly Canary[] = [
+  {
+    name: 'overtakes-recompression',
+    bug: 'A batch that needs no recompression is stored ahead of an earlier one that is in the thread',
+    file: LINE,
+    find: 'if (outcome !== undefined && this.isEmpty) return',
+    replace: 'if (outcome !== undefined) return',
+    ...DELAYED,
+  },
+  {
+    name: 'recompressed-in-later-term',
+    bug: 'A batch that was in the thread while its broker lost and regained the leadership is stored after its retry',
+    file: LINE,
+    find: 'if (term !== this.#options.ledTerm()) return NOT_LEADER;',
+    replace: '',
+    also: [{ file: PARTITION, find: 'if (!this.isLeader) this.#line?.refuseWaiting(', replace: 'void (' }],
+    ...DELAYED,
+  },
+  {
+    name: 'recompressed-after-abort',
+    bug: "The time in the thread does not count as waiting, so a batch joins its producer's next transaction",
+    file: LINE,
+    find: 'waitingSinceMs };',
+    replace: 'waitingSinceMs: nowMs };',
+    ...DELAYED,
+  },
+  {
+    name: 'oversized-retry-refused',
+    bug: 'The retry of a stored batch is too large with the new codec, so its producer splits it and stores it again',
+    file: LINE,
+    find: 'if (isStored) return',
+    replace: 'if (false) return',
+    ...DELAYED,
+  },
+  {
+    name: 'oversized-retry-judged-early',
+    bug: 'An oversized retry counts as a new batch while its first try is still in flight',
+    file: PARTITION,
+    find: 'if (!this.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;',
+    replace: '',
+    ...DELAYED,
+  },
+  {
+    name: 'failed-thread-overtaken',
+    bug: 'Batches are stored after an earlier one was rejected because the thread died, and so ahead of its retry',
+    file: LINE,
+    find: 'this.#refuseFrom(this.#waiting.indexOf(waiting), failure);',
+    replace: 'waiting.outcome = failure;',
+    ...DELAYED,
+  },
+  {
+    name: 'recompression-drops-producer',
+    bug: 'A recompressed batch loses its producer id, so its retry is stored again',
+    file: 'src/kafka-protocol/record-batch.ts',
+    find: 'view.setInt16(CRC_START, (batch.attributes & ~CODEC_MASK) | codec);',
+    replace:
+      'view.setInt16(CRC_START, (batch.attributes & ~CODEC_MASK) | codec); if (!batch.isTransactional) setInt64(view, 43, -1);',
+    ...SWITCHED,
+  },
+  {
+    name: 'recompression-drops-transaction',
+    bug: 'A recompressed batch loses its transactional flag',
+    file: 'src/kafka-protocol/record-batch.ts',
+    find: '(batch.attributes & ~CODEC_MASK) | codec',
+    replace: 'codec',
+    ...SWITCHED,
+  },
+  {
+    name: 'recompressed-memory-leaks',
+    bug: 'A recompressed batch that is rejected stays in the memory pool, until the thread pauses for good',
+    file: LINE,
+    find: 'this.#hold(-heldBytes);',
+    replace: 'if (result.errorCode === 0) this.#hold(-heldBytes);',
+    ...SWITCHED,
+  },
+];

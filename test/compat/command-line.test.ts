@@ -42,12 +42,12 @@ test('topics are created, described, altered, listed and deleted', async () => {
 });
 
 test('a config without effect is stored, and both the command and the log say so', async () => {
-  await flotilla('topics', 'create', 'mirrored', '--config', 'compression.type=lz4', '--config', 'retention.ms=-1');
+  await flotilla('topics', 'create', 'mirrored', '--config', 'flush.ms=4', '--config', 'retention.ms=-1');
   await flotilla('configs', 'set', '--topic', 'mirrored', 'segment.jitter.ms=5');
   const described = await flotilla('configs', 'describe', '--topic', 'mirrored');
-  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['compression.type', 'segment.jitter.ms']);
-  expect(described).toMatch(/^compression.type +topic +lz4$/m);
-  for (const config of ['compression.type=lz4', 'segment.jitter.ms=5']) {
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['flush.ms', 'segment.jitter.ms']);
+  expect(described).toMatch(/^flush.ms +topic +4$/m);
+  for (const config of ['flush.ms=4', 'segment.jitter.ms=5']) {
     expect(cluster.lines.filter((line) => line.startsWith(`Config ${config} has no effect`))).toHaveLength(1);
   }
   await expect(flotilla('configs', 'reset', '--topic', 'mirrored', 'retention.mss')).rejects.toThrow('Unknown config');

@@ -8,6 +8,7 @@ import { AUTHORIZER_PROPERTIES } from './authorizer-properties.ts';
 import { BACKUP_PROPERTIES } from './backup-properties.ts';
 import { BUCKET_PROPERTIES } from './bucket-properties.ts';
 import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
+import { COMPRESSION_TYPE, compressionLevels } from './compression-configs.ts';
 import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
@@ -23,13 +24,7 @@ import { RAFT_TLS_PROPERTIES } from './raft-tls-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
-import {
-  CLEANUP_POLICY,
-  type CleanupPolicy,
-  COMPRESSION_TYPE,
-  MESSAGE_BYTES_MAX,
-  RETENTION_BYTES,
-} from './storage-configs.ts';
+import { CLEANUP_POLICY, type CleanupPolicy, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import { TIER_PROPERTIES } from './tier-properties.ts';
 import { TRANSACTION_PROPERTIES } from './transaction-properties.ts';
 
@@ -194,6 +189,7 @@ export const BROKER_PROPERTIES = {
   'delete.topic.enable': boolean({ default: true, documentation: 'Allows DeleteTopics.' }),
   'message.max.bytes': MESSAGE_BYTES_MAX,
   'compression.type': COMPRESSION_TYPE,
+  ...compressionLevels(LEVEL.recompression),
   'log.cleanup.policy': {
     ...CLEANUP_POLICY,
     documentation: 'Default cleanup.policy. It never enables compaction for tiered or internal topics.',

@@ -30,7 +30,7 @@ export interface ConfigDefinition<Value> {
   /** The feature level needed to store this value. Older brokers would fail on it or ignore it. */
   levelOf?(value: Value): number;
   /** Why this value does not have the effect that it has in Kafka; undefined if it does. */
-  whyNoEffect?(value: Value): string | undefined;
+  whyNoEffect?(value: Value, featureLevel: number): string | undefined;
 }
 
 const INT_MAX = 2 ** 31 - 1;

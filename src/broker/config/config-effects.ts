@@ -1,3 +1,4 @@
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { ConfigDefinition } from './config-definition.ts';
 
 type Definitions = Readonly<Record<string, ConfigDefinition<unknown>>>;
@@ -5,15 +6,23 @@ type Definitions = Readonly<Record<string, ConfigDefinition<unknown>>>;
 type Configs = Iterable<readonly [name: string, value: string]>;
 
 /** Returns a warning for each config that has no effect. */
-export function withoutEffect(definitions: Definitions, configs: Configs): string[] {
+export function withoutEffect(
+  definitions: Definitions,
+  configs: Configs,
+  featureLevel = HIGHEST_FEATURE_LEVEL,
+): string[] {
   return [...configs].flatMap(([name, value]) => {
-    const why = whyNoEffect(definitions[name], value);
+    const why = whyNoEffect(definitions[name], value, featureLevel);
     return why === undefined ? [] : [`${name}=${value} has no effect. ${why}`];
   });
 }
 
-export function whyNoEffect(definition: ConfigDefinition<unknown> | undefined, value: string): string | undefined {
-  return definition?.whyNoEffect?.(definition.parse(value));
+export function whyNoEffect(
+  definition: ConfigDefinition<unknown> | undefined,
+  value: string,
+  featureLevel: number,
+): string | undefined {
+  return definition?.whyNoEffect?.(definition.parse(value), featureLevel);
 }
 
 /** Why a cluster at `featureLevel` cannot store these configs; undefined if it can. */

@@ -2,29 +2,11 @@
 
 import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long, text } from './config-definition.ts';
-import { RefusedConfigError } from './refused-config-error.ts';
-import { NOT_RECOMPRESSED } from './storage-configs.ts';
 
 const ALWAYS_FLUSHED = 'Every record is flushed on a quorum before it is acknowledged';
 const REMOVED = 'Kafka 4 removed it; it is accepted so that older topics can be copied';
-const GZIP_LEVEL = int({ default: -1, min: -1, max: 9, documentation: '' });
 
 export const INERT_TOPIC_CONFIGS = {
-  'compression.gzip.level': inert(NOT_RECOMPRESSED, (documentation) => ({
-    ...GZIP_LEVEL,
-    documentation,
-    allowed: '-1, or an integer from 1 to 9',
-    parse(value: string): number {
-      if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('Level 0 is not valid');
-      return GZIP_LEVEL.parse(value);
-    },
-  })),
-  'compression.lz4.level': inert(NOT_RECOMPRESSED, (documentation) =>
-    int({ default: 9, min: 1, max: 17, documentation }),
-  ),
-  'compression.zstd.level': inert(NOT_RECOMPRESSED, (documentation) =>
-    int({ default: 3, min: -131_072, max: 22, documentation }),
-  ),
   'file.delete.delay.ms': inert('A file is deleted as soon as it is no longer read', (documentation) =>
     long({ default: 60_000, min: 0, documentation }),
   ),

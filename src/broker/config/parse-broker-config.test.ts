@@ -299,12 +299,12 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
 
 test('accepts common Kafka tuning properties, and warns about those without effect', () => {
   const { config, warnings } = parseBrokerConfig(
-    'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:9192\nlog.dirs=/d\ncompression.type=lz4\nlog.cleanup.policy=compact,delete\n' +
+    'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:9192\nlog.dirs=/d\ncompression.type=lz4\ncompression.lz4.level=12\nlog.cleanup.policy=compact,delete\n' +
       'message.max.bytes=400000000\nsocket.request.max.bytes=300000000\nqueued.max.request.bytes=-1',
   );
   expect(config['queued.max.request.bytes']).toBe(300_000_000);
   expect(warnings).toEqual([
-    expect.stringMatching(/^Property compression.type=lz4 has no effect/),
+    expect.stringMatching(/^Property compression.lz4.level=12 has no effect/),
     expect.stringMatching(/^Property message.max.bytes=400000000 has no effect. Batches are limited to 67108864/),
   ]);
 });

@@ -2,7 +2,7 @@
 
 import { LEVEL } from '../../std/feature-level.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
-import { CONFIG_TYPE, type ConfigDefinition, int, long, oneOf, text } from './config-definition.ts';
+import { CONFIG_TYPE, type ConfigDefinition, int, long, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** `none` is the empty list: nothing is ever removed. */
@@ -18,18 +18,6 @@ export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
     parse: parseCleanupPolicy,
   }),
   levelOf: (policy) => (policy === 'none' ? LEVEL.kafkaConfigs : 1),
-};
-
-export const NOT_RECOMPRESSED = "Batches keep the producer's compression";
-
-export const COMPRESSION_TYPE: ConfigDefinition<string> = {
-  ...oneOf({
-    words: ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'],
-    default: 'producer',
-    documentation: `${NOT_RECOMPRESSED}. A codec is stored, and has no effect.`,
-  }),
-  levelOf: (codec) => (codec === 'producer' ? 1 : LEVEL.kafkaConfigs),
-  whyNoEffect: (codec) => (codec === 'producer' ? undefined : NOT_RECOMPRESSED),
 };
 
 export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {

@@ -2,13 +2,15 @@
  * Defines topic configs and resolves their effective values. Every config and value that Kafka accepts is accepted;
  * `whyNoEffect` marks those that have no effect here.
  */
+import { LEVEL } from '../../std/feature-level.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
+import { COMPRESSION_TYPE, compressionLevels } from './compression-configs.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './config-definition.ts';
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
 import { throttledReplicas } from './per-broker-configs.ts';
-import { CLEANUP_POLICY, COMPRESSION_TYPE, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
+import { CLEANUP_POLICY, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import { COLUMNS, PARTITION_SPEC, TABLE, tableLayout } from './table-configs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
@@ -33,6 +35,8 @@ interface TopicConfigDefinition<Value> extends ConfigDefinition<Value> {
   readonly synonyms: readonly Synonym[];
 }
 
+const COMPRESSION_LEVELS = compressionLevels(LEVEL.kafkaConfigs);
+
 export const TOPIC_CONFIGS = {
   'backup.enable': since(
     5,
@@ -43,7 +47,10 @@ export const TOPIC_CONFIGS = {
     }),
   ),
   'cleanup.policy': topic(CLEANUP_POLICY, 'log.cleanup.policy'),
+  'compression.gzip.level': topic(COMPRESSION_LEVELS['compression.gzip.level'], 'compression.gzip.level'),
+  'compression.lz4.level': topic(COMPRESSION_LEVELS['compression.lz4.level'], 'compression.lz4.level'),
   'compression.type': topic(COMPRESSION_TYPE, 'compression.type'),
+  'compression.zstd.level': topic(COMPRESSION_LEVELS['compression.zstd.level'], 'compression.zstd.level'),
   'delete.retention.ms': topic(
     long({
       default: 86_400_000,
@@ -284,6 +291,8 @@ export function resolveTopicSettings(
       (typeof TOPIC_CONFIGS)[Name]['parse']
     >;
   const policy = value('cleanup.policy');
+  const type = value('compression.type');
+  const level = type === 'gzip' || type === 'zstd' ? value(`compression.${type}.level`) : 0;
   return Object.freeze({
     cleanupPolicy: policy === 'none' ? 'delete' : policy,
     compaction: {
@@ -298,6 +307,7 @@ export function resolveTopicSettings(
     segmentMs: value('segment.ms'),
     indexIntervalBytes: value('index.interval.bytes'),
     maxMessageBytes: Math.min(value('max.message.bytes'), BATCH_BYTES_MAX),
+    compression: type === 'producer' ? undefined : { type, level },
     timestampType: value('message.timestamp.type'),
     timestampBeforeMaxMs: value('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: value('message.timestamp.after.max.ms'),

@@ -1,4 +1,11 @@
 import type { TableSettings } from '../../std/table-settings.ts';
+import type { CompressionType } from './compression-configs.ts';
+
+export interface TargetCompression {
+  readonly type: Exclude<CompressionType, 'producer'>;
+  /** Only gzip and zstd have levels. */
+  readonly level: number;
+}
 
 /** A topic's effective settings, resolved by `topic-config.ts`. Any change gives its partitions a new object. */
 export interface TopicSettings {
@@ -20,6 +27,8 @@ export interface TopicSettings {
   readonly indexIntervalBytes: number;
   /** The size limit of a record batch. */
   readonly maxMessageBytes: number;
+  /** Undefined keeps the producer's compression. */
+  readonly compression?: TargetCompression | undefined;
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;

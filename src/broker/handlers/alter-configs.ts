@@ -114,7 +114,7 @@ async function alter(
       audit.changed(context, 'configs', { configs: changed.map(({ change }) => describeChange(change)) });
       for (const { resource, resourceName, operations } of changed.map(({ change }) => change)) {
         const set = operations.filter(({ operation }) => operation === 'set');
-        logInertConfigs(log, resourceName, set, resource);
+        logInertConfigs(log, resourceName, set, { resource, featureLevel: cluster.image.featureLevel });
       }
     }
   }

@@ -33,7 +33,7 @@ export function describeTopicConfigs(
   const isShown = (name: TopicConfigName): boolean =>
     TOPIC_CONFIGS[name].defaultText !== null || topicConfigs.has(name);
   return (Object.keys(TOPIC_CONFIGS) as TopicConfigName[]).filter(isShown).map((name) =>
-    toEntry(name, TOPIC_CONFIGS[name], topicConfigCandidates(name, layers), {
+    toEntry(cluster, name, TOPIC_CONFIGS[name], topicConfigCandidates(name, layers), {
       readOnly: false,
       ownSource: CONFIG_SOURCE.topic,
     }),
@@ -52,7 +52,7 @@ export function describeGroupConfigs(
       ? propertyCandidates({ cluster, config }, GROUP_TIMES[name].property)
       : [{ name, value: definition.defaultText!, source: CONFIG_SOURCE.default }];
     if (value !== undefined) candidates.unshift({ name, value, source: CONFIG_SOURCE.group });
-    const entry = toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
+    const entry = toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
     if (value === undefined || !isGroupTime(name)) return entry;
     const beyond = outOfBounds(name, Number(value), config);
     const why = beyond && `It is ${beyond}, so ${boundedTime(name, value, config)} applies`;
@@ -62,7 +62,7 @@ export function describeGroupConfigs(
 
 export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>): ConfigEntry[] {
   const ofAll = (Object.keys(BROKER_PROPERTIES) as BrokerPropertyName[]).map((name) =>
-    toEntry(name, BROKER_PROPERTIES[name], propertyCandidates({ cluster, config }, name), {
+    toEntry(cluster, name, BROKER_PROPERTIES[name], propertyCandidates({ cluster, config }, name), {
       readOnly: !DYNAMIC_BROKER_PROPERTIES.has(name),
       ownSource: CONFIG_SOURCE.dynamicBroker,
     }),
@@ -71,6 +71,7 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
     .filter((name) => !Object.hasOwn(BROKER_PROPERTIES, name))
     .map((name) =>
       toEntry(
+        cluster,
         name,
         definitionOf(name)!,
         [{ name, value: writtenValue(config, name)!, source: CONFIG_SOURCE.brokerFile }],
@@ -80,7 +81,7 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
   const own = Object.entries(PER_BROKER_CONFIGS).map(([name, definition]) => {
     const value = cluster.image.brokerConfigs.get(`${cluster.brokerId}`)?.get(name);
     const candidates = value === undefined ? [] : [{ name, value, source: CONFIG_SOURCE.dynamicBroker }];
-    return toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
+    return toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
   });
   return [...ofAll, ...ofListeners, ...own];
 }
@@ -112,6 +113,7 @@ export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'clus
   const dynamic = cluster.image.brokerConfigs.get('') ?? new Map<string, string>();
   return [...dynamic].map(([name, value]) =>
     toEntry(
+      cluster,
       name,
       BROKER_PROPERTIES[name as BrokerPropertyName],
       [{ name, value, source: CONFIG_SOURCE.dynamicClusterDefault }],
@@ -121,6 +123,7 @@ export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'clus
 }
 
 function toEntry(
+  { image }: HandlerServices['cluster'],
   name: string,
   definition: ConfigDefinition<unknown>,
   candidates: readonly ConfigCandidate[],
@@ -129,7 +132,8 @@ function toEntry(
   const effective = candidates[0];
   const isSet = effective !== undefined && effective.source !== CONFIG_SOURCE.default;
   // An unresolved reference cannot be parsed.
-  const why = isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value) : undefined;
+  const why =
+    isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value, image.featureLevel) : undefined;
   const isSensitive = definition.isSecret === true;
   return {
     name,

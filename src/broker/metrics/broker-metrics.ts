@@ -10,6 +10,7 @@ import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
 import { registerProblemMetrics } from './register-problem-metrics.ts';
 import { registerProcessMetrics } from './register-process-metrics.ts';
+import { registerRecompressionMetrics } from './register-recompression-metrics.ts';
 import { registerSecurityMetrics } from './register-security-metrics.ts';
 import { sumOf } from './sum-of.ts';
 
@@ -29,6 +30,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   Scrub: registerScrub,
   'kafkajs gateway': registerGatewayMetrics,
   'Compacted topics': registerCompactionMetrics,
+  Recompression: registerRecompressionMetrics,
 };
 
 export function createMetricsRegistry(sources: MetricSources): Registry {

@@ -12,6 +12,7 @@ import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producer-budget.ts';
+import type { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import type { DenialMetrics } from './denial-metrics.ts';
@@ -149,6 +150,9 @@ export interface MetricSources extends ProcessSources {
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
   readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
+  readonly recompressor?: Pick<Recompressor, 'metrics' | 'waitingBytes' | 'behindMs' | 'recentFailure'> | undefined;
+  /** The values in this broker's properties file. */
+  readonly fileValues?: ReadonlyMap<string, string>;
   /** Quarantined replicas that are not yet repaired. */
   barredReplicas(): number;
   /** Replicas replaced since startup because they may have forgotten a vote. */

@@ -1,16 +1,20 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../test/support/fake-raft-group.ts';
 import { batchesCommand, PartitionFixture, splitBatches, testBatch } from '../../../test/support/partition-fixture.ts';
+import { Codec } from '../../kafka-protocol/compression.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { iterateBatches, RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { brokerId, logIndex, offset, term } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { SILENT_LOG } from '../../std/log.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
-import { Partition } from './partition.ts';
+import { Partition, type PartitionOptions } from './partition.ts';
 import type { ProduceOptions, ProduceResult, ReadResult } from './partition-log.ts';
+import { answerRecompression } from './recompression/recompression-calls.ts';
+import { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import { RetentionHold } from './retention-hold.ts';
 import { encodeTransactionalHeader } from './transactions/transaction-command.ts';
@@ -57,8 +61,9 @@ beforeEach(async () => {
   partition = openPartition();
 });
 
-function openPartition(restored?: RestoredRecords): Partition {
+function openPartition(restored?: RestoredRecords, more: Partial<PartitionOptions> = {}): Partition {
   return new Partition({
+    ...more,
     hold,
     restored,
     group,
@@ -105,6 +110,24 @@ describe('produce', () => {
     ]);
     expect(partition.highWatermark).toBe(4);
     expect(partition.metrics).toMatchObject({ recordsIn: 4, batchesIn: 3, batchesRejected: 0 });
+  });
+
+  it("stores a batch with the topic's codec only from the feature level on, and stamps it afterwards", async () => {
+    const thread = { call: answerRecompression, async close() {} };
+    const recompressor = new Recompressor(thread, { ...fixture.resources, log: SILENT_LOG });
+    partition = openPartition(undefined, { recompressor });
+    settings = { ...SETTINGS, timestampType: 'LogAppendTime', compression: { type: 'gzip', level: 1 } };
+    for (const level of [LEVEL.recompression - 1, LEVEL.recompression]) {
+      featureLevel = level;
+      produce(testBatch());
+      await fixture.time.runUntilTrue(() => group.proposals.length > 0, 1_000);
+      group.commit();
+    }
+    const stored = [...iterateBatches(Buffer.concat((await read(0)).records))];
+    expect(stored.map((batch) => [batch.codec, batch.isLogAppendTime, batch.isCrcValid()])).toEqual([
+      [Codec.none, true, true],
+      [Codec.gzip, true, true],
+    ]);
   });
 
   it('gives each batch of an entry its own result', async () => {

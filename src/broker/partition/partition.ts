@@ -3,7 +3,12 @@
  * before proposing, so that apply stays deterministic.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { type BadRecord, inspectBatch } from '../../kafka-protocol/inspect-batch.ts';
+import {
+  type BadRecord,
+  type Inspection,
+  type InspectionLimits,
+  inspectBatch,
+} from '../../kafka-protocol/inspect-batch.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts';
@@ -32,6 +37,8 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
 import { ProducerLimits } from './producer-limits.ts';
 import type { SequencedBatch } from './producer-states.ts';
+import { type ArrivedBatch, RecompressionLine } from './recompression/recompression-line.ts';
+import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
@@ -79,6 +86,8 @@ export interface PartitionOptions {
   readonly restored?: RestoredRecords | undefined;
   /** Without it, transactional batches are rejected. */
   readonly askTransaction?: AskTransaction | undefined;
+  /** Without it, batches keep their compression. */
+  readonly recompressor?: Recompressor | undefined;
   readonly onLeadershipChanged?: (() => void) | undefined;
 }
 
@@ -111,6 +120,9 @@ export class Partition implements PartitionLog {
   readonly #newProducers: NewProducers;
   readonly #transactions: LedTransactions;
   readonly #queue: ProduceQueue;
+  readonly #recompressor: Recompressor | undefined;
+  /** Created for the first batch of a topic with a codec. */
+  #line: RecompressionLine | undefined;
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
   #ledSinceMs = 0;
@@ -129,6 +141,7 @@ export class Partition implements PartitionLog {
     this.#settings = options.settings;
     this.#featureLevel = options.featureLevel ?? (() => 1);
     this.#restored = options.restored;
+    this.#recompressor = options.recompressor;
     const { clock, timers } = options.resources;
     this.#records = options.records ?? new TieredLog(options.machine, options);
     this.#reader = new PartitionReader({
@@ -217,6 +230,7 @@ export class Partition implements PartitionLog {
         this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
       }
       this.#queue.leadershipChanged();
+      if (!this.isLeader) this.#line?.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
       this.tier.makeRoom();
       this.#changed();
       options.onLeadershipChanged?.();
@@ -228,6 +242,7 @@ export class Partition implements PartitionLog {
       const refusal = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted'] as const;
       this.#transactions.refuseWaiting(...refusal);
       this.#queue.refuseWaiting(...refusal);
+      this.#line?.refuseWaiting(...refusal);
       this.#changed();
     };
   }
@@ -299,31 +314,41 @@ export class Partition implements PartitionLog {
 
   /** Bytes of queued and in-flight Produce requests. */
   get pendingBytes(): number {
-    return this.#queue.pendingBytes + this.#transactions.waitingBytes;
+    return this.#queue.pendingBytes + this.#transactions.waitingBytes + (this.#line?.waitingBytes ?? 0);
   }
 
   produce(records: Uint8Array, options: ProduceOptions, answer: (result: ProduceResult) => void): void {
     const done = typeof options.transactionalId === 'string' ? inOlderCodes(options.apiVersion, answer) : answer;
-    const refuse = (errorCode: ErrorCode, errorMessage: string, badRecords?: readonly BadRecord[]): void => {
-      this.metrics.batchesRejected++;
-      const { logStartOffset } = this;
-      done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage, badRecords });
-    };
-    if (!this.isLeader) return refuse(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
+    if (!this.isLeader) return this.#refuse(done, ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
     const settings = this.#settings();
+    const limits = this.#limitsOf(settings, options.apiVersion);
+    const arrived: ArrivedBatch = { records, limits, options, done };
+    const { compression } = settings;
+    const target = compression && this.#featureLevel() >= LEVEL.recompression ? compression : undefined;
+    if (target !== undefined && this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
+    if (this.#line === undefined) this.#enqueue(arrived, inspectBatch(records, limits));
+    else this.#line.add(arrived, target);
+  }
+
+  #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
     const { timestampBeforeMaxMs, timestampAfterMaxMs } = settings;
     const isTimeLimited = Math.min(timestampBeforeMaxMs, timestampAfterMaxMs) < Number.MAX_SAFE_INTEGER;
     const nowMs = isTimeLimited ? (this.#resources.stampMs() ?? this.#resources.clock.wallMs()) : 0;
-    const isLogAppendTime = settings.timestampType === 'LogAppendTime';
-    const inspection = inspectBatch(records, {
-      produceVersion: options.apiVersion,
+    return {
+      produceVersion,
       batchBytesMax: settings.maxMessageBytes,
       decompressedBytesMax: DECOMPRESSED_BYTES_MAX_DEFAULT,
-      logAppendTime: isLogAppendTime,
+      logAppendTime: settings.timestampType === 'LogAppendTime',
       timestampMinMs: isTimeLimited ? timestampMin(nowMs, timestampBeforeMaxMs) : undefined,
       timestampMaxMs: isTimeLimited ? timestampMax(nowMs, timestampAfterMaxMs) : undefined,
       needsKeys: settings.cleanupPolicy !== 'delete',
-    });
+    };
+  }
+
+  /** Called in the order of arrival. The inspection has the batch as it is to be stored. */
+  #enqueue({ records, limits, options, done }: ArrivedBatch, inspection: Inspection): void {
+    const refuse = (errorCode: ErrorCode, errorMessage: string, badRecords?: readonly BadRecord[]): void =>
+      this.#refuse(done, errorCode, errorMessage, badRecords);
     if (inspection.kind === 'refused') {
       // Track the rejected batch, so that a later one is not mistaken for the producer's first.
       const refused = sequenceIn(records);
@@ -339,7 +364,7 @@ export class Partition implements PartitionLog {
     }
     const requiredFlushes = this.#requiredFlushes(options.acks);
     if (requiredFlushes === undefined) {
-      const message = `Fewer replicas are in sync than min.insync.replicas (${settings.minInsyncReplicas}) requires`;
+      const message = `Fewer replicas are in sync than min.insync.replicas (${this.#settings().minInsyncReplicas}) requires`;
       return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, message);
     }
     if (
@@ -352,6 +377,7 @@ export class Partition implements PartitionLog {
       );
     }
     const { maxTimestamp } = inspection;
+    const isLogAppendTime = limits.logAppendTime;
     const queued: QueuedBatch = {
       bytes: (appendTimeMs) => resolvedBytes(batch, isLogAppendTime ? appendTimeMs : maxTimestamp, isLogAppendTime),
       sizeBytes: batch.sizeBytes,
@@ -376,6 +402,39 @@ export class Partition implements PartitionLog {
       }
       this.#queue.add({ ...queued, transaction: found });
     });
+  }
+
+  #refuse(
+    done: ArrivedBatch['done'],
+    errorCode: ErrorCode,
+    errorMessage: string,
+    badRecords?: readonly BadRecord[],
+  ): void {
+    this.metrics.batchesRejected++;
+    const { logStartOffset } = this;
+    done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage, badRecords });
+  }
+
+  #createLine(recompressor: Recompressor): RecompressionLine {
+    return new RecompressionLine({
+      recompressor,
+      clock: this.#resources.clock,
+      timers: this.#resources.timers,
+      ledTerm: () => (this.isLeader ? this.group.currentTerm : undefined),
+      isStored: (batch, { content }) => this.#isStored(batch, content),
+      proceed: (batch, inspection) => this.#enqueue(batch, inspection),
+    });
+  }
+
+  /** Whether the batch is a retry of a stored one. Undefined while an earlier try could still be applied. */
+  #isStored(batch: RecordBatch, content: BatchContent | undefined): boolean | undefined {
+    if (batch.producerId === -1) return false;
+    if (!this.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;
+    const { producers } = this.#machine;
+    const { openNumber } = producers.transactionsOf(batch.producerId);
+    const verdict = producers.check(producers.distinguish(sequenceOf(batch, content)), false, openNumber);
+    if (verdict.kind === 'refused') return verdict.errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER;
+    return verdict.kind === 'duplicate';
   }
 
   /** See {@link ProducerLimits.shrinkTo}. */

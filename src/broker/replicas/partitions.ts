@@ -7,6 +7,7 @@ import { assert } from '../../std/assert.ts';
 import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
 import type { Environment, TimerHandle } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
+import type { Thread } from '../../std/thread.ts';
 import type { ClusterTime } from '../cluster/cluster-time.ts';
 import { DeletionTime } from '../cluster/deletion-time.ts';
 import type { MetadataImage, TopicImage } from '../cluster/metadata-image.ts';
@@ -27,6 +28,7 @@ import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 import { ProducerBudget } from '../partition/producer-budget.ts';
+import { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubTarget } from '../partition/scrub/partition-repair.ts';
 import { Scrubber } from '../partition/scrub/scrubber.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
@@ -34,7 +36,7 @@ import { TieredLog } from '../partition/tier/tiered-log.ts';
 import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
 
 export interface PartitionsOptions {
-  readonly machine: Environment & { readonly log: Log };
+  readonly machine: Environment & { readonly log: Log; readonly recompressionThread: Thread };
   readonly config: BrokerConfig;
   readonly isSpaceShort: () => boolean;
   /** The limit on open partition files. */
@@ -63,6 +65,7 @@ const TIDY_AFTER_MS = 10_000;
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class Partitions {
+  readonly recompressor: Recompressor;
   readonly #options: PartitionsOptions;
   readonly #resources: PartitionResources;
   readonly #byStateMachine = new Map<StateMachine, LocalPartition>();
@@ -84,6 +87,7 @@ export class Partitions {
   constructor(options: PartitionsOptions) {
     this.#options = options;
     const { machine, config } = options;
+    this.recompressor = new Recompressor(machine.recompressionThread, machine);
     this.#resources = createPartitionResources({
       disk: machine.disk,
       clock: machine.clock,
@@ -265,6 +269,7 @@ export class Partitions {
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
+      recompressor: this.recompressor,
       onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);

@@ -12,6 +12,7 @@ import type { BrokerMachine, ClosableMachine } from '../broker-machine.ts';
 import { BrokerDirectories } from './broker-directories.ts';
 import { openModules } from './open-modules.ts';
 import { openPeerSecurity } from './open-peer-security.ts';
+import { workerThread } from './worker-thread.ts';
 
 export interface NodeMachine extends ClosableMachine {
   /** Reads the certificates of all listeners again, if their files changed. */
@@ -34,6 +35,7 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
   });
   const network = new NodeNetwork(log);
   const http = new NodeHttpServer(descriptors?.httpConnections, log);
+  const recompressionThread = workerThread('recompression-thread');
   return {
     clock: nodeClock,
     random: nodeRandom,
@@ -44,6 +46,7 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
     network,
     http,
     readKeySet,
+    recompressionThread,
     createModules: await openModules(config),
     processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
     ...overrides,
@@ -51,7 +54,8 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
       await Promise.all([network.checkCertificates(), http.checkCertificate(), files?.check()]);
     },
     async close() {
-      await Promise.all([timers, disk, walDirectory?.disk, peers, files, network, http].map((part) => part?.close()));
+      const parts = [timers, disk, walDirectory?.disk, peers, files, network, http, recompressionThread];
+      await Promise.all(parts.map((part) => part?.close()));
     },
   };
 }

@@ -6,6 +6,7 @@ import { nodeRandom } from '../../node/node-random.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import type { BrokerMachine, ClosableMachine } from '../../server/broker-machine.ts';
 import { openModules } from '../../server/node/open-modules.ts';
+import { workerThread } from '../../server/node/worker-thread.ts';
 import { DiskFaults } from './disk-faults.ts';
 import { EventGate } from './event-gate.ts';
 import { gatedDisk } from './gated-disk.ts';
@@ -38,6 +39,7 @@ export class TestHost {
     const directory = isInMemory ? undefined : await (await import('./open-directory.ts')).openDirectory(config);
     const peers = this.#options.peers.open(config['node.id'], gate);
     const network = new NodeNetwork(log);
+    const recompressionThread = workerThread('recompression-thread');
     return {
       clock: nodeClock,
       random: nodeRandom,
@@ -51,6 +53,7 @@ export class TestHost {
       // Each method of the cluster waits until followers know of commits, and until the ISR shows it.
       raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
+      recompressionThread,
       createModules,
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
@@ -58,7 +61,7 @@ export class TestHost {
         gate.close();
         peers.close();
         network.close();
-        await directory?.close();
+        await Promise.all([directory?.close(), recompressionThread.close()]);
       },
     };
   }

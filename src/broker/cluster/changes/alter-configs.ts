@@ -70,6 +70,7 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
   plan(context, change) {
     const timesNamed = countBy(change.changes, ({ resource, resourceName }) => `${resource} ${resourceName}`);
     const resources: ResourceConfigs[] = [];
+    const bounds = groupTimeProperties(context.defaults.fileValues);
     let addedGroups = 0;
     const refusals = change.changes.map((item): Outcome | undefined => {
       if ((timesNamed.get(`${item.resource} ${item.resourceName}`) ?? 0) > 1) {
@@ -81,7 +82,7 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
       const [right, name] = configRight('alterConfigs', item.resource, item.resourceName);
       if (!context.isAllowed(right, name)) return notAllowed(right);
       if (item.resource === 'group') {
-        const group = nextGroupConfigs(context, item, addedGroups);
+        const group = nextGroupConfigs(context.state, bounds, item, addedGroups);
         if ('errorCode' in group) return group;
         if (group.configs.size === 0 && !context.state.groupConfigs.has(item.resourceName)) return OK;
         if (group.isAdded) addedGroups++;

@@ -1,10 +1,11 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { changeGroupConfigs } from '../../config/config-change.ts';
-import { groupConfigFlaw, groupTimeProperties } from '../../config/group-config-rules.ts';
+import type { GroupTimeProperties } from '../../config/group-config.ts';
+import { groupConfigFlaw } from '../../config/group-config-rules.ts';
 import { type Outcome, refuse } from '../change-outcomes.ts';
 import type { ConfigChange } from '../change-requests.ts';
 import { groupConfigsLevelRefusal } from '../level-refusals.ts';
-import type { PlanContext } from './plan.ts';
+import type { MetadataState } from '../metadata-state.ts';
 
 /** A group need not exist, and its configs outlive it. These two limits keep all of them below 20 MB. */
 export const CONFIGURED_GROUPS_MAX = 10_000;
@@ -12,7 +13,8 @@ const GROUP_ID_BYTES_MAX = 1024;
 
 /** A group's complete configs after the change. `added` groups got their first config earlier in the same request. */
 export function nextGroupConfigs(
-  { state, defaults }: Pick<PlanContext, 'state' | 'defaults'>,
+  state: MetadataState,
+  bounds: GroupTimeProperties,
   { resourceName: groupId, operations }: ConfigChange,
   added: number,
 ): { readonly configs: ReadonlyMap<string, string>; readonly isAdded: boolean } | Outcome {
@@ -29,7 +31,7 @@ export function nextGroupConfigs(
   const next = changeGroupConfigs(current ?? new Map(), operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
   const changed = operations.map(({ name }) => name);
-  const flaw = groupConfigFlaw(next.configs, changed, groupTimeProperties(defaults.fileValues));
+  const flaw = groupConfigFlaw(next.configs, changed, bounds);
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   const isAdded = current === undefined && next.configs.size > 0;
   if (isAdded && state.groupConfigs.size + added >= CONFIGURED_GROUPS_MAX) {

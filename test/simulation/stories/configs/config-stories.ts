@@ -1,1 +1,4 @@
-export const CONFIG_STORIES = {};
+import { delayedRecompression } from './delayed-recompression.ts';
+import { switchedCodecs } from './switched-codecs.ts';
+
+export const CONFIG_STORIES = { delayedRecompression, switchedCodecs };

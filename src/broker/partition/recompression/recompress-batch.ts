@@ -1,0 +1,45 @@
+/** Validates one batch and gives it another codec. It decompresses once for both, and runs in the worker thread. */
+import { compress } from '../../../kafka-protocol/compress.ts';
+import { Codec, canDecompress, decompress } from '../../../kafka-protocol/compression.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { type Inspection, inspectBatch } from '../../../kafka-protocol/inspect-batch.ts';
+import { RECORD_BATCH_HEADER_BYTES, withRecords } from '../../../kafka-protocol/record-batch.ts';
+import { assert } from '../../../std/assert.ts';
+import type { RecompressionTask } from './recompression-task.ts';
+
+/** The list is copied to the broker's thread, and a small batch can expand to millions of records. */
+const LISTED_RECORDS_MAX = 10_000;
+
+export type Recompressed =
+  | { readonly kind: 'recompressed'; readonly bytes: Uint8Array; readonly maxTimestamp: number }
+  /** The batch is valid as it arrived, but exceeds `max.message.bytes` with the new codec. */
+  | { readonly kind: 'oversized'; readonly sizeBytes: number; readonly maxTimestamp: number }
+  | Extract<Inspection, { kind: 'refused' }>;
+
+/** `workBytes` measures the effort. Never throws for anything that a client can send. */
+export function recompressBatch(
+  records: Uint8Array,
+  { limits, codec, level }: RecompressionTask,
+): { readonly result: Recompressed; readonly workBytes: number } {
+  if (!canDecompress(codec)) {
+    const message = "The topic's compression.type is not available on this broker";
+    return { result: { kind: 'refused', errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, message }, workBytes: 0 };
+  }
+  const inspection = inspectBatch(records, { ...limits, keepsRecords: true, listedRecordsMax: LISTED_RECORDS_MAX });
+  // It may have expanded to the limit before it was refused.
+  if (inspection.kind === 'refused') return { result: inspection, workBytes: limits.decompressedBytesMax };
+  const { batch, maxTimestamp } = inspection;
+  const plain = inspection.decompressed!;
+  const workBytes = plain.length;
+  const packed = compress(codec, plain, level);
+  const sizeBytes = RECORD_BATCH_HEADER_BYTES + packed.length;
+  if (sizeBytes > limits.batchBytesMax) return { result: { kind: 'oversized', sizeBytes, maxTimestamp }, workBytes };
+  const bytes = withRecords(batch, codec, packed);
+  // The producer's checksum ends here, so nothing else would notice if a record had changed.
+  const isIntact =
+    codec === Codec.none ||
+    Buffer.compare(decompress(codec, bytes.subarray(RECORD_BATCH_HEADER_BYTES), limits.decompressedBytesMax), plain) ===
+      0;
+  assert(isIntact, `Compression codec ${codec} changed the records`);
+  return { result: { kind: 'recompressed', bytes, maxTimestamp }, workBytes };
+}

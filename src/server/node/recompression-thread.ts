@@ -1,0 +1,6 @@
+/** The program of the thread that recompresses batches; a file of its own in the package too. */
+import { answerRecompression } from '../../broker/partition/recompression/recompression-calls.ts';
+import { serveThread } from '../../node/serve-thread.ts';
+
+// Producers wait for this thread.
+serveThread(answerRecompression, { givesWay: false });
