@@ -1,6 +1,6 @@
 /**
- * `npx tsx scripts/bench/recompression.ts`: the throughput of one partition for each conversion, and the longest turn of
- * its leader's event loop. The records are JSON, and megabytes count their uncompressed size.
+ * `npx tsx scripts/bench/recompression.ts`: the throughput of one partition for each conversion, and the longest turn
+ * of its leader's event loop. The records are JSON, and megabytes count their uncompressed size.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';

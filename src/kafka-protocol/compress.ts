@@ -6,8 +6,8 @@ import { compressSnappy } from './compress-snappy.ts';
 import { Codec } from './compression.ts';
 import { withDeclaredSize } from './zstd-frame.ts';
 
-/** The package is not told the input's size, so higher levels would allocate up to 800 MB for each batch. */
-const PACKAGE_ZSTD_LEVEL_MAX = 19;
+/** The package is not told the input's size, so higher levels set up huge tables for even the smallest batch. */
+const PACKAGE_ZSTD_LEVEL_MAX = 9;
 
 interface BuiltInZstd {
   zstdCompressSync?(input: Uint8Array, options: { params: Record<number, number>; pledgedSrcSize: number }): Uint8Array;

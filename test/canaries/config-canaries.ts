@@ -57,7 +57,7 @@ export const CONFIG_CANARIES: readonly Canary[] = [
   },
   {
     name: 'recompression-drops-producer',
-    bug: 'A recompressed batch loses its producer id, so its retry is stored again',
+    bug: "A recompressed batch loses its producer id, and so its place in the producer's sequence",
     file: 'src/kafka-protocol/record-batch.ts',
     find: 'view.setInt16(CRC_START, (batch.attributes & ~CODEC_MASK) | codec);',
     replace:

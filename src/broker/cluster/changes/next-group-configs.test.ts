@@ -8,6 +8,7 @@ import type { ConfigChange } from '../change-requests.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../metadata-command.ts';
 import { MetadataState } from '../metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
+import { PersistentMap } from '../persistent-map.ts';
 import { restoredState } from '../restored-state.ts';
 import { alterConfigs } from './alter-configs.ts';
 import { CONFIGURED_GROUPS_MAX } from './next-group-configs.ts';
@@ -87,9 +88,11 @@ describe('configs of groups', () => {
 
   test('are limited to a number of groups', () => {
     const controller = new Controller();
-    const many = Array.from({ length: CONFIGURED_GROUPS_MAX + 1 }, (_, at) => group(`${at}`, { [SESSION]: '50000' }));
-    expect(controller.alter(...many).slice(-2)).toEqual([NONE, POLICY_VIOLATION]);
-    expect(controller.alter(group('0', { [HEARTBEAT]: '6000' }), many.at(-1)!)).toEqual([NONE, POLICY_VIOLATION]);
+    const configs = new Map([[SESSION, '50000']]);
+    const many = Array.from({ length: CONFIGURED_GROUPS_MAX - 1 }, (_, at) => [`${at}`, configs] as const);
+    controller.state = controller.state.with({ groupConfigs: PersistentMap.from(many) });
+    const changes = ['last', 'beyond', '0'].map((id) => group(id, { [HEARTBEAT]: '6000' }));
+    expect(controller.alter(...changes)).toEqual([NONE, POLICY_VIOLATION, NONE]);
   });
 
   test('are restored, unless the new cluster has its own for the group', () => {

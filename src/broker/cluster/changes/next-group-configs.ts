@@ -7,7 +7,7 @@ import type { ConfigChange } from '../change-requests.ts';
 import { groupConfigsLevelRefusal } from '../level-refusals.ts';
 import type { MetadataState } from '../metadata-state.ts';
 
-/** A group need not exist, and its configs outlive it. These two limits keep all of them below 20 MB. */
+/** A group need not exist, and its configs outlive it. These two limits keep all of them at about 20 MB. */
 export const CONFIGURED_GROUPS_MAX = 10_000;
 const GROUP_ID_BYTES_MAX = 1024;
 

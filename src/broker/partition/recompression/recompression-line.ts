@@ -1,9 +1,9 @@
 /**
- * Keeps a partition's batches in their order of arrival while some of them are in the recompression thread. A batch that
- * needs no recompression waits here too if an earlier one does. Every batch leaves once, with its inspection.
+ * Keeps a partition's batches in their order of arrival while some of them are in the recompression thread. A batch
+ * that needs no recompression waits here too if an earlier one does. Every batch leaves once, with its inspection.
  *
- * A batch that leaves as refused is in no log. It is refused if the leadership in which it arrived has ended, because its
- * producer may have retried it, or an earlier one, at another leader.
+ * A batch is refused if the leadership in which it arrived has ended, because its producer may have retried it, or an
+ * earlier one, at another leader.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Inspection, type InspectionLimits, inspectBatch } from '../../../kafka-protocol/inspect-batch.ts';

@@ -1,8 +1,8 @@
 /**
  * Shares a broker's recompression thread among its partitions, which take turns. A call carries many small batches.
  *
- * A waiting batch stays in the memory of its request, so connections stop reading when the thread falls behind. A result
- * can be far larger than that, so results have their own pool, and the thread pauses while it is full.
+ * A waiting batch stays in the memory of its request, so connections stop reading when the thread falls behind. A
+ * result can be far larger than that, so results have their own pool, and the thread pauses while it is full.
  */
 import type { Clock, Timers } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';

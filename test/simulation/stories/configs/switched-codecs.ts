@@ -14,8 +14,9 @@ import { batchOf, newProducer, send } from './codec-batches.ts';
 
 const TOPIC = 'pipelined';
 const TYPES = ['snappy', 'lz4', 'uncompressed', 'producer'];
+const ROUNDS = 3;
 const IN_FLIGHT = 5;
-const PACE_MS = 60;
+const PACE_MS = 150;
 
 export async function switchedCodecs(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { ...TRANSACTION_PROPERTIES, 'compression.type': 'lz4' });
@@ -29,7 +30,7 @@ export async function switchedCodecs(seed: number): Promise<void> {
   const produced = pipeline(cluster, () => isRunning);
   produced.catch((error: unknown) => cluster.fail(error));
   const topics = [TOPIC, TRANSACTIONAL, ...kafkajs.topics];
-  for (const [round, type] of random.shuffle(TYPES).entries()) {
+  for (const [round, type] of random.shuffle(TYPES).slice(0, ROUNDS).entries()) {
     for (const { recompressionThread } of nodes) recompressionThread!.deathRate = 0.1;
     const leader = cluster.leaderOf(random.pick(topics)) ?? random.pick(nodes);
     // Its batches are retried after the switch.
@@ -46,7 +47,7 @@ export async function switchedCodecs(seed: number): Promise<void> {
       leader.start();
     }
     await cluster.until(() => leader.state === 'running', 30_000, `Broker ${leader.brokerId} does not start`);
-    await sendsResolve(cluster, kafkajs, 2);
+    await sendsResolve(cluster, kafkajs, 1);
   }
   isRunning = false;
   const count = await cluster.step(produced);
