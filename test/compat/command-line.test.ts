@@ -42,17 +42,31 @@ test('topics are created, described, altered, listed and deleted', async () => {
 });
 
 test('a config without effect is stored, and both the command and the log say so', async () => {
-  await flotilla('topics', 'create', 'mirrored', '--config', 'compression.type=lz4', '--config', 'retention.ms=-1');
+  await flotilla('topics', 'create', 'mirrored', '--config', 'flush.ms=4', '--config', 'retention.ms=-1');
   await flotilla('configs', 'set', '--topic', 'mirrored', 'segment.jitter.ms=5');
   const described = await flotilla('configs', 'describe', '--topic', 'mirrored');
-  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['compression.type', 'segment.jitter.ms']);
-  expect(described).toMatch(/^compression.type +topic +lz4$/m);
-  for (const config of ['compression.type=lz4', 'segment.jitter.ms=5']) {
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['flush.ms', 'segment.jitter.ms']);
+  expect(described).toMatch(/^flush.ms +topic +4$/m);
+  for (const config of ['flush.ms=4', 'segment.jitter.ms=5']) {
     expect(cluster.lines.filter((line) => line.startsWith(`Config ${config} has no effect`))).toHaveLength(1);
   }
   await expect(flotilla('configs', 'reset', '--topic', 'mirrored', 'retention.mss')).rejects.toThrow('Unknown config');
   await expect(flotilla('topics', 'alter', 'mirrored', 'retention.mss=')).rejects.toThrow('Unknown config');
   await flotilla('topics', 'delete', 'mirrored');
+});
+
+test('configs of a group are set, described and reset', async () => {
+  const configs = (...args: readonly string[]) => flotilla('configs', ...args, '--group', 'billing');
+  await configs('set', 'consumer.session.timeout.ms=50000', 'share.isolation.level=read_committed');
+  const described = await configs('describe');
+  expect(described).toMatch(/^consumer.session.timeout.ms +group +50000$/m);
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['share.isolation.level']);
+  expect(cluster.lines).toContainEqual(expect.stringMatching(/^Config share.isolation.level=read_committed has no/));
+  await expect(configs('set', 'consumer.session.timeout.ms=70000')).rejects.toThrow(
+    /^Group billing: INVALID_CONFIG.*above group.consumer.max.session.timeout.ms=60000/,
+  );
+  await configs('reset', 'consumer.session.timeout.ms', 'share.isolation.level');
+  expect(await configs('describe')).toMatch(/^Nothing is set/);
 });
 
 test('clients of each listener are told the addresses of that listener', async () => {
