@@ -99,6 +99,12 @@ function* requests(handlers: HandlerTable, random: SeededRandom): Generator<[Any
       }
     }
   }
+  // Random requests never have the resource type of groups.
+  const resources = [{ resourceType: 32, resourceName: 'g', configurationKeys: null, configs: [] }];
+  for (const { api } of [...handlers.all()].filter(({ api }) => /(Describe|Alter)Configs$/.test(api.name))) {
+    const body = { resources, validateOnly: false } as never;
+    yield [api, 1, Buffer.concat(encodeRequest(api, 1, { correlationId: 7, clientId: null }, body)).subarray(4)];
+  }
 }
 
 describe('a client without permissions', () => {

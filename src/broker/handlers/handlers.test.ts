@@ -646,11 +646,12 @@ describe('AlterConfigs', () => {
         resource(4, '1', 'log.retention.ms', 0, '5'),
         resource(4, '', 'num.partitions', 0, '5'),
         resource(2, 't', 'retention.ms', 9, '5'),
-        resource(32, 'g', 'x', 0, '5'),
+        resource(8, '1', 'x', 0, '5'),
+        resource(32, 'g', 'consumer.session.timeout.ms', 0, '50000'),
       ],
       validateOnly: false,
     });
-    expect(responses.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([0, 40, 0, 42, 40, 42, 42]);
+    expect(responses.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([0, 40, 0, 42, 40, 42, 42, 35]);
     expect(broker.changes).toEqual([
       {
         resource: 'topic',

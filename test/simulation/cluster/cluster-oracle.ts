@@ -23,6 +23,7 @@ import { assert } from '../../../src/std/assert.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { GroupOracle } from '../consumers/group-oracle.ts';
 import { RaftOracle, Violation } from '../raft-oracle.ts';
+import { uncompressedCrc } from '../uncompressed-crc.ts';
 import type { DurableTail } from './durable-tail.ts';
 import { ageTransactionalIds } from './transactions/aged-ids.ts';
 import { type FirstApplied, TransactionOracle } from './transactions/transaction-oracle.ts';
@@ -38,6 +39,8 @@ interface GroupFacts {
   readonly entries: AppliedFact[];
   /** Batch CRCs by base offset. */
   readonly batches: Map<number, number>;
+  /** The same for the batches' uncompressed form. */
+  readonly contents: Map<number, number>;
   endOffset: number;
   /** The latest time of a command. */
   timeMs: number;
@@ -150,6 +153,9 @@ export class ClusterOracle {
 
   /** A producer was told that this batch is at `baseOffset`. */
   acknowledged(groupId: number, baseOffset: number, batch: Uint8Array): void {
+    const facts = this.#groups.get(groupId);
+    // The leader may have changed its codec.
+    if (facts?.batches.has(baseOffset) && facts.contents.get(baseOffset) === uncompressedCrc(batch)) return;
     this.#isThere(groupId, baseOffset, batch, 'is acknowledged');
   }
 
@@ -174,7 +180,7 @@ export class ClusterOracle {
   #factsOf(groupId: number): GroupFacts {
     let facts = this.#groups.get(groupId);
     if (facts === undefined) {
-      facts = { entries: [], batches: new Map(), endOffset: 0, timeMs: -1, ledSinceMs: new Map() };
+      facts = { entries: [], batches: new Map(), contents: new Map(), endOffset: 0, timeMs: -1, ledSinceMs: new Map() };
       this.#groups.set(groupId, facts);
     }
     return facts;
@@ -239,6 +245,7 @@ export class ClusterOracle {
           this.#fail(`A batch of group ${group.groupId} is put at ${baseOffset}, the log ended at ${facts.endOffset}`);
         }
         facts.batches.set(baseOffset, readInt32(bytes, at + CRC_AT));
+        facts.contents.set(baseOffset, uncompressedCrc(bytes, at));
         facts.endOffset = baseOffset + storedLastOffsetDelta(bytes, at) + 1;
         this.onAppended?.(group.groupId, baseOffset, bytes.subarray(at));
       }

@@ -283,6 +283,8 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
       ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
+      // The bytes of gzip and zstd depend on the version of Node.
+      ...(random.chance(0.15) ? { 'compression.type': random.pick(['snappy', 'lz4', 'uncompressed']) } : {}),
     },
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs,

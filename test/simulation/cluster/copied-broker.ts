@@ -70,6 +70,7 @@ export class CopiedBroker {
         },
         peers: this.#peers(machine),
         http: NO_HTTP,
+        recompressionThread: { call: () => Promise.reject(new Error('No thread')), async close() {} },
         createModules: (core) => createModules(core, { openStore: () => Promise.reject(new Error('No bucket')) }),
         log: { debug: say, info: say, warn: say, error: say },
         processFacts: () => ({

@@ -53,6 +53,8 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
     responses: connectionsPeak * (bufferedResponseBytesMax + message),
     // One more call of a gateway is accepted below the limit.
     forwarded: Math.max(4 * 2 ** 20, entryBytesMax),
+    // One more call is made below the limit.
+    recompressed: 2 * 2 ** 20 + entryBytesMax,
     // One proposal is always allowed.
     proposed: entryBytesMax,
     received: message,
@@ -81,6 +83,7 @@ export function isAtRest({ name, usedBytes, limitBytes }: MemoryPool): boolean {
     case 'requests':
     case 'responses':
     case 'forwarded':
+    case 'recompressed':
     case 'proposed':
     case 'received':
     case 'copies':

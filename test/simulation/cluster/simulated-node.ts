@@ -2,6 +2,7 @@
 
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
+import { answerRecompression } from '../../../src/broker/partition/recompression/recompression-calls.ts';
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../../src/raft/state-machine.ts';
@@ -11,11 +12,12 @@ import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { HttpServer } from '../../../src/std/http.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { MemoryPool } from '../../../src/std/memory-pool.ts';
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { type DiskFault, type DiskOperation, SimulatedDisk } from '../simulated-disk.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
+import { SimulatedThread } from '../simulated-thread.ts';
 import { isWalPath } from './disk-damage.ts';
 import { DurableTail } from './durable-tail.ts';
 import type { SimulatedBackup } from './simulated-backup.ts';
@@ -97,6 +99,8 @@ export class SimulatedNode {
   /** The same, in the next operation of this name ({@link operationName}). */
   haltAt: string | undefined;
   onHalt: (operation: string, isNamed: boolean) => void = () => undefined;
+  /** That of the latest start. */
+  recompressionThread: SimulatedThread | undefined;
   readonly durableWal = new DurableTail();
 
   constructor(options: SimulatedNodeOptions) {
@@ -151,6 +155,9 @@ export class SimulatedNode {
     this.#hasWrongVolumes = this.wrongVolumes !== undefined;
     this.wrongVolumes = undefined;
     this.#mounted = wal === undefined ? [data] : [data, wal];
+    // A fork of `random` would change the runs of all recorded seeds.
+    const threadRandom = new SeededRandom(Math.floor(Math.abs(this.#wallOffsetMs)) + this.starts);
+    this.recompressionThread = new SimulatedThread(answerRecompression, machine, threadRandom);
     const instance = new BrokerInstance(
       this.config(),
       {
@@ -162,6 +169,7 @@ export class SimulatedNode {
         network: clients.process(this.brokerId, machine),
         peers: peers.process(this.brokerId, machine),
         http: NO_HTTP,
+        recompressionThread: this.recompressionThread,
         log: { debug: say('debug'), info: say('info'), warn: say('warn'), error: say('error') },
         highestFeatureLevel: this.highestFeatureLevel,
         createModules: (core) =>

@@ -84,7 +84,7 @@ describe('DescribeGroups', () => {
 
   test('returns the authorized operations on request', async () => {
     await commit('g');
-    expect(await describeGroup(5, true)).toMatchObject({ authorizedOperations: 328 });
+    expect(await describeGroup(5, true)).toMatchObject({ authorizedOperations: 3400 });
     expect(await describeGroup(5)).not.toHaveProperty('authorizedOperations');
   });
 });
