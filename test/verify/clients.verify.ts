@@ -1,5 +1,6 @@
 /** Transactions of client libraries in other languages, unchanged. Each reads back with its own consumer. */
 import { describe, expect, test } from 'vitest';
+import { flotillaJson } from '../support/run-flotilla.ts';
 import { DrivenClient, LIBRARIES } from './clients/driven-client.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
@@ -9,10 +10,10 @@ const PLACES = ['a 0', 'a 1', 'b 0'];
 const FENCED = /: error .*(fence|epoch)/i;
 
 /** A client with a transactional id and two topics of its own. */
-async function prepare(library: string, purpose: string) {
+async function prepare(library: string, purpose: string, environment = {}) {
   const id = `${library}-${purpose}`;
   await cluster.createTopics(2, `${id}-a`, `${id}-b`);
-  const client = new DrivenClient(library, cluster.bootstrap);
+  const client = new DrivenClient(library, cluster.bootstrap, environment);
   const open = (producer: string, timeoutMs = 120_000) => `open ${producer} ${id} ${timeoutMs}`;
   /** Begins a transaction that has the value in three partitions. */
   const write = (producer: string, value: string) => [
@@ -49,8 +50,9 @@ describe.each(LIBRARIES)('%s', (library) => {
     await expect(client.run('commit p')).rejects.toThrow(/: error .*(fence|epoch|abort)/i);
   });
 
-  test('moves the offset of its group only with a commit', async () => {
-    const { id, client } = await prepare(library, 'offsets');
+  const protocols = library === 'sarama' ? ['classic'] : ['classic', 'consumer'];
+  test.each(protocols)('moves the offset of its %s group only with a commit', async (protocol) => {
+    const { id, client } = await prepare(library, `offsets-${protocol}`, { GROUP_PROTOCOL: protocol });
     await cluster.createTopics(1, id);
     await cluster.write(
       id,
@@ -59,6 +61,8 @@ describe.each(LIBRARIES)('%s', (library) => {
     );
     await client.run(...['commit', 'abort', 'commit', 'commit'].map((end) => `copy ${id} ${id} ${id}-a ${end}`));
     expect(await cluster.values(`${id}-a`)).toEqual(['one', 'two', 'end']);
+    const shell = { bootstrap: cluster.bootstrap.split(',') };
+    expect(await flotillaJson(shell, 'groups', 'describe', id)).toMatchObject({ type: protocol });
   });
 });
 

@@ -20,7 +20,7 @@ export const TRANSACTION_PROPERTIES = {
   'transaction.connection.order.enable': boolean({
     default: true,
     documentation:
-      'Drops a request and closes its connection if the transactional producer has since used a newer one. Disable it behind a proxy that spreads one client over several connections.',
+      'Drops a request and closes its connection if the transactional producer, or the member of a KIP-848 group, has since used a newer one. Disable it behind a proxy that spreads one client over several connections.',
   }),
   'transaction.settle.wait.ms': int({
     default: 1_000,

@@ -65,6 +65,7 @@ public class JavaClient {
     Map<String, Object> settings = Map.of(
         "bootstrap.servers", bootstrap,
         "group.id", group,
+        "group.protocol", System.getenv().getOrDefault("GROUP_PROTOCOL", "classic"),
         "isolation.level", "read_committed",
         "auto.offset.reset", "earliest",
         "enable.auto.commit", false);

@@ -15,7 +15,7 @@ export class DrivenClient {
   readonly library: string;
   readonly #program: RunningProgram;
 
-  /** `environment`: for the clients in Go, `LOGIN_MECHANISM`, `LOGIN_USER`, `LOGIN_PASSWORD` and `LOGIN_CA`. */
+  /** `environment`: `GROUP_PROTOCOL`, and in Go `LOGIN_MECHANISM`, `LOGIN_USER`, `LOGIN_PASSWORD` and `LOGIN_CA`. */
   constructor(library: string, bootstrap: string, environment: Readonly<Record<string, string>> = {}) {
     this.library = library;
     this.#program = new RunningProgram(`client-${library}`, [bootstrap], { env: { ...process.env, ...environment } });

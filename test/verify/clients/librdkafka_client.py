@@ -1,4 +1,5 @@
 """librdkafka behind the commands of driven-client.ts."""
+import os
 import sys
 from contextlib import closing
 
@@ -31,6 +32,7 @@ def end(producer, decision):
 
 def open_consumer(group):
     settings = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    settings["group.protocol"] = os.environ.get("GROUP_PROTOCOL", "classic")
     return closing(Consumer({**BOOTSTRAP, **settings, "isolation.level": "read_committed"}))
 
 

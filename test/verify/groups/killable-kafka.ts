@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { createTopic, openConnection, parseEndpoints } from '../../../scripts/bench/raw-client.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
-import { freePorts } from '../free-ports.ts';
+import { claimPorts } from '../../support/claim-ports.ts';
 import { PATIENTLY } from '../killable-cluster.ts';
 
 const IDS = [1, 2, 3];
@@ -21,9 +21,11 @@ export class KillableKafka {
 
   constructor() {
     beforeAll(async () => {
-      this.#addresses = (await freePorts(2 * IDS.length)).map((port) => `127.0.0.1:${port}`);
+      const { ports, release } = await claimPorts(2 * IDS.length);
+      this.#addresses = ports.map((port) => `127.0.0.1:${port}`);
       for (const id of IDS) await this.#format(id);
       await this.#start(IDS);
+      return release;
     }, 300_000);
     afterAll(async () => {
       await this.#kill([...this.#running.keys()]);

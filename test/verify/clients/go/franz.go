@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,6 +44,9 @@ func (p franzProducer) close() { p.client.Close() }
 
 func (brokers franzLibrary) copy(id, from, to string, commit bool) error {
 	options := brokers.options(kgo.TransactionalID(id), kgo.ConsumerGroup(id), kgo.ConsumeTopics(from))
+	if os.Getenv("GROUP_PROTOCOL") == "consumer" {
+		options = append(options, kgo.ServerSideBalancer())
+	}
 	session, err := kgo.NewGroupTransactSession(options...)
 	if err != nil {
 		return err
