@@ -89,6 +89,12 @@ export async function writeProperties(
 async function setAside(disk: Disk, path: string, sizeBytes: number): Promise<void> {
   await ifThereIsSpace(async () => {
     const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
-    await file.write(0, [Buffer.alloc(sizeBytes, '\n')]).finally(() => file.close());
+    try {
+      await file.write(0, [Buffer.alloc(sizeBytes, '\n')]);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await disk.syncDirectory('.');
   });
 }

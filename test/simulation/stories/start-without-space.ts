@@ -47,17 +47,18 @@ export async function replayWithoutSpace(seed: number): Promise<void> {
   for (let left = RECORDS; left > 0; left--) {
     await cluster.append(TOPIC, random.bytes(2_000), STEP_MS, 'A record is not acknowledged');
   }
+  const { capacityBytes } = nodes[0]!.disk;
   const before = await cluster.settle(readAll(cluster), STEP_MS, 'The records cannot be read');
   for (const { log } of cluster.machinesOf(TOPIC)) await cluster.settle(log.writeOutNow(), STEP_MS, 'No write');
   for (let start = 0; start < 3; start++) {
     for (const node of nodes) {
-      node.disk.capacityBytes = node.disk.usedBytes;
       node.crash(random, start > 0);
+      node.disk.capacityBytes = node.disk.usedBytes;
     }
     await cluster.form();
     await time.runFor(2_000);
   }
-  for (const { disk } of nodes) disk.capacityBytes = 2 ** 40;
+  for (const { disk } of nodes) disk.capacityBytes = capacityBytes;
   await cluster.append(TOPIC, Buffer.from('after'), STEP_MS, 'The partition does not use the new space');
   const after = await cluster.settle(readAll(cluster), STEP_MS, 'The records cannot be read again');
   if (!after.subarray(0, before.length).equals(before)) throw new Violation('The replay has changed the records');
