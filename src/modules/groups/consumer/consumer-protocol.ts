@@ -123,6 +123,8 @@ export class ConsumerProtocol {
     const old = memberEpoch === 0 ? undefined : known?.profile;
     const profile = keepIfSame(known?.profile, {
       ...client,
+      // Behind a proxy, the address can change with every connection.
+      clientHost: old?.clientHost ?? client.clientHost,
       instanceId: request.instanceId ?? old?.instanceId ?? null,
       rackId: request.rackId ?? old?.rackId ?? null,
       rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? (old?.rebalanceTimeoutMs ?? 0) : rebalanceTimeoutMs,
