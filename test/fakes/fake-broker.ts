@@ -214,6 +214,7 @@ export class FakeBroker {
   readonly partitions = new Map<string, FakePartition>();
   readonly leaders = new Map<number, LeaderAnnouncement>();
   readonly brokerConfigs = new Map<string, Map<string, string>>();
+  readonly groupConfigs = new Map<string, Map<string, string>>();
   readonly live = new Set<number>([1, 2, 3]);
   readonly changes: ConfigChange[] = [];
   refreshes = 0;
@@ -374,6 +375,7 @@ export class FakeBroker {
       topics: this.topics,
       topicById: (id: string) => [...this.topics.values()].find((topic) => topic.topicId === id),
       brokerConfigs: this.brokerConfigs,
+      groupConfigs: this.groupConfigs,
       get featureLevel() {
         return level();
       },

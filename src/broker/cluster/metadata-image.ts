@@ -56,6 +56,8 @@ export interface MetadataImage {
   topicById(topicId: string): TopicImage | undefined;
   /** Dynamic broker configs: '' = cluster default, else by broker id (as text). */
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** By group id, whether or not the group exists. Only groups that have a config are listed. */
+  readonly groupConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** Committed feature level of the cluster. */
   readonly featureLevel: number;
   /** The last committed cluster time in epoch milliseconds, if any. A lower bound; see ClusterClock. */

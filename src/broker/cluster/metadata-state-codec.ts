@@ -45,10 +45,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   });
   writeList(writer, [...state.retiredStores].sort(), (storeId) => writer.compactString(storeId));
   writeList(writer, state.deletedTopicIds, (topicId) => writer.uuid(topicId));
-  writeList(writer, byText(state.brokerConfigs), ([name, configs]) => {
-    writer.compactString(name);
-    writeConfigs(writer, [...configs]);
-  });
+  writeNamedConfigs(writer, state.brokerConfigs);
   writeList(writer, byNumber(state.deletionMarkers), ([, marker]) => writeDeletionMarker(writer, marker));
   writeList(writer, byText(state.topics), ([, topic]) => {
     writer.compactString(topic.name);
@@ -80,6 +77,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
       writer,
       [...state.drained].sort((a, b) => a - b),
     );
+  if (state.featureLevel >= LEVEL.consumerGroups) writeNamedConfigs(writer, state.groupConfigs);
   const body = Buffer.concat(writer.finish());
   const bytes = Buffer.allocUnsafe(body.length + CHECKSUM_BYTES);
   bytes.set(body);
@@ -116,10 +114,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   });
   const retiredStores = readList(reader, () => reader.compactString());
   const deletedTopicIds = readList(reader, () => reader.uuid());
-  const brokerConfigs = readList(reader, (): [string, ReadonlyMap<string, string>] => [
-    reader.compactString(),
-    new Map(readConfigs(reader)),
-  ]);
+  const brokerConfigs = readNamedConfigs(reader);
   const deletionMarkers = readList(reader, (): [ReplicaId, DeletionMarker] => {
     const marker = readDeletionMarker(reader);
     return [marker.replicaId, marker];
@@ -151,6 +146,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   const security = featureLevel >= LEVEL.security ? readSecurity(reader) : NO_SECURITY;
   const ownership = featureLevel >= LEVEL.takeOver ? readOwnership(reader) : NO_OWNERSHIP;
   const drained = featureLevel >= LEVEL.reassignment ? readBrokerIds(reader) : [];
+  const groupConfigs = featureLevel >= LEVEL.consumerGroups ? readNamedConfigs(reader) : [];
   assert(reader.remaining === 0, `Metadata state has ${reader.remaining} trailing bytes`);
   return new MetadataState({
     clusterId,
@@ -165,6 +161,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     retiredStores: new Set(retiredStores),
     deletedTopicIds,
     brokerConfigs: new Map(brokerConfigs),
+    groupConfigs: PersistentMap.from(groupConfigs),
     deletionMarkers: PersistentMap.from(deletionMarkers),
     topics: PersistentMap.from(topics.map((topic) => [topic.name, topic])),
     topicNames: PersistentMap.from(topics.map((topic) => [topic.topicId, topic.name])),
@@ -174,6 +171,17 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     ownership,
     drained: new Set(drained),
   });
+}
+
+function writeNamedConfigs(writer: ByteWriter, named: ReadonlyMap<string, ReadonlyMap<string, string>>): void {
+  writeList(writer, byText(named), ([name, configs]) => {
+    writer.compactString(name);
+    writeConfigs(writer, [...configs]);
+  });
+}
+
+function readNamedConfigs(reader: ByteReader): [string, ReadonlyMap<string, string>][] {
+  return readList(reader, () => [reader.compactString(), new Map(readConfigs(reader))]);
 }
 
 function readMovedFrom(reader: ByteReader): readonly BrokerId[] | undefined {

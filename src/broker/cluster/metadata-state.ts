@@ -28,6 +28,7 @@ export interface StateFields {
   readonly topicNames: PersistentMap<string, string>;
   readonly deletedTopicIds: readonly string[];
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly groupConfigs: PersistentMap<string, ReadonlyMap<string, string>>;
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
   readonly deletionMarkers: PersistentMap<ReplicaId, DeletionMarker>;
@@ -58,6 +59,7 @@ export class MetadataState implements MetadataImage {
   /** Recently deleted topics, oldest first, so that a retried creation does not bring one back. */
   readonly deletedTopicIds: readonly string[];
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly groupConfigs: PersistentMap<string, ReadonlyMap<string, string>>;
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
   readonly deletionMarkers: PersistentMap<ReplicaId, DeletionMarker>;
@@ -84,6 +86,7 @@ export class MetadataState implements MetadataImage {
     this.topicNames = fields.topicNames;
     this.deletedTopicIds = fields.deletedTopicIds;
     this.brokerConfigs = fields.brokerConfigs;
+    this.groupConfigs = fields.groupConfigs;
     this.featureLevel = fields.featureLevel;
     this.clusterTimeMs = fields.clusterTimeMs;
     this.deletionMarkers = fields.deletionMarkers;
@@ -109,6 +112,7 @@ export class MetadataState implements MetadataImage {
       topicNames: PersistentMap.empty(),
       deletedTopicIds: [],
       brokerConfigs: new Map(),
+      groupConfigs: PersistentMap.empty(),
       featureLevel: INITIAL_FEATURE_LEVEL,
       clusterTimeMs: undefined,
       deletionMarkers: PersistentMap.empty(),

@@ -1,6 +1,7 @@
 /** Merges a backup's metadata into the cluster that it is restored to. */
 import { assert } from '../../std/assert.ts';
 import { groupId as toGroupId } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { deletionMarkersOf, withDeletionMarkers } from './changes/deletion-markers.ts';
 import { type NewPlacements, newPlacements } from './changes/new-placements.ts';
 import type { PartitionBrokers } from './changes/partition-brokers.ts';
@@ -39,6 +40,9 @@ const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Rest
     ),
   deletedTopicIds: ({ own }) => own.deletedTopicIds,
   brokerConfigs: ({ own, captured }) => withOwnConfigs(captured, own),
+  // A group's configs are validated together, so the target cluster's replace the backup's as a whole.
+  groupConfigs: ({ own, captured }) =>
+    own.featureLevel < LEVEL.consumerGroups ? own.groupConfigs : captured.groupConfigs.withChanges(own.groupConfigs),
   featureLevel: ({ own }) => own.featureLevel,
   clusterTimeMs: ({ own }) => own.clusterTimeMs,
   deletionMarkers: ({ own, replaced }) =>
