@@ -14,6 +14,12 @@ import { consumerGroupHeartbeatApi } from './messages/consumer-group-heartbeat.t
 import { createAclsApi } from './messages/create-acls.ts';
 import { createPartitionsApi } from './messages/create-partitions.ts';
 import { createTopicsApi } from './messages/create-topics.ts';
+import {
+  createDelegationTokenApi,
+  describeDelegationTokenApi,
+  expireDelegationTokenApi,
+  renewDelegationTokenApi,
+} from './messages/delegation-tokens.ts';
 import { deleteAclsApi } from './messages/delete-acls.ts';
 import { deleteGroupsApi } from './messages/delete-groups.ts';
 import { deleteRecordsApi } from './messages/delete-records.ts';
@@ -25,6 +31,8 @@ import { describeConfigsApi } from './messages/describe-configs.ts';
 import { describeGroupsApi } from './messages/describe-groups.ts';
 import { describeLogDirsApi } from './messages/describe-log-dirs.ts';
 import { describeProducersApi } from './messages/describe-producers.ts';
+import { describeQuorumApi } from './messages/describe-quorum.ts';
+import { describeTopicPartitionsApi } from './messages/describe-topic-partitions.ts';
 import { describeTransactionsApi } from './messages/describe-transactions.ts';
 import { describeUserScramCredentialsApi } from './messages/describe-user-scram-credentials.ts';
 import { electLeadersApi } from './messages/elect-leaders.ts';
@@ -36,6 +44,7 @@ import { incrementalAlterConfigsApi } from './messages/incremental-alter-configs
 import { initProducerIdApi } from './messages/init-producer-id.ts';
 import { joinGroupApi } from './messages/join-group.ts';
 import { leaveGroupApi } from './messages/leave-group.ts';
+import { listConfigResourcesApi } from './messages/list-config-resources.ts';
 import { listGroupsApi } from './messages/list-groups.ts';
 import { listOffsetsApi } from './messages/list-offsets.ts';
 import { listPartitionReassignmentsApi } from './messages/list-partition-reassignments.ts';
@@ -52,6 +61,7 @@ import { syncGroupApi } from './messages/sync-group.ts';
 import { txnOffsetCommitApi } from './messages/txn-offset-commit.ts';
 import { unregisterBrokerApi } from './messages/unregister-broker.ts';
 import { updateFeaturesApi } from './messages/update-features.ts';
+import { writeTxnMarkersApi } from './messages/write-txn-markers.ts';
 
 export const ALL_APIS: readonly AnyApi[] = [
   produceApi,
@@ -77,6 +87,7 @@ export const ALL_APIS: readonly AnyApi[] = [
   addPartitionsToTxnApi,
   addOffsetsToTxnApi,
   endTxnApi,
+  writeTxnMarkersApi,
   txnOffsetCommitApi,
   describeAclsApi,
   createAclsApi,
@@ -87,6 +98,10 @@ export const ALL_APIS: readonly AnyApi[] = [
   describeLogDirsApi,
   saslAuthenticateApi,
   createPartitionsApi,
+  createDelegationTokenApi,
+  renewDelegationTokenApi,
+  expireDelegationTokenApi,
+  describeDelegationTokenApi,
   deleteGroupsApi,
   electLeadersApi,
   incrementalAlterConfigsApi,
@@ -97,6 +112,7 @@ export const ALL_APIS: readonly AnyApi[] = [
   alterClientQuotasApi,
   describeUserScramCredentialsApi,
   alterUserScramCredentialsApi,
+  describeQuorumApi,
   updateFeaturesApi,
   describeClusterApi,
   describeProducersApi,
@@ -105,6 +121,8 @@ export const ALL_APIS: readonly AnyApi[] = [
   listTransactionsApi,
   consumerGroupHeartbeatApi,
   consumerGroupDescribeApi,
+  listConfigResourcesApi,
+  describeTopicPartitionsApi,
 ];
 
 export const ApiKey = {
@@ -131,6 +149,7 @@ export const ApiKey = {
   AddPartitionsToTxn: 24,
   AddOffsetsToTxn: 25,
   EndTxn: 26,
+  WriteTxnMarkers: 27,
   TxnOffsetCommit: 28,
   DescribeAcls: 29,
   CreateAcls: 30,
@@ -141,6 +160,10 @@ export const ApiKey = {
   DescribeLogDirs: 35,
   SaslAuthenticate: 36,
   CreatePartitions: 37,
+  CreateDelegationToken: 38,
+  RenewDelegationToken: 39,
+  ExpireDelegationToken: 40,
+  DescribeDelegationToken: 41,
   DeleteGroups: 42,
   ElectLeaders: 43,
   IncrementalAlterConfigs: 44,
@@ -151,6 +174,7 @@ export const ApiKey = {
   AlterClientQuotas: 49,
   DescribeUserScramCredentials: 50,
   AlterUserScramCredentials: 51,
+  DescribeQuorum: 55,
   UpdateFeatures: 57,
   DescribeCluster: 60,
   DescribeProducers: 61,
@@ -159,6 +183,8 @@ export const ApiKey = {
   ListTransactions: 66,
   ConsumerGroupHeartbeat: 68,
   ConsumerGroupDescribe: 69,
+  ListConfigResources: 74,
+  DescribeTopicPartitions: 75,
 } as const;
 
 /** Name of an API key, for logs and metrics. */

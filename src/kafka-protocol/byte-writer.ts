@@ -44,6 +44,11 @@ export class ByteWriter {
     this.#buffer[at + 1] = value;
   }
 
+  uint16(value: number): void {
+    assert((value & 0xffff) === value, `Value ${value} is not a uint16`);
+    this.int16((value << 16) >> 16);
+  }
+
   int32(value: number): void {
     assert((value | 0) === value, `Value ${value} is not an int32`);
     this.#word(this.#take(4), value);

@@ -134,6 +134,12 @@ function scalarCodec(kind: ScalarKind, nullable: boolean, { flexible, isRequest 
       return { bytesMin: 1, read: (reader) => reader.int8(), write: (writer, value) => writer.int8(value as number) };
     case 'int16':
       return { bytesMin: 2, read: (reader) => reader.int16(), write: (writer, value) => writer.int16(value as number) };
+    case 'uint16':
+      return {
+        bytesMin: 2,
+        read: (reader) => reader.uint16(),
+        write: (writer, value) => writer.uint16(value as number),
+      };
     case 'int32':
       return { bytesMin: 4, read: (reader) => reader.int32(), write: (writer, value) => writer.int32(value as number) };
     case 'int64':

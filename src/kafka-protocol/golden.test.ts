@@ -51,6 +51,7 @@ const messages = new Map<string, Message<Fields>>(
     ...[
       offsetCommitKey,
       offsetCommitValue,
+      groupMetadataKey,
       groupMetadataValue,
       consumerProtocolSubscription,
       consumerProtocolAssignment,
@@ -61,8 +62,8 @@ const messages = new Map<string, Message<Fields>>(
 const goldens = readLines<GoldenMessage>('messages.jsonl')
   // Kafka 4 numbers the versions of this key differently; its bytes are those of version 2.
   .map((golden) => (golden.message === 'GroupMetadataKey' ? { ...golden, version: 2 } : golden))
+  .filter(({ message, version }) => version <= messages.get(message)!.versions.max)
   .map((golden) => ({ ...golden, bytes: bytesOf(golden.hex) }));
-messages.set('GroupMetadataKey', groupMetadataKey as unknown as Message<Fields>);
 
 /** Converts Kafka's JSON to a decoded value or, if `complete` is false, to encoder input. */
 function fromJson(fields: Fields, json: Json, complete: boolean): Record<string, unknown> {
@@ -237,6 +238,8 @@ function arbitraryType(type: FieldType, version: number): fc.Arbitrary<unknown> 
       return fc.integer({ min: -(2 ** 7), max: 2 ** 7 - 1 });
     case 'int16':
       return fc.integer({ min: -(2 ** 15), max: 2 ** 15 - 1 });
+    case 'uint16':
+      return fc.integer({ min: 0, max: 2 ** 16 - 1 });
     case 'int32':
       return fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
     case 'int64':
@@ -248,7 +251,9 @@ function arbitraryType(type: FieldType, version: number): fc.Arbitrary<unknown> 
 }
 
 describe('headers', () => {
-  const headers = readLines<{ api: string; version: number; request: string; response: string }>('headers.jsonl');
+  const headers = readLines<{ api: string; version: number; request: string; response: string }>(
+    'headers.jsonl',
+  ).filter(({ api, version }) => version <= apis.find(({ name }) => name === api)!.versions.max);
 
   it("match Kafka's format in each version", () => {
     expect(headers.length).toBe(apis.reduce((sum, { versions }) => sum + versions.max - versions.min + 1, 0));

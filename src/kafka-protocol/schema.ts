@@ -24,6 +24,7 @@ export type Bytes = Uint8Array | readonly Uint8Array[];
 interface Scalars {
   int8: number;
   int16: number;
+  uint16: number;
   int32: number;
   int64: number;
   bound64: number;
@@ -119,6 +120,7 @@ const EMPTY_ARRAY: readonly unknown[] = Object.freeze([]);
 const SCALAR_DEFAULTS: { readonly [Kind in ScalarKind]: Scalars[Kind] } = {
   int8: 0,
   int16: 0,
+  uint16: 0,
   int32: 0,
   int64: 0,
   bound64: 0,
@@ -133,6 +135,7 @@ const SCALAR_DEFAULTS: { readonly [Kind in ScalarKind]: Scalars[Kind] } = {
 
 export const int8 = scalar('int8');
 export const int16 = scalar('int16');
+export const uint16 = scalar('uint16');
 export const int32 = scalar('int32');
 export const int64 = scalar('int64');
 /** A 64-bit integer that is clamped to the safe range on decoding, instead of being rejected. */

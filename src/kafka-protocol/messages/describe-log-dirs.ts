@@ -4,7 +4,7 @@ import { array, bool, int16, int32, int64, string } from '../schema.ts';
 export const describeLogDirsApi = defineApi({
   key: 35,
   name: 'DescribeLogDirs',
-  versions: '0-4',
+  versions: '0-5',
   flexible: '2+',
   request: {
     topics: array(
@@ -33,6 +33,7 @@ export const describeLogDirsApi = defineApi({
       }),
       totalBytes: int64('4+', { default: -1, ignorable: true }),
       usableBytes: int64('4+', { default: -1, ignorable: true }),
+      isCordoned: bool('5+', { ignorable: true }),
     }),
   },
 });

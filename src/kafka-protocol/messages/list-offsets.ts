@@ -1,11 +1,14 @@
-/** Special timestamps: -1 latest, -2 earliest, -3 max timestamp (v7), -4 earliest local (v8), -5 latest tiered (v9). */
+/**
+ * Special timestamps: -1 latest, -2 earliest, -3 max timestamp (v7), -4 earliest local (v8), -5 latest tiered (v9),
+ * -6 earliest pending upload (v11).
+ */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bound64, int8, int16, int32, int64, string } from '../schema.ts';
 
 export const listOffsetsApi = defineApi({
   key: 2,
   name: 'ListOffsets',
-  versions: '1-9',
+  versions: '1-11',
   flexible: '6+',
   request: {
     replicaId: int32('0+'),
@@ -18,6 +21,7 @@ export const listOffsetsApi = defineApi({
         timestamp: bound64('0+'),
       }),
     }),
+    timeoutMs: int32('10+', { ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('2+', { ignorable: true }),

@@ -4,12 +4,13 @@ import { array, int16, int32, int64, string } from '../schema.ts';
 export const listTransactionsApi = defineApi({
   key: 66,
   name: 'ListTransactions',
-  versions: '0-1',
+  versions: '0-2',
   flexible: '0+',
   request: {
     stateFilters: array('0+', 'string'),
     producerIdFilters: array('0+', 'int64'),
     durationFilter: int64('1+', { default: -1 }),
+    transactionalIdPattern: string('2+', { nullable: '2+', default: null }),
   },
   response: {
     throttleTimeMs: int32('0+', { ignorable: true }),

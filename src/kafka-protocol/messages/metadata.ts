@@ -5,7 +5,7 @@ import { array, bool, int16, int32, string, uuid } from '../schema.ts';
 export const metadataApi = defineApi({
   key: 3,
   name: 'Metadata',
-  versions: '0-12',
+  versions: '0-13',
   flexible: '9+',
   request: {
     topics: array(
@@ -47,6 +47,7 @@ export const metadataApi = defineApi({
       topicAuthorizedOperations: int32('8+', { default: -2147483648 }),
     }),
     clusterAuthorizedOperations: int32('8-10', { default: -2147483648 }),
+    errorCode: int16('13+', { ignorable: true }),
   },
 });
 

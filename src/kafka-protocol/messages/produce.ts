@@ -1,22 +1,24 @@
 /**
  * v0-2 use old message formats and are not supported. They are still advertised, as in Kafka 4, because older
- * librdkafka versions compress only if v0 is listed. v7 allows zstd. A request with acks=0 has no response.
+ * librdkafka versions compress only if v0 is listed. v7 allows zstd, and v13 names topics by id. A request with acks=0
+ * has no response.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
-import { array, int16, int32, int64, records, string, struct, text } from '../schema.ts';
+import { array, int16, int32, int64, records, string, struct, text, uuid } from '../schema.ts';
 
 export const produceApi = defineApi({
   key: 0,
   name: 'Produce',
-  versions: '3-12',
-  advertised: '0-12',
+  versions: '3-13',
+  advertised: '0-13',
   flexible: '9+',
   request: {
     transactionalId: string('3+', { nullable: '3+', default: null }),
     acks: int16('0+'),
     timeoutMs: int32('0+'),
     topicData: array('0+', {
-      name: string('0+'),
+      name: string('0-12'),
+      topicId: uuid('13+', { ignorable: true }),
       partitionData: array('0+', {
         index: int32('0+'),
         records: records('0+', { nullable: '0+' }),
@@ -25,7 +27,8 @@ export const produceApi = defineApi({
   },
   response: {
     responses: array('0+', {
-      name: string('0+'),
+      name: string('0-12', { ignorable: true }),
+      topicId: uuid('13+', { ignorable: true }),
       partitionResponses: array('0+', {
         index: int32('0+'),
         errorCode: int16('0+'),

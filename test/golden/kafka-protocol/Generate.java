@@ -13,6 +13,7 @@ import java.io.PrintStream;
 import java.lang.reflect.Method;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -36,13 +37,13 @@ import org.apache.kafka.common.protocol.types.Field;
 import org.apache.kafka.common.protocol.types.Schema;
 import org.apache.kafka.common.protocol.types.TaggedFields;
 import org.apache.kafka.common.protocol.types.Type;
-import org.apache.kafka.common.record.BaseRecords;
-import org.apache.kafka.common.record.ControlRecordType;
-import org.apache.kafka.common.record.EndTransactionMarker;
-import org.apache.kafka.common.record.MemoryRecords;
-import org.apache.kafka.common.record.MemoryRecordsBuilder;
-import org.apache.kafka.common.record.Record;
-import org.apache.kafka.common.record.RecordBatch;
+import org.apache.kafka.common.record.internal.BaseRecords;
+import org.apache.kafka.common.record.internal.ControlRecordType;
+import org.apache.kafka.common.record.internal.EndTransactionMarker;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.MemoryRecordsBuilder;
+import org.apache.kafka.common.record.internal.Record;
+import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.record.TimestampType;
 
 public class Generate {
@@ -51,22 +52,25 @@ public class Generate {
 
     /** API, first and last version. */
     private static final Object[][] APIS = {
-        {"ApiVersions", 0, 4}, {"Metadata", 0, 12}, {"Produce", 3, 12}, {"Fetch", 4, 16}, {"ListOffsets", 1, 9},
+        {"ApiVersions", 0, 4}, {"Metadata", 0, 13}, {"Produce", 3, 13}, {"Fetch", 4, 18}, {"ListOffsets", 1, 11},
         {"FindCoordinator", 0, 6}, {"JoinGroup", 0, 9}, {"SyncGroup", 0, 5}, {"Heartbeat", 0, 4}, {"LeaveGroup", 0, 5},
-        {"OffsetCommit", 1, 9}, {"OffsetFetch", 1, 9}, {"ListGroups", 0, 5}, {"DescribeGroups", 0, 5},
+        {"OffsetCommit", 1, 10}, {"OffsetFetch", 1, 10}, {"ListGroups", 0, 5}, {"DescribeGroups", 0, 6},
         {"DeleteGroups", 0, 2}, {"CreateTopics", 0, 7}, {"DeleteTopics", 0, 6}, {"CreatePartitions", 0, 3},
-        {"InitProducerId", 0, 5}, {"DescribeCluster", 0, 1}, {"DescribeConfigs", 0, 4},
+        {"InitProducerId", 0, 5}, {"DescribeCluster", 0, 2}, {"DescribeConfigs", 0, 4},
         {"IncrementalAlterConfigs", 0, 1}, {"OffsetForLeaderEpoch", 2, 4}, {"OffsetDelete", 0, 0},
         {"DescribeAcls", 1, 3}, {"CreateAcls", 1, 3}, {"DeleteAcls", 1, 3},
         {"DescribeClientQuotas", 0, 1}, {"AlterClientQuotas", 0, 1},
-        {"DeleteRecords", 0, 2}, {"AlterConfigs", 0, 2}, {"DescribeLogDirs", 0, 4},
-        {"UpdateFeatures", 0, 1}, {"UnregisterBroker", 0, 0},
+        {"DeleteRecords", 0, 2}, {"AlterConfigs", 0, 2}, {"DescribeLogDirs", 0, 5},
+        {"UpdateFeatures", 0, 2}, {"UnregisterBroker", 0, 0},
         {"SaslHandshake", 0, 1}, {"SaslAuthenticate", 0, 2}, {"DescribeUserScramCredentials", 0, 0},
         {"AlterUserScramCredentials", 0, 0},
         {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 5}, {"TxnOffsetCommit", 0, 5},
-        {"DescribeProducers", 0, 0}, {"DescribeTransactions", 0, 0}, {"ListTransactions", 0, 1},
+        {"DescribeProducers", 0, 0}, {"DescribeTransactions", 0, 0}, {"ListTransactions", 0, 2},
         {"ElectLeaders", 0, 2}, {"AlterPartitionReassignments", 0, 1}, {"ListPartitionReassignments", 0, 0},
-        {"AlterReplicaLogDirs", 1, 2},
+        {"AlterReplicaLogDirs", 1, 2}, {"ConsumerGroupHeartbeat", 0, 1}, {"ConsumerGroupDescribe", 0, 1},
+        {"DescribeQuorum", 0, 2}, {"DescribeTopicPartitions", 0, 0}, {"ListConfigResources", 0, 1}, {"WriteTxnMarkers", 1, 2},
+        {"CreateDelegationToken", 1, 3}, {"RenewDelegationToken", 1, 2}, {"ExpireDelegationToken", 1, 2},
+        {"DescribeDelegationToken", 1, 3},
     };
     private static final Object[][] DATA = {
         {"org.apache.kafka.common.message.ConsumerProtocolSubscription", 0, 3},
@@ -78,9 +82,12 @@ public class Generate {
     };
 
     private static int counter;
+    /** The lines that were there before, for the versions that Kafka 4 has removed. */
+    private static final List<String> earlier = new ArrayList<>();
 
     public static void main(String[] args) throws Exception {
         Path folder = Path.of(args[0]);
+        for (String file : List.of("messages.jsonl", "headers.jsonl")) earlier.addAll(Files.readAllLines(folder.resolve(file)));
         try (PrintStream out = open(folder.resolve("messages.jsonl"))) {
             for (Object[] api : APIS) {
                 for (String kind : List.of("Request", "Response")) {
@@ -110,8 +117,11 @@ public class Generate {
         short lowest = type.getField("LOWEST_SUPPORTED_VERSION").getShort(null);
         Method toJson = Class.forName(className + "JsonConverter").getMethod("write", type, short.class);
         for (int version = (int) versions[1]; version <= (int) versions[2]; version++) {
+            if (version < lowest) {
+                keepEarlier(out, "message", name, version);
+                continue;
+            }
             Schema schema = schemas[version];
-            if (version < lowest || schema == null) throw new IllegalStateException(name + " lacks version " + version);
             for (String kind : List.of("default", "full", "nulls")) {
                 counter = 0;
                 Message message = (Message) type.getConstructor().newInstance();
@@ -125,6 +135,13 @@ public class Generate {
                 out.print(JSON.writeValueAsString(line) + "\n");
             }
         }
+    }
+
+    private static void keepEarlier(PrintStream out, String key, String name, int version) {
+        String start = "{\"%s\":\"%s\",\"version\":%d,".formatted(key, name, version);
+        List<String> lines = earlier.stream().filter(line -> line.startsWith(start)).toList();
+        if (lines.isEmpty()) throw new IllegalStateException(name + " lacks version " + version);
+        for (String line : lines) out.print(line + "\n");
     }
 
     private static byte[] bytesOf(Message message, short version) {
@@ -197,6 +214,7 @@ public class Generate {
         int n = ++counter;
         if (type == byte.class || type == Byte.class) return (byte) (n % 100 + 1);
         if (type == short.class || type == Short.class) return (short) (n + 300);
+        if (wire == Type.UINT16) return n + 40_000;
         if (type == int.class || type == Integer.class) return n % 2 == 0 ? n + 70_000 : -n - 1_000_000;
         if (type == long.class || type == Long.class) return n % 2 == 0 ? n + (1L << 40) : -n - (1L << 45);
         if (type == double.class) return n + 0.5;
@@ -239,6 +257,10 @@ public class Generate {
         ApiKeys key = null;
         for (ApiKeys each : ApiKeys.values()) if (each.name.equals(name)) key = each;
         for (int version = first; version <= last; version++) {
+            if (version < key.oldestVersion()) {
+                keepEarlier(out, "api", name, version);
+                continue;
+            }
             short requestVersion = key.requestHeaderVersion((short) version);
             short responseVersion = key.responseHeaderVersion((short) version);
             RequestHeaderData request = new RequestHeaderData()
