@@ -25,6 +25,11 @@ describe('compileClientPattern', () => {
     expect(matching('(a+)+b', ['a'.repeat(249)])).toEqual([]);
   });
 
+  it('allows only small patterns for very long names', () => {
+    expect(compileClientPattern('(a?){100}.*', 32_767)).toContain('more than 37 instructions');
+    expect(compileClientPattern('billing-.*', 32_767)).toBeTypeOf('function');
+  });
+
   it.each([
     ['(', 'missing closing )'],
     ['(?=a)', 'unsupported Perl syntax'],

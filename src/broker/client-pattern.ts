@@ -6,6 +6,7 @@ import { RE2JSException, RE2Set } from 're2js';
 
 const MAX_LENGTH = 1000;
 const MAX_INSTRUCTIONS = 5000;
+const TOPIC_NAME_LENGTH = 249;
 /** Each class that reaches beyond ASCII builds a table, which can take 15 ms. */
 const MAX_UNICODE_CLASSES = 4;
 /** What one pattern may keep to speed up later matches. */
@@ -47,7 +48,7 @@ function expandedLength(tokens: readonly string[]): number {
   return length;
 }
 
-const TOO_LARGE = `it expands to more than ${MAX_INSTRUCTIONS} instructions; use smaller counts in {}`;
+const tooLarge = (limit: number): string => `it expands to more than ${limit} instructions; use smaller counts in {}`;
 
 /** Compiling alone can take seconds, so the limits are checked on the text first. */
 function problemInText(source: string): string | undefined {
@@ -61,11 +62,17 @@ function problemInText(source: string): string | undefined {
   if (classes.flatMap((token) => token.match(UNICODE_CLASS) ?? []).length > MAX_UNICODE_CLASSES) {
     return `it has more than ${MAX_UNICODE_CLASSES} Unicode classes or ranges`;
   }
-  return expandedLength(tokens) > MAX_INSTRUCTIONS ? TOO_LARGE : undefined;
+  return expandedLength(tokens) > MAX_INSTRUCTIONS ? tooLarge(MAX_INSTRUCTIONS) : undefined;
 }
 
-/** Returns a test of whether a whole name matches, or the reason why the pattern is invalid. */
-export function compileClientPattern(source: string): ((name: string) => boolean) | string {
+/**
+ * Returns a test of whether a whole name matches, or the reason why the pattern is invalid. A match can take a step for
+ * each character and instruction, so the pattern must be smaller for names that are longer than those of topics.
+ */
+export function compileClientPattern(
+  source: string,
+  longestName = TOPIC_NAME_LENGTH,
+): ((name: string) => boolean) | string {
   const problem = problemInText(source);
   if (problem !== undefined) return problem;
   // Only a set takes a limit for its cache.
@@ -77,6 +84,7 @@ export function compileClientPattern(source: string): ((name: string) => boolean
     if (error instanceof RE2JSException) return error.message;
     throw error;
   }
-  if (set.prog.numInst() > MAX_INSTRUCTIONS) return TOO_LARGE;
+  const limit = Math.floor((MAX_INSTRUCTIONS * TOPIC_NAME_LENGTH) / Math.max(longestName, TOPIC_NAME_LENGTH));
+  if (set.prog.numInst() > limit) return tooLarge(limit);
   return (name) => set.match(name).length > 0;
 }

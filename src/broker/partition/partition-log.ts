@@ -64,6 +64,10 @@ export interface ProducerDescription {
   readonly lastTimeMs: number;
   /** The first offset of the producer's open transaction, or -1. */
   readonly openOffset: number;
+  /** The number of that transaction, or 0. One that only commits offsets has a number, but no offset. */
+  readonly openNumber: number;
+  /** The term of the coordinator that ended its last transaction here, or -1. */
+  readonly coordinatorTerm: number;
 }
 
 export interface PartitionLog {

@@ -581,11 +581,14 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /** Idempotent: a repeated decision changes nothing. */
-  #applyEnds({ ends, stampMs }: Extract<TransactionCommand, { kind: 'endTransactions' }>, term: Term): ErrorCode {
+  #applyEnds(
+    { ends, stampMs, keepsTerms }: Extract<TransactionCommand, { kind: 'endTransactions' }>,
+    term: Term,
+  ): ErrorCode {
     let errorCode: ErrorCode = ErrorCode.NONE;
     for (const end of ends) {
       const at = { index: this.#index, offset: this.log.endOffset, timeMs: this.#timeMs };
-      const { effect, wasOpen } = this.#transactions.end(end, at);
+      const { effect, wasOpen } = this.#transactions.end(end, at, keepsTerms);
       if (effect === 'impossible') errorCode = ErrorCode.INVALID_TXN_STATE;
       else if (effect !== 'repeated' && !end.isCommitted) {
         this.#producers.noteAbort(end.producerId, this.#resources.clock.monotonicMs());

@@ -478,10 +478,11 @@ export class Partition implements PartitionLog {
 
   describeProducers(): readonly ProducerDescription[] {
     const { producers, transactions } = this.#machine;
-    return Array.from(producers.all(), (producer) => ({
-      ...producer,
-      openOffset: transactions.openOffsetOf(producer.producerId) ?? -1,
-    }));
+    return Array.from(producers.all(), (producer) => {
+      const { openNumber, coordinatorTerm } = producers.transactionsOf(producer.producerId);
+      const openOffset = transactions.openOffsetOf(producer.producerId) ?? -1;
+      return { ...producer, openOffset, openNumber, coordinatorTerm };
+    });
   }
 
   openTransactions(): TransactionIdentity[] {

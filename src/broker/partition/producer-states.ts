@@ -316,12 +316,13 @@ export class ProducerStates {
     return (this.#producers.get(producerId)?.abortedMs ?? monotonicMs) > monotonicMs;
   }
 
-  /** Marks all open transactions as ended. */
+  /** Marks all open transactions as ended, for a restore. The coordinators of the new cluster have their own terms. */
   endTransactions(): void {
     for (const { transactions } of this.#producers.values()) {
       if (transactions === undefined) continue;
       transactions.endedNumber = Math.max(transactions.endedNumber, transactions.openNumber);
       transactions.openNumber = 0;
+      transactions.coordinatorTerm = -1;
     }
   }
 
@@ -491,7 +492,28 @@ export class ProducerStates {
         endedNumber: reader.int64(),
         endedIndex: reader.int64(),
         writtenNumber: reader.int64(),
+        coordinatorTerm: -1,
       };
+    }
+  }
+
+  /** Writes nothing if no term is known, as below feature level 13. */
+  encodeCoordinatorTerms(writer: ByteWriter): void {
+    const ids = [...this.#producers.keys()].filter((id) => this.transactionsOf(id).coordinatorTerm >= 0);
+    if (ids.length === 0) return;
+    writer.int32(ids.length);
+    for (const producerId of ids.sort((a, b) => a - b)) {
+      writer.int64(producerId);
+      writer.int64(this.transactionsOf(producerId).coordinatorTerm);
+    }
+  }
+
+  /** Call after {@link decodeTransactions}. */
+  decodeCoordinatorTerms(reader: ByteReader): void {
+    for (let left = reader.int32(); left > 0; left--) {
+      const transactions = this.#producers.get(reader.int64())?.transactions;
+      assert(transactions !== undefined, 'A coordinator term belongs to a producer without transactions');
+      transactions.coordinatorTerm = reader.int64();
     }
   }
 }

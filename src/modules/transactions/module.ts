@@ -11,7 +11,8 @@ import { TRANSACTION_METRICS } from './transaction-metrics.ts';
 
 /** Producer ids and transactions. A partition's own state for them is replicated, and so is part of the core. */
 export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): BrokerModule {
-  const { cluster, raft } = core;
+  const { cluster, raft, audit } = core;
+  const { clock, timers } = core.environment;
   const transactions = new TransactionCoordinator(core);
   return {
     coordinator: transactions,
@@ -19,7 +20,7 @@ export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): 
     start() {
       const orphans = new OrphanedTransactions({ cluster, raft, coordinator: transactions });
       return {
-        handlers: transactionHandlers({ transactions, groups, cluster }),
+        handlers: transactionHandlers({ transactions, groups, cluster, audit, clock, timers }),
         commands: [
           serve(RECOVERY.endTransactions, async () => ({ ended: (await orphans.end()) ?? null }), recoveryRules(raft)),
         ],

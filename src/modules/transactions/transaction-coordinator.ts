@@ -17,6 +17,7 @@ import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorClient } from './coordinator-client.ts';
+import { ForcedAborts } from './forced-aborts.ts';
 import { receiveMarkers } from './marker-receiver.ts';
 import { MarkerSender } from './marker-sender.ts';
 import type { TransactionPartition } from './transaction-command.ts';
@@ -45,6 +46,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
   readonly groupConnections: ConnectionOrder;
   /** For the partitions that this broker leads. */
   readonly ask: AskTransaction;
+  readonly forcedAborts: Pick<ForcedAborts, 'abort'>;
   readonly #deletionTime: DeletionTime;
 
   constructor(core: CoordinatorCore) {
@@ -70,6 +72,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
     this.markers = new MarkerSender({ cluster, raft, timers, log });
     this.ask = new CoordinatorClient({ raft, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
+    this.forcedAborts = new ForcedAborts({ cluster, raft, shards: this.shardsByPartition() });
     serveCommitHolds(raft, this.shardsByPartition());
     raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeLookups(payload))));
     receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });

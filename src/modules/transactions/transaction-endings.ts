@@ -5,7 +5,7 @@
 import type { Timers } from '../../std/environment.ts';
 import type { MarkerSender } from './marker-sender.ts';
 import type { SettlementWaiters } from './settlement-waiters.ts';
-import type { TransactionLog } from './transaction-log.ts';
+import type { Proposed, TransactionLog } from './transaction-log.ts';
 import { isCommit, isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
 /** After a failover, producers need time to find the new coordinator. */
@@ -30,6 +30,8 @@ export interface TransactionEndingsOptions {
 interface Ending {
   readonly number: number;
   isSending: boolean;
+  /** An operator has asked for its abort, which therefore is not counted as a timeout. */
+  isForced?: boolean;
   cancelTimer(): void;
 }
 
@@ -60,9 +62,16 @@ export class TransactionEndings {
       ending?.cancelTimer();
       const sending: Ending = { number, isSending: true, cancelTimer: () => undefined };
       this.#endings.set(transactionalId, sending);
-      if (!isTakenOver) this.#options.outcomes[outcomeOf(known)]++;
+      if (!isTakenOver) this.#options.outcomes[outcomeOf(known, ending?.isForced)]++;
       this.#sendMarkers(known, sending);
     }
+  }
+
+  /** Ends an open transaction as its timeout would. The command has no effect if it has been decided meanwhile. */
+  force({ transactionalId, number }: TransactionalId, done: (outcome: Proposed) => void): void {
+    const ending = this.#endings.get(transactionalId);
+    if (ending?.number === number) ending.isForced = true;
+    this.#timeOut(transactionalId, number, done);
   }
 
   /** The ids with an open or ending transaction. */
@@ -88,18 +97,18 @@ export class TransactionEndings {
   }
 
   #timeOutAfter(delayMs: number, transactionalId: string, ending: Ending): void {
-    const { timers, log, stampMs } = this.#options;
-    const timer = timers.after(delayMs, () => {
-      const { number } = ending;
-      log.write(
-        (freshId) => ({ kind: 'timeOut', transactionalId, number, freshId, timeMs: stampMs() }),
-        () => {
-          // Applying the timeout replaces `ending`, so if it is still current the write failed.
-          if (this.#isCurrent(transactionalId, ending)) this.#timeOutAfter(RETRY_MS, transactionalId, ending);
-        },
-      );
+    const timer = this.#options.timers.after(delayMs, () => {
+      this.#timeOut(transactionalId, ending.number, () => {
+        // Applying the timeout replaces `ending`, so if it is still current the write failed.
+        if (this.#isCurrent(transactionalId, ending)) this.#timeOutAfter(RETRY_MS, transactionalId, ending);
+      });
     });
     ending.cancelTimer = () => timer.cancel();
+  }
+
+  #timeOut(transactionalId: string, number: number, done: (outcome: Proposed) => void): void {
+    const { log, stampMs } = this.#options;
+    log.write((freshId) => ({ kind: 'timeOut', transactionalId, number, freshId, timeMs: stampMs() }), done);
   }
 
   #sendMarkers(known: TransactionalId, ending: Ending): void {
@@ -133,7 +142,7 @@ export class TransactionEndings {
   }
 }
 
-function outcomeOf(known: TransactionalId): keyof TransactionOutcomes {
+function outcomeOf(known: TransactionalId, isForced = false): keyof TransactionOutcomes {
   if (isCommit(known)) return 'committed';
-  return known.ended?.isTimedOut === true ? 'timed_out' : 'aborted';
+  return known.ended?.isTimedOut === true && !isForced ? 'timed_out' : 'aborted';
 }

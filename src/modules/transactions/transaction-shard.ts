@@ -3,6 +3,7 @@
  * response, and is decided by the applied state alone (transaction-state.ts). A command that finds the previous
  * transaction still ending is retried for up to transaction.settle.wait.ms.
  */
+import type { TransactionIdentity } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { CommitHold } from './commit-hold.ts';
@@ -78,6 +79,11 @@ export interface TransactionResult {
   /** On success, the identity that the client must use from now on. */
   readonly identity: ProducerIdentity;
 }
+
+/** Identifies a transaction in the cluster. */
+export type TransactionKey = Pick<TransactionIdentity, 'producerId' | 'number'>;
+/** `unknown`: the shard has no such unfinished transaction. `tooLate`: its producer ended it first. */
+export type AbortOutcome = 'aborted' | 'tooLate' | 'unknown' | 'unavailable';
 
 const NO_IDENTITY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 
@@ -195,6 +201,28 @@ export class TransactionShard {
         this.#waiters.wait(known.number, config.settleWaitMs, () => done(resultOf(outcome)));
       },
     );
+  }
+
+  /** Aborts a transaction for an operator. Responds like {@link end}. */
+  forceAbort({ producerId, number }: TransactionKey, done: (outcome: AbortOutcome) => void): void {
+    const decided = (transactionalId: string): void => {
+      const known = this.#state.get(transactionalId);
+      // Only `aborting` is proof: a producer's precautionary abort turns a committed id into `aborted`.
+      if (known?.number !== number || known.status !== 'aborting') return done('tooLate');
+      if (this.availability() !== ErrorCode.NONE) return done('aborted');
+      this.#waiters.wait(number, this.#options.config.settleWaitMs, () => done('aborted'));
+    };
+    this.#log.confirmed((unavailable) => {
+      if (unavailable !== ErrorCode.NONE) return done('unavailable');
+      const known = this.unfinished().find(
+        (each) => each.number === number && (each.marker ?? each.current).producerId === producerId,
+      );
+      if (known === undefined) return done('unknown');
+      if (isEnding(known)) return decided(known.transactionalId);
+      this.#endings.force(known, ({ kind }) =>
+        kind === 'done' ? decided(known.transactionalId) : done('unavailable'),
+      );
+    });
   }
 
   /** See {@link CommitHold}. Reports false if this broker is not the coordinator. */

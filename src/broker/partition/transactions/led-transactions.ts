@@ -55,11 +55,13 @@ export class LedTransactions {
 
   /** Idempotent. Calls back after apply. INVALID_TXN_STATE, which is a bug, means that an earlier one is still open. */
   end(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
-    const { group, clock, nextTimeMs } = this.#options;
+    const { group, clock, nextTimeMs, featureLevel } = this.#options;
     if (!group.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const timeMs = nextTimeMs();
-    group.propose([encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends)], (outcome) =>
-      done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
+    const keepsTerms = featureLevel() >= LEVEL.consumerGroups;
+    group.propose(
+      [encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends, keepsTerms)],
+      (outcome) => done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
     );
   }
 

@@ -8,11 +8,12 @@ import {
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../kafka-protocol/records.ts';
-import { decodePartitionState } from '../partition-checkpoint.ts';
+import { decodePartitionState, decodeProducers, encodeProducers } from '../partition-checkpoint.ts';
 import { encodeExpireProducers } from '../partition-command.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition-extension.ts';
 import type { BatchResult } from '../partition-state-machine.ts';
 import { restoredPieces } from '../restored-partition.ts';
+import { PartitionTransactions } from './partition-transactions.ts';
 import {
   encodeEndTransactions,
   encodeForgetProducers,
@@ -272,5 +273,24 @@ describe('an extension', () => {
     end(7, false, { epoch: 1 });
     expect(counter.count).toBe(3);
     expect(state()).toEqual({ stable: 0, end: 0 });
+  });
+});
+
+describe("the coordinator's term", () => {
+  const decided = { producerId: 1, producerEpoch: 0, isCommitted: true, coordinatorTerm: 9 };
+  const reopened = () => {
+    const producers = decodeProducers(encodeProducers(fixture.machine.producers));
+    return { producers, transactions: PartitionTransactions.decode(fixture.machine.transactions.encode(), producers) };
+  };
+
+  it('is stored only by the command of level 13, and a restore forgets it', () => {
+    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 5 }]));
+    const { length } = fixture.machine.transactions.encode();
+    expect(reopened().producers.transactionsOf(1).coordinatorTerm).toBe(-1);
+    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 6 }], true));
+    const { producers, transactions } = reopened();
+    expect(producers.transactionsOf(1).coordinatorTerm).toBe(9);
+    transactions.endOpen(0, new Map());
+    expect(transactions.encode()).toHaveLength(length);
   });
 });

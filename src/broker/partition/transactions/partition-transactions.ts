@@ -58,6 +58,7 @@ export class PartitionTransactions {
   end(
     end: TransactionEnd,
     at: { readonly index: number; readonly offset: number; readonly timeMs: number },
+    keepsTerm = false,
   ): { readonly effect: EndEffect; readonly wasOpen: boolean } {
     const { producerId, number, isCommitted } = end;
     const { openNumber, endedNumber } = this.#producers.transactionsOf(producerId);
@@ -65,7 +66,13 @@ export class PartitionTransactions {
     if (number <= endedNumber || number < openNumber) return { effect: 'repeated', wasOpen: false };
     const wasOpen = openNumber === number;
     if (openNumber !== 0 && !wasOpen) return { effect: 'impossible', wasOpen };
-    this.#producers.noteTransaction(end, at, { openNumber: 0, endedNumber: number, endedIndex: at.index });
+    const coordinatorTerm = keepsTerm ? end.coordinatorTerm : -1;
+    this.#producers.noteTransaction(end, at, {
+      openNumber: 0,
+      endedNumber: number,
+      endedIndex: at.index,
+      coordinatorTerm,
+    });
     const firstOffset = this.#firstOffsets.get(producerId);
     if (firstOffset === undefined) return { effect: 'closed', wasOpen };
     this.#firstOffsets.delete(producerId);
@@ -99,6 +106,7 @@ export class PartitionTransactions {
       writer.int64(offset);
     }
     this.#aborted.encode(writer);
+    producers.encodeCoordinatorTerms(writer);
     const bytes = Buffer.concat(writer.finish());
     return bytes.length === NOTHING_BYTES ? NO_BYTES : bytes;
   }
@@ -111,6 +119,7 @@ export class PartitionTransactions {
     producers.decodeTransactions(reader);
     for (let left = reader.int32(); left > 0; left--) transactions.didAppend(reader.int64(), reader.int64());
     transactions.#aborted = AbortedTransactions.decode(reader);
+    if (reader.remaining > 0) producers.decodeCoordinatorTerms(reader);
     return transactions;
   }
 }

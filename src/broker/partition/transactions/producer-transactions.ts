@@ -10,6 +10,8 @@ export interface ProducerTransactions {
   endedIndex: number;
   /** The transaction of the remembered batches, or 0. */
   writtenNumber: number;
+  /** The term of the coordinator that ended the last transaction, for tools. -1 if unknown. */
+  coordinatorTerm: number;
 }
 
 export const NO_TRANSACTIONS: Readonly<ProducerTransactions> = {
@@ -17,6 +19,7 @@ export const NO_TRANSACTIONS: Readonly<ProducerTransactions> = {
   endedNumber: 0,
   endedIndex: 0,
   writtenNumber: 0,
+  coordinatorTerm: -1,
 };
 
 /** The error for a write in transaction `number` (0: none) if that has ended or another is open. */

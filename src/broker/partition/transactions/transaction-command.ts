@@ -6,6 +6,8 @@
  *     transactionalExtension = identity | the extension's command
  *     forgetProducers        = as expireProducers | the leader's applied index int64
  *     identity               = producer id int64 | epoch int16 | number int64
+ *
+ * From level 13, endTransactions has a second kind with the same body, whose coordinator terms become part of the state.
  */
 import { assert } from '../../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';
@@ -18,6 +20,7 @@ const KIND = {
   endTransactions: 31,
   transactionalExtension: 32,
   forgetProducers: 33,
+  endTransactionsKeepingTerms: 34,
 } as const;
 const END_BYTES = 27;
 const IDENTITY_BYTES = 18;
@@ -29,6 +32,7 @@ export type TransactionCommand =
       /** The markers' timestamp. */
       readonly stampMs: number;
       readonly ends: readonly TransactionEnd[];
+      readonly keepsTerms: boolean;
     }
   | {
       readonly kind: 'transactionalExtension';
@@ -54,8 +58,14 @@ export function encodeTransactionalHeader(timeMs: number, numbers: readonly numb
   return bytes;
 }
 
-export function encodeEndTransactions(timeMs: number, stampMs: number, ends: readonly TransactionEnd[]): Uint8Array {
-  const bytes = commandHeader(KIND.endTransactions, timeMs, 12 + ends.length * END_BYTES);
+export function encodeEndTransactions(
+  timeMs: number,
+  stampMs: number,
+  ends: readonly TransactionEnd[],
+  keepsTerms = false,
+): Uint8Array {
+  const kind = keepsTerms ? KIND.endTransactionsKeepingTerms : KIND.endTransactions;
+  const bytes = commandHeader(kind, timeMs, 12 + ends.length * END_BYTES);
   writeInt64(bytes, COMMON_BYTES, stampMs);
   writeInt32(bytes, COMMON_BYTES + 8, ends.length);
   for (const [i, end] of ends.entries()) {
@@ -101,12 +111,14 @@ export function decodeTransactionCommand(payload: Uint8Array): BatchesCommand | 
       const batches = payload.subarray(headerBytes(numbers.length));
       return { kind: 'batches', timeMs, count: numbers.length, batches, isResuming: isResuming || undefined, numbers };
     }
-    case KIND.endTransactions: {
+    case KIND.endTransactions:
+    case KIND.endTransactionsKeepingTerms: {
       const count = readInt32(payload, COMMON_BYTES + 8);
       const isWhole = payload.length === COMMON_BYTES + 12 + count * END_BYTES;
       assert(isWhole, 'An endTransactions command has the wrong length');
       const ends = Array.from({ length: count }, (_, i) => readEnd(payload, COMMON_BYTES + 12 + i * END_BYTES));
-      return { kind: 'endTransactions', timeMs, stampMs: readInt64(payload, COMMON_BYTES), ends };
+      const keepsTerms = payload[1] === KIND.endTransactionsKeepingTerms;
+      return { kind: 'endTransactions', timeMs, stampMs: readInt64(payload, COMMON_BYTES), ends, keepsTerms };
     }
     case KIND.transactionalExtension: {
       const body = payload.subarray(COMMON_BYTES + IDENTITY_BYTES);

@@ -1,6 +1,7 @@
 /**
  * DescribeProducers (61): a replica's producers and the first offsets of their open transactions. A follower responds
- * from its applied state, because tools can pick a broker. The coordinator epoch is not stored, and is always −1.
+ * from its applied state, because tools can pick a broker. As in Kafka, the coordinator epoch is that of the producer's
+ * last marker, and −1 before the first.
  */
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
@@ -27,7 +28,7 @@ export function describeProducersHandler(cluster: Cluster): AnyHandler {
           producerEpoch: producer.producerEpoch,
           lastSequence: producer.lastSequence,
           lastTimestamp: producer.lastTimeMs,
-          coordinatorEpoch: -1,
+          coordinatorEpoch: producer.coordinatorTerm,
           currentTxnStartOffset: producer.openOffset,
         }));
         return { partitionIndex, errorCode: ErrorCode.NONE, activeProducers };

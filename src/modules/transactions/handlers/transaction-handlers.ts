@@ -1,4 +1,4 @@
-import type { Cluster } from '../../../broker/cluster/cluster.ts';
+import type { HandlerServices } from '../../../broker/handlers/handler-services.ts';
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts';
 import type { TransactionCoordinator } from '../transaction-coordinator.ts';
@@ -10,14 +10,15 @@ import { endTxnHandler } from './end-txn.ts';
 import { initProducerIdHandler } from './init-producer-id.ts';
 import { listTransactionsHandler } from './list-transactions.ts';
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts';
+import { writeTxnMarkersHandler } from './write-txn-markers.ts';
 
-export interface TransactionHandlersOptions {
+export interface TransactionHandlersOptions extends Pick<HandlerServices, 'cluster' | 'audit' | 'clock' | 'timers'> {
   readonly transactions: TransactionCoordinator;
   readonly groups: GroupCoordinator;
-  readonly cluster: Cluster;
 }
 
-export function transactionHandlers({ transactions, groups, cluster }: TransactionHandlersOptions): AnyHandler[] {
+export function transactionHandlers(options: TransactionHandlersOptions): AnyHandler[] {
+  const { transactions, groups, cluster } = options;
   return [
     initProducerIdHandler(transactions, cluster),
     addPartitionsToTxnHandler(transactions, cluster),
@@ -26,6 +27,7 @@ export function transactionHandlers({ transactions, groups, cluster }: Transacti
     txnOffsetCommitHandler(groups, transactions.groupConnections),
     describeProducersHandler(cluster),
     describeTransactionsHandler(transactions, cluster),
-    listTransactionsHandler(transactions),
+    listTransactionsHandler(transactions, options),
+    writeTxnMarkersHandler(transactions, options),
   ];
 }

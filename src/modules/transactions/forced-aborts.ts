@@ -1,0 +1,72 @@
+/**
+ * Aborts a transaction for an operator who knows only one of its partitions. The coordinator decides, as for every other
+ * end, so all partitions get the same marker. A partition does not know the transactional id, so all coordinators are asked.
+ */
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { groupBy } from '../../std/group-by.ts';
+import type { AbortOutcome, TransactionKey, TransactionShard } from './transaction-shard.ts';
+
+export const ABORT_SERVICE = 'transactions.abort';
+const TIMEOUT_MS = 10_000;
+
+interface AbortRequest extends TransactionKey {
+  /** The partitions of `__transaction_state` that the receiver is thought to lead. */
+  readonly shards: readonly number[];
+}
+
+export interface ForcedAbortsOptions {
+  readonly cluster: Pick<Cluster, 'image'>;
+  readonly raft: Pick<RaftGroups, 'request' | 'serve' | 'leaderOf' | 'featureLevelOf'>;
+  readonly shards: ReadonlyMap<number, Pick<TransactionShard, 'forceAbort'>>;
+}
+
+export class ForcedAborts {
+  readonly #options: ForcedAbortsOptions;
+
+  constructor(options: ForcedAbortsOptions) {
+    this.#options = options;
+    options.raft.serve(ABORT_SERVICE, async (_, payload) => {
+      const request = decodeMessage<AbortRequest>(payload);
+      return encodeMessage(await Promise.all(request.shards.map((shard) => this.#abortHere(shard, request))));
+    });
+  }
+
+  /** NONE once the abort is durable. Java's admin client retries REPLICA_NOT_AVAILABLE, but no error of a coordinator. */
+  async abort({ producerId, number }: TransactionKey): Promise<ErrorCode> {
+    const { cluster, raft } = this.#options;
+    const placements = cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
+    const asked = Array.from(
+      groupBy(placements, ({ groupId }) => raft.leaderOf(groupId)?.leader),
+      ([broker, led]) => this.#ask(broker, { producerId, number, shards: led.map(({ partition }) => partition) }),
+    );
+    const outcomes = new Set((await Promise.all(asked)).flat());
+    if (outcomes.has('aborted')) return ErrorCode.NONE;
+    if (outcomes.has('tooLate')) return ErrorCode.INVALID_TXN_STATE;
+    if (outcomes.has('tooOld')) return ErrorCode.UNSUPPORTED_VERSION;
+    // If no coordinator knows it, it may have been committed. Only a recovery leaves such a transaction open, and ends it.
+    return outcomes.has('unavailable') ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.INVALID_TXN_STATE;
+  }
+
+  async #ask(broker: BrokerId | undefined, request: AbortRequest): Promise<readonly (AbortOutcome | 'tooOld')[]> {
+    const { raft } = this.#options;
+    if (broker === undefined) return ['unavailable'];
+    if ((raft.featureLevelOf(broker) ?? LEVEL.consumerGroups) < LEVEL.consumerGroups) return ['tooOld'];
+    return raft.request(broker, ABORT_SERVICE, encodeMessage(request), TIMEOUT_MS).then(
+      (payload) => decodeMessage<AbortOutcome[]>(payload),
+      () => ['unavailable'],
+    );
+  }
+
+  #abortHere(partition: number, transaction: TransactionKey): Promise<AbortOutcome> {
+    const shard = this.#options.shards.get(partition);
+    return new Promise((resolve) =>
+      shard === undefined ? resolve('unavailable') : shard.forceAbort(transaction, resolve),
+    );
+  }
+}
