@@ -13,6 +13,7 @@ import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../kafka-protocol/sasl/
 import { SCRAM_MECHANISMS, type ScramMechanism, saltPassword } from '../kafka-protocol/sasl/scram-keys.ts';
 import { readTextFile } from '../node/disk/read-text-file.ts';
 import { nodeRandom } from '../node/node-random.ts';
+import { groupBy } from '../std/group-by.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { oneMechanism, wholeNumber } from './option-values.ts';
@@ -70,8 +71,12 @@ export function addUserCommands(program: Command): void {
         const known = (await Promise.all(names.map((name) => findUsers(client, name)))).flat();
         const stranger = names.find((name) => !known.some(({ user }) => user === name));
         if (stranger !== undefined) throw new RequestError(`User ${stranger}`, ErrorCode.RESOURCE_NOT_FOUND);
-        const deletions = known.map(({ user, mechanism }) => ({ name: user, mechanism: codeOf(mechanism) }));
-        await alter(client, { deletions, upsertions: [] });
+        for (const [mechanism, credentials] of groupBy(known, ({ mechanism }) => codeOf(mechanism))) {
+          await alter(client, {
+            deletions: credentials.map(({ user }) => ({ name: user, mechanism })),
+            upsertions: [],
+          });
+        }
         print(`Deleted ${names.join(', ')}`);
       }),
     );
@@ -106,9 +111,10 @@ async function setPassword(
     const saltedPassword = saltPassword(mechanism, password, { salt, iterations });
     return { name, mechanism: mechanism.code, iterations, salt, saltedPassword };
   });
-  await alter(client, { deletions: [], upsertions });
+  for (const upsertion of upsertions) await alter(client, { deletions: [], upsertions: [upsertion] });
 }
 
+/** A request may name each user only once, so each mechanism needs its own. */
 async function alter(
   client: KafkaClient,
   body: Parameters<typeof client.askController<typeof alterUserScramCredentialsApi>>[0]['body'],

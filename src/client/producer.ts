@@ -148,7 +148,8 @@ export class Producer {
   async #produce(leader: Leader, batches: readonly Batch[], timeoutMs: number): Promise<Map<string, number | Error>> {
     const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));
     const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ name: this.#topic, partitionData }] };
-    const { responses } = await this.#client.askOnce(leader, { api: produceApi, body }, timeoutMs);
+    // Later versions name the topic by its id.
+    const { responses } = await this.#client.askOnce(leader, { api: produceApi, body, maxVersion: 12 }, timeoutMs);
     return new Map(
       responses[0]?.partitionResponses.map(({ index, errorCode, errorMessage, baseOffset }) => {
         const answered = { topic: this.#topic, partition: index };

@@ -80,6 +80,17 @@ export interface LeaderAnnouncement {
   readonly inSync: readonly BrokerId[];
 }
 
+/** What a leader knows about another member of its group. */
+export interface FollowerState {
+  readonly replicaId: ReplicaId;
+  /** The end of the log that it has flushed. 0 if it has acknowledged nothing in this term. */
+  readonly matchIndex: LogIndex;
+  /** Time since its broker's last heartbeat. Infinity if there was none. */
+  readonly silentMs: number;
+  /** An upper bound on the time since it had the leader's whole log. Infinity if it has not had it in this term. */
+  readonly behindMs: number;
+}
+
 /**
  * The starting point of a restored group. Its first entry follows `index`, in a term above `term`. Both exceed any
  * value that the original group had, and are the same for all replicas.
@@ -131,6 +142,8 @@ export interface RaftGroups {
   remove(groupId: GroupId, replicaId: ReplicaId): Promise<void>;
   /** Undefined if no leader was announced, or if its broker has since died or lost its link. */
   leaderOf(groupId: GroupId): LeaderAnnouncement | undefined;
+  /** Empty unless this broker leads the group. */
+  followersOf(groupId: GroupId): readonly FollowerState[];
   /** Called after announcements changed (batched per loop turn). */
   onLeadersChanged(listener: (groups: readonly GroupId[]) => void): void;
   isBrokerLive(broker: BrokerId): boolean;

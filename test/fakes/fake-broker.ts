@@ -35,6 +35,7 @@ import { Histogram } from '../../src/std/histogram.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
+import { fakeQuorum } from './fake-quorum.ts';
 import { fakeTransactions } from './fake-transactions.ts';
 
 export class FakePartition implements PartitionLog {
@@ -257,7 +258,7 @@ export class FakeBroker {
     this.transactions = fakeTransactions({ cluster, clock: this.machine, timers: this.machine });
     this.services = {
       cluster,
-      raft: { leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
+      raft: { ...fakeQuorum(), leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
       elections: {
         elect: (groupIds) => {
           this.elected.push(...groupIds);
@@ -448,7 +449,7 @@ export class FakeBroker {
         this.onRefresh();
         return Promise.resolve(true);
       },
-      onImageChanged: unused,
+      onImageChanged: () => () => undefined,
     };
   }
 }

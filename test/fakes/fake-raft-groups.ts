@@ -204,6 +204,10 @@ export class FakeRaftGroups implements RaftGroups {
     return { groupId, leader: shared.leader, term: atTerm, ready: leader.isReady, inSync: leader.inSyncBrokers };
   }
 
+  followersOf(): readonly [] {
+    return [];
+  }
+
   onLeadersChanged(listener: (groups: readonly GroupId[]) => void): void {
     this.#leaderListeners.push(listener);
   }

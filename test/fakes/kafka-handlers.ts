@@ -11,12 +11,12 @@ import { fakeCoordinator } from './fake-coordinator.ts';
 /** The handlers of all of Kafka's APIs that are served. */
 export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom): HandlerTable {
   const { transactions } = broker;
-  const { cluster, audit } = broker.services;
+  const { audit } = broker.services;
   const groups = fakeCoordinator(broker, random);
   const handlers = createHandlers(broker.services);
   handlers.add(findCoordinatorHandler([groups, transactions]));
   for (const handler of groupHandlers(groups, audit)) handlers.add(handler);
-  for (const handler of transactionHandlers({ transactions, groups, cluster })) handlers.add(handler);
+  for (const handler of transactionHandlers({ ...broker.services, transactions, groups })) handlers.add(handler);
   return handlers;
 }
 

@@ -8,7 +8,7 @@ const produceOf = (transactionalId: string | null): ProduceRequest => ({
   transactionalId,
   acks: -1,
   timeoutMs: 1,
-  topicData: [{ name: 'orders', partitionData: [{ index: 3, records: null }] }],
+  topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 3, records: null }] }],
 });
 const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefined });
 

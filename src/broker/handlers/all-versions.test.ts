@@ -77,6 +77,7 @@ const REQUESTS: Record<string, Record<string, unknown>[]> = {
     timeoutMs: 100,
     topicData: ['t', 'elsewhere', 'missing'].map((name) => ({
       name,
+      topicId: Buffer.from(`${name}-topic-id-------`.slice(0, 16)).toString('base64url'),
       partitionData: [{ index: 0, records: emptyBatch() }],
     })),
   })),
@@ -93,7 +94,7 @@ const REQUESTS: Record<string, Record<string, unknown>[]> = {
     })),
     forgottenTopicsData: [],
   })),
-  ListOffsets: [-1, -2, -3, 15, 99].map((timestamp) => ({
+  ListOffsets: [-1, -2, -3, -6, 15, 99].map((timestamp) => ({
     replicaId: -1,
     isolationLevel: 0,
     topics: ['t', 'elsewhere'].map((name) => ({ name, partitions: [listOffset(timestamp)] })),
@@ -220,7 +221,19 @@ const REQUESTS: Record<string, Record<string, unknown>[]> = {
   ],
   SaslHandshake: [{ mechanism: 'PLAIN' }],
   SaslAuthenticate: [{ authBytes: new Uint8Array(3) }],
-  DescribeCluster: [{ includeClusterAuthorizedOperations: true, endpointType: 1 }],
+  DescribeCluster: [{ includeClusterAuthorizedOperations: true, endpointType: 1, includeFencedBrokers: true }],
+  DescribeQuorum: ['__cluster_metadata', 't'].map((topicName) => ({
+    topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }],
+  })),
+  DescribeTopicPartitions: [
+    { topics: [], responsePartitionLimit: 1 },
+    { topics: [{ name: 'led-nowhere' }, { name: 'missing' }] },
+  ],
+  ListConfigResources: [{ resourceTypes: [] }, { resourceTypes: [3] }],
+  CreateDelegationToken: [{ renewers: [], maxLifetimeMs: -1 }],
+  RenewDelegationToken: [{ hmac: new Uint8Array(1), renewPeriodMs: -1 }],
+  ExpireDelegationToken: [{ hmac: new Uint8Array(1), expiryTimePeriodMs: -1 }],
+  DescribeDelegationToken: [{ owners: null }],
 };
 
 function newBroker(): FakeBroker {

@@ -1,6 +1,6 @@
 /**
- * AlterUserScramCredentials (51). Each user's changes are atomic. The stored key and server key are derived here, so
- * the salted password never leaves this broker.
+ * AlterUserScramCredentials (51). As in Kafka, a request may name each user once. The stored key and server key are
+ * derived here, so the salted password never leaves this broker.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import { keysOf, SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { toHex } from '../../std/hex.ts';
 import type { Outcome } from '../cluster/change-outcomes.ts';
-import { notAllowed, refuse } from '../cluster/change-outcomes.ts';
+import { countBy, notAllowed, refuse } from '../cluster/change-outcomes.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
 import { securityLevelRefusal } from '../cluster/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
@@ -61,6 +61,16 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
 function refusalsOf({ deletions, upsertions }: AlterUserScramCredentialsRequest): ReadonlyMap<string, Outcome> {
   const refusals = new Map<string, Outcome>();
   const no = (errorCode: ErrorCode, message: string) => refuse(errorCode, message);
+  for (const [name, times] of countBy([...deletions, ...upsertions], ({ name }) => name)) {
+    if (times === 1) continue;
+    refusals.set(
+      name,
+      no(
+        ErrorCode.DUPLICATE_RESOURCE,
+        'A user cannot be altered twice in the same request: send one request for each mechanism',
+      ),
+    );
+  }
   for (const { name, mechanism } of [...deletions, ...upsertions]) {
     if (mechanismOf(mechanism) !== undefined) continue;
     refusals.set(name, no(ErrorCode.UNSUPPORTED_SASL_MECHANISM, `Unknown SCRAM mechanism ${mechanism}`));

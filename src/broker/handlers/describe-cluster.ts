@@ -1,4 +1,7 @@
-/** DescribeCluster (60). Lists live brokers only. There are no controller endpoints (type 2) for clients. */
+/**
+ * DescribeCluster (60). Lists the live brokers. v2 can add those that are registered but offline, which Kafka calls fenced.
+ * There are no controller endpoints (type 2) for clients.
+ */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClusterApi } from '../../kafka-protocol/messages/describe-cluster.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
@@ -8,13 +11,14 @@ import type { HandlerServices } from './handler-services.ts';
 import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 
 const ENDPOINT_BROKERS = 1;
+const NO_ADDRESS = { host: '', port: -1 };
 
 export function describeClusterHandler(services: HandlerServices): AnyHandler {
   const { cluster } = services;
   return defineHandler({
     api: describeClusterApi,
     access: [CLUSTER.describe],
-    handle({ endpointType, includeClusterAuthorizedOperations }, { listener, rights }) {
+    handle({ endpointType, includeClusterAuthorizedOperations, includeFencedBrokers }, { listener, rights }) {
       const { clusterId } = cluster.image;
       if (endpointType !== ENDPOINT_BROKERS) {
         return {
@@ -26,13 +30,31 @@ export function describeClusterHandler(services: HandlerServices): AnyHandler {
           brokers: [],
         };
       }
-      return whenRegistered(services, () => ({
-        throttleTimeMs: 0,
-        errorCode: ErrorCode.NONE,
-        clusterId,
-        ...listedBrokers(cluster, listener),
-        ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
-      }));
+      return whenRegistered(services, () => {
+        const { brokers, controllerId } = listedBrokers(cluster, listener);
+        return {
+          throttleTimeMs: 0,
+          errorCode: ErrorCode.NONE,
+          clusterId,
+          controllerId,
+          brokers: includeFencedBrokers ? [...brokers, ...fencedBrokers(services, listener)] : brokers,
+          ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
+        };
+      });
     },
   });
+}
+
+/** A registration has the address of the first listener only, and clients of another one must not be given that. */
+function fencedBrokers({ cluster, config }: HandlerServices, listener: string) {
+  const live = new Set(cluster.liveBrokers());
+  const isRegistered = listener === config.advertised[0]!.name;
+  return [...cluster.image.brokers.values()]
+    .filter(({ brokerId }) => !live.has(brokerId))
+    .map(({ brokerId, host, port, rack }) => ({
+      brokerId,
+      ...(isRegistered ? { host, port } : NO_ADDRESS),
+      rack,
+      isFenced: true,
+    }));
 }

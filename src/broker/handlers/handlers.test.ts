@@ -23,10 +23,10 @@ describe('ApiVersions', () => {
   test('lists every API with a handler, and Produce from version 0', async () => {
     const { apiKeys } = await ask(18, 0, {});
     expect(apiKeys.map(({ apiKey }: { apiKey: number }) => apiKey)).toEqual([
-      0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 36, 37, 43, 44, 45, 46, 48, 49, 50, 51, 57,
-      60, 64,
+      0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 48,
+      49, 50, 51, 55, 57, 60, 64, 74, 75,
     ]);
-    expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 12 });
+    expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 13 });
     expect(basicHandlers(broker).find(0, 2)).toBeUndefined();
   });
 
@@ -57,21 +57,30 @@ describe('Features', () => {
 
   test('are reported as supported by this broker and as finalized in the cluster', async () => {
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
+    const release = { name: 'metadata.version', maxVersionLevel: 30, minVersionLevel: 30 };
     broker.featureLevel = 1;
     expect(await ask(18, 3, software)).toMatchObject({
-      supportedFeatures: [{ name: 'flotilla.level', minVersion: 1, maxVersion: HIGHEST_FEATURE_LEVEL }],
-      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 1, minVersionLevel: 1 }],
+      supportedFeatures: [
+        { name: 'flotilla.level', minVersion: 1, maxVersion: HIGHEST_FEATURE_LEVEL },
+        { name: 'metadata.version', minVersion: 30, maxVersion: 30 },
+      ],
+      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 1, minVersionLevel: 1 }, release],
       finalizedFeaturesEpoch: 1,
     });
     broker.featureLevel = 2;
     expect(await ask(18, 4, software)).toMatchObject({
-      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 2, minVersionLevel: 2 }],
+      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 2, minVersionLevel: 2 }, release],
       finalizedFeaturesEpoch: 2,
     });
     broker.featureLevel = 8;
     expect(await ask(18, 4, software)).toMatchObject({
-      supportedFeatures: [{}, { name: 'transaction.version', minVersion: 0, maxVersion: 2 }],
-      finalizedFeatures: [{}, { name: 'transaction.version', maxVersionLevel: 2 }],
+      supportedFeatures: [
+        {},
+        { name: 'group.version' },
+        { name: 'transaction.version', minVersion: 0, maxVersion: 2 },
+        {},
+      ],
+      finalizedFeatures: [{}, { name: 'transaction.version', maxVersionLevel: 2 }, release],
     });
   });
 
@@ -82,7 +91,7 @@ describe('Features', () => {
     ]);
     expect(broker.raises).toEqual([{ level: 2, validateOnly: false }]);
     for (const [refused, reason] of [
-      [update('metadata.version', 7), 'The feature is unknown'],
+      [update('other.version', 7), 'The feature is unknown'],
       [update('flotilla.level', 99), `up to ${HIGHEST_FEATURE_LEVEL}`],
       [update('flotilla.level', 0, 3), 'downgrades are not supported'],
       [update('flotilla.level', 2, 2), 'not a downgrade'],

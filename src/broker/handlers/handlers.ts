@@ -1,5 +1,6 @@
 /** The core's handlers, in the table to which the modules add theirs. ApiVersions lists what the table holds. */
 
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { type AnyHandler, HandlerTable } from '../network/dispatch.ts';
 import { alterClientQuotasHandler } from './alter-client-quotas.ts';
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './alter-configs.ts';
@@ -10,6 +11,7 @@ import { apiVersionsHandler } from './api-versions.ts';
 import { createAclsHandler } from './create-acls.ts';
 import { createPartitionsHandler } from './create-partitions.ts';
 import { createTopicsHandler } from './create-topics.ts';
+import { delegationTokenHandlers } from './delegation-tokens.ts';
 import { deleteAclsHandler } from './delete-acls.ts';
 import { deleteRecordsHandler } from './delete-records.ts';
 import { deleteTopicsHandler } from './delete-topics.ts';
@@ -18,15 +20,19 @@ import { describeClientQuotasHandler } from './describe-client-quotas.ts';
 import { describeClusterHandler } from './describe-cluster.ts';
 import { describeConfigsHandler } from './describe-configs.ts';
 import { describeLogDirsHandler } from './describe-log-dirs.ts';
+import { describeQuorumHandler } from './describe-quorum.ts';
+import { describeTopicPartitionsHandler } from './describe-topic-partitions.ts';
 import { describeUserScramCredentialsHandler } from './describe-user-scram-credentials.ts';
 import { electLeadersHandler } from './elect-leaders.ts';
 import { fetchHandler } from './fetch.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { listConfigResourcesHandler } from './list-config-resources.ts';
 import { listOffsetsHandler } from './list-offsets.ts';
 import { listPartitionReassignmentsHandler } from './list-partition-reassignments.ts';
 import { metadataHandler } from './metadata.ts';
 import { offsetForLeaderEpochHandler } from './offset-for-leader-epoch.ts';
 import { produceHandler } from './produce.ts';
+import { produceByTopicId } from './produce-by-topic-id.ts';
 import { saslAuthenticateHandler, saslHandshakeHandler } from './sasl.ts';
 import { unregisterBrokerHandler } from './unregister-broker.ts';
 import { updateFeaturesHandler } from './update-features.ts';
@@ -44,7 +50,9 @@ export function createHandlers(
   leaders: readonly AnyHandler[] = leaderHandlers(services),
 ): HandlerTable {
   const table = new HandlerTable([
-    ...leaders,
+    ...leaders.map((handler) =>
+      handler.api.key === ApiKey.Produce ? produceByTopicId(services.cluster, handler) : handler,
+    ),
     createTopicsHandler(services),
     deleteTopicsHandler(services),
     offsetForLeaderEpochHandler(services),
@@ -67,6 +75,10 @@ export function createHandlers(
     unregisterBrokerHandler(services),
     describeUserScramCredentialsHandler(services),
     alterUserScramCredentialsHandler(services),
+    describeQuorumHandler(services),
+    describeTopicPartitionsHandler(services),
+    listConfigResourcesHandler(services),
+    ...delegationTokenHandlers,
     saslHandshakeHandler,
     saslAuthenticateHandler,
   ]);

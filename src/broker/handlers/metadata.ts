@@ -11,7 +11,7 @@ import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type MetadataRequest, type MetadataResponse, metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { MetadataImage, PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { TopicImage } from '../cluster/metadata-image.ts';
 import { topicNameProblem } from '../cluster/topic-name.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';
@@ -21,9 +21,9 @@ import { distinctBy } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
+import { partitionDescriber } from './partition-describer.ts';
 
 type TopicResponse = MetadataResponse['topics'][number];
-type PartitionResponse = TopicResponse['partitions'][number];
 type RequestedTopic = NonNullable<MetadataRequest['topics']>[number];
 
 const REFRESH_TIMEOUT_MS = 2000;
@@ -184,51 +184,15 @@ function topicDescriber(
   { includeTopicAuthorizedOperations }: MetadataRequest,
   { rights, listener, apiVersion }: RequestContext,
 ): (topic: TopicImage) => TopicResponse {
-  const live = new Set<number>(services.cluster.liveBrokers());
-  const listed = new Set<number>(listedBrokers(services.cluster, listener).brokers.map(({ brokerId }) => brokerId));
-  const errorCode =
+  const unreachable =
     apiVersion < LISTENER_ERROR_FROM_VERSION ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.LISTENER_NOT_FOUND;
-  const reachable = (partition: PartitionResponse): PartitionResponse =>
-    partition.leaderId === -1 || listed.has(partition.leaderId) ? partition : { ...partition, errorCode, leaderId: -1 };
+  const describePartition = partitionDescriber(services, listener, unreachable);
   return (topic) => ({
     errorCode: ErrorCode.NONE,
     name: topic.name,
     topicId: topic.topicId,
     isInternal: topic.isInternal,
-    partitions: topic.partitions.map((placement) => reachable(describePartition(services, placement, live))),
+    partitions: topic.partitions.map(describePartition),
     ...(includeTopicAuthorizedOperations ? { topicAuthorizedOperations: operationsOnTopic(rights, topic.name) } : {}),
   });
-}
-
-/** For a partition without a leader. A broker whose data directory was lost has none of its records. */
-function presumedInSync(
-  { retiredStores }: MetadataImage,
-  { replicas, removing }: PartitionPlacement,
-  live: ReadonlySet<number>,
-): number[] {
-  const lost = [...replicas, ...removing].filter(({ storeId }) => retiredStores.has(storeId));
-  const holders = replicas
-    .map(({ brokerId }) => brokerId)
-    .filter((id) => lost.every(({ brokerId }) => brokerId !== id));
-  return holders.some((id) => live.has(id)) ? holders.filter((id) => live.has(id)) : holders;
-}
-
-function describePartition(
-  { raft, cluster }: HandlerServices,
-  placement: PartitionPlacement,
-  live: ReadonlySet<number>,
-): PartitionResponse {
-  const announcement = raft.leaderOf(placement.groupId);
-  const leader = announcement !== undefined && live.has(announcement.leader) ? announcement : undefined;
-  const replicaNodes = placement.replicas.map((replica) => replica.brokerId);
-  const isrNodes = leader?.inSync ?? presumedInSync(cluster.image, placement, live);
-  return {
-    errorCode: leader === undefined ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE,
-    partitionIndex: placement.partition,
-    leaderId: leader?.leader ?? -1,
-    leaderEpoch: leader?.term ?? -1,
-    replicaNodes,
-    isrNodes,
-    offlineReplicas: replicaNodes.filter((replica) => !live.has(replica)),
-  };
 }

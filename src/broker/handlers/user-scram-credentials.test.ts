@@ -57,6 +57,17 @@ describe('users', () => {
     ]);
   });
 
+  test('are not changed by a request that names them twice, even with different mechanisms', async () => {
+    const sha512 = { ...upsertion, mechanism: 2, saltedPassword: new Uint8Array(64) };
+    expect(await errorsOf({ upsertions: [upsertion, sha512, { ...upsertion, name: 'bob' }] })).toEqual([
+      ['alice', 92],
+      ['bob', 0],
+    ]);
+    const deletions = [{ name: 'bob', mechanism: 1 }];
+    expect(await errorsOf({ deletions, upsertions: [{ ...sha512, name: 'bob' }] })).toEqual([['bob', 92]]);
+    expect(describeUsers(null)).toMatchObject({ results: [{ user: 'bob', credentialInfos: [{ mechanism: 1 }] }] });
+  });
+
   test('get errors when described by an unknown or duplicate name', () => {
     expect(describeUsers(['eve', 'bob', 'bob'])).toMatchObject({
       results: [

@@ -21,6 +21,7 @@ import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { Appointment, Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
 import type {
   CreateGroup,
+  FollowerState,
   LeaderAnnouncement,
   RaftGroup,
   RaftGroups,
@@ -50,6 +51,7 @@ import { DeadlineHeap } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
+import { followerStates } from './follower-states.ts';
 import { Following } from './following.ts';
 import { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
@@ -780,6 +782,11 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   serve(service: string, handler: (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>): void {
     this.#requests.serve(service, handler);
+  }
+
+  followersOf(groupId: GroupId): readonly FollowerState[] {
+    const replica = this.replicas.get(groupId);
+    return replica === undefined ? [] : followerStates(this, replica);
   }
 
   wallClockOf(broker: BrokerId): number | undefined {

@@ -26,16 +26,17 @@ type ShapeOf<A extends AnyApi> = RequestShape<RequestOf<A>, ResponseOf<A>>;
 const isSuccess = ({ errorCode }: { readonly errorCode?: number | undefined }): boolean => !errorCode;
 
 const produce: ShapeOf<typeof produceApi> = {
-  names: ({ topicData }, isTarget) => topicData.some(({ name }) => isTarget(name)),
+  names: ({ topicData }, isTarget) => topicData.some(({ name, topicId }) => isTarget(name, topicId)),
   without(request, isTarget) {
-    const topicData = request.topicData.filter(({ name }) => !isTarget(name));
+    const topicData = request.topicData.filter(({ name, topicId }) => !isTarget(name, topicId));
     return topicData.length === 0 ? undefined : { ...request, topicData };
   },
   fail({ topicData }, isTarget, errorCode, rest) {
     const failed = topicData
-      .filter(({ name }) => isTarget(name))
-      .map(({ name, partitionData }) => ({
+      .filter(({ name, topicId }) => isTarget(name, topicId))
+      .map(({ name, topicId, partitionData }) => ({
         name,
+        topicId,
         partitionResponses: partitionData.map(({ index }) => ({
           index,
           ...failedProduce(errorCode),
@@ -45,7 +46,9 @@ const produce: ShapeOf<typeof produceApi> = {
     return { ...rest, responses: [...(rest?.responses ?? []), ...failed] };
   },
   hasSucceeded: ({ responses }, isTarget) =>
-    responses.some(({ name, partitionResponses }) => isTarget(name) && partitionResponses.some(isSuccess)),
+    responses.some(
+      ({ name, topicId, partitionResponses }) => isTarget(name, topicId) && partitionResponses.some(isSuccess),
+    ),
 };
 
 const fetch: ShapeOf<typeof fetchApi> = {

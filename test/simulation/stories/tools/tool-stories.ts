@@ -1,1 +1,4 @@
-export const TOOL_STORIES = {};
+import { describedQuorum } from './described-quorum.ts';
+import { forcedAborts } from './forced-aborts.ts';
+
+export const TOOL_STORIES = { describedQuorum, forcedAborts };
