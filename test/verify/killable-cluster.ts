@@ -21,7 +21,7 @@ export class KillableCluster {
   #brokers!: ChaosCluster;
   #network!: ClientNetwork;
 
-  constructor() {
+  constructor(properties: Readonly<Record<string, string>> = {}) {
     beforeAll(async () => {
       this.#brokers = await ChaosCluster.create({
         directory: join(this.directory, 'cluster'),
@@ -34,6 +34,7 @@ export class KillableCluster {
           // State is restored from topics that have been compacted.
           'log.cleaner.backoff.ms': '1000',
           'log.cleaner.max.compaction.lag.ms': '2000',
+          ...properties,
         },
         seed: 0,
         shim: undefined,
@@ -83,6 +84,16 @@ export class KillableCluster {
       await producer.init();
       await producer.send(topic, partition, batch);
       await producer.end('commit');
+    });
+  }
+
+  /** Leaves a transaction open, with one record in partition 0 of each topic. */
+  begin(transactionalId: string, topics: readonly string[]): Promise<void> {
+    return this.#withRouter(async (router) => {
+      const producer = new TransactionalProducer(router, { transactionalId, timeoutMs: 5 * TIMEOUT_MS, protocol: 2 });
+      await producer.init();
+      for (const topic of topics)
+        await producer.send(topic, 0, [{ timestamp: Date.now(), value: Buffer.from('open') }]);
     });
   }
 

@@ -75,6 +75,7 @@ async function startTarget(): Promise<Target> {
   const codeOf = ({ errorCode }: { errorCode: number }): number => errorCode;
   await client.ask({
     api: produceApi,
+    maxVersion: 12,
     body: { acks: -1, timeoutMs: 30_000, topicData: [{ name: KNOWN, partitionData: [{ index: 0, records: BATCH }] }] },
   });
   for (const keyType of [0, 1])

@@ -90,6 +90,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
       pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
+  /** Three minutes. Needs Java 17 and Maven. */
+  'kafka-tools': {
+    tests: ['kafka-tools.verify.ts'],
+    programs: { 'kafka-tools': `${JAVA_PROGRAM} kafka-tools programs tools KafkaTools` },
+  },
   /** A quarter of an hour, and 6 GB of caches. Installs the last commit with each package manager, under Node 24. */
   package: { tests: ['package.verify.ts'], programs: { 'package-tools': 'test/verify/install-package-tools.sh' } },
   /** Half a minute. Needs Python 3. */

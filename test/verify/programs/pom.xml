@@ -26,6 +26,13 @@
       </dependencies>
     </profile>
     <profile>
+      <id>tools</id>
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>4.3.1</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>4.3.1</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>flink</id>
       <dependencies>
         <dependency><groupId>org.apache.flink</groupId><artifactId>flink-clients</artifactId><version>2.2.1</version></dependency>
