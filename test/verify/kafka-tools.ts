@@ -1,4 +1,4 @@
-/** Runs the command lines of Kafka's tools in one JVM (programs/KafkaTools.java), which lives as long as the test file. */
+/** Runs Kafka's tools in one JVM (programs/KafkaTools.java), which lives as long as the test file. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { afterAll, expect } from 'vitest';
@@ -61,7 +61,7 @@ export class KafkaTools {
     afterAll(() => void this.#child.kill());
   }
 
-  /** `line` is split at spaces. It names the tool without `kafka-`, and `@` stands for the --bootstrap-server option. */
+  /** `line` is split at spaces. It names the tool without `kafka-`, and `@` stands for --bootstrap-server. */
   start(line: string, input = ''): RunningTool {
     const [name = '', ...words] = line.split(' ');
     const main = name === 'configs' ? 'kafka.admin.ConfigCommand' : `org.apache.kafka.tools.${CLASSES[name]}`;

@@ -90,7 +90,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
-  /** Three minutes. Needs Java 17 and Maven. */
+  /** Two minutes. Needs Java 17 and Maven. */
   'kafka-tools': {
     tests: ['kafka-tools.verify.ts'],
     programs: { 'kafka-tools': `${JAVA_PROGRAM} kafka-tools programs tools KafkaTools` },

@@ -39,8 +39,8 @@ export interface QuorumReporterOptions {
 export class QuorumReporter {
   readonly #options: QuorumReporterOptions;
   /**
-   * The monotonic time of the last change before which each follower had all metadata. Raft's own estimate dates from an
-   * earlier acknowledgement, which in an idle log can be hours old.
+   * The monotonic time of the last change before which each follower had all metadata. Raft's own estimate dates from
+   * an earlier acknowledgement, which in an idle log can be hours old.
    */
   #upToDateMs = new Map<ReplicaId, number>();
 

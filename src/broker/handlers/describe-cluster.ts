@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (60). Lists the live brokers. v2 can add those that are registered but offline, which Kafka calls fenced.
- * There are no controller endpoints (type 2) for clients.
+ * DescribeCluster (60). Lists the live brokers. v2 can add those that are registered but offline, which Kafka calls
+ * fenced. There are no controller endpoints (type 2) for clients.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClusterApi } from '../../kafka-protocol/messages/describe-cluster.ts';

@@ -1,5 +1,6 @@
 /**
- * DescribeQuorum (55). Offsets are indexes in the metadata group's log, and a follower's last fetch is its last heartbeat.
+ * DescribeQuorum (55). Offsets are indexes in the metadata group's log, and a follower's last fetch is its last
+ * heartbeat.
  *
  * kafka-ui shows no cluster at all after any error but UNSUPPORTED_VERSION and a denial, so elections are waited out.
  */
@@ -37,7 +38,7 @@ export function describeQuorumHandler(services: HandlerServices): AnyHandler {
       if (!isSingle || first.topicName !== METADATA_TOPIC || first.partitions[0]!.partitionIndex !== 0) {
         return {
           errorCode: ErrorCode.NONE,
-          errorMessage: `Only partition 0 of ${METADATA_TOPIC} can be described, and it must be the only one in the request`,
+          errorMessage: `Only partition 0 of ${METADATA_TOPIC} can be described, and only on its own`,
           topics: topics.map(({ topicName, partitions }) => ({
             topicName,
             partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...UNKNOWN_PARTITION })),

@@ -1,6 +1,6 @@
 /**
- * ListConfigResources (74). Lists what DescribeConfigs can describe: topics, registered brokers, and the groups that have
- * configs. There are no broker loggers or client metrics subscriptions.
+ * ListConfigResources (74). Lists what DescribeConfigs can describe: topics, registered brokers, and the groups that
+ * have configs. There are no broker loggers or client metrics subscriptions.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { listConfigResourcesApi } from '../../kafka-protocol/messages/list-config-resources.ts';

@@ -1,6 +1,6 @@
 /**
- * Produce v13 names topics by id. The ids are resolved in the same turn in which the batches reach their logs, so a batch
- * for a deleted topic never lands in a new one of the same name.
+ * Produce v13 names topics by id. The ids are resolved in the same turn in which the batches reach their logs, so a
+ * batch for a deleted topic never lands in a new one of the same name.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';

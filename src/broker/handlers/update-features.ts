@@ -60,7 +60,7 @@ function neededLevel(
   if (version === current) return featureLevel;
   if (feature === METADATA_VERSION) {
     return no(
-      'It is read-only, and names the Kafka release whose protocol is served. To finish an upgrade, run flotilla cluster raise',
+      'It is read-only, and names the Kafka release that is served. To finish an upgrade, run flotilla cluster raise',
     );
   }
   if (feature.versions.at(-1) === 0) return no('Flotilla does not have this feature');

@@ -1,6 +1,7 @@
 /**
- * Aborts a transaction for an operator who knows only one of its partitions. The coordinator decides, as for every other
- * end, so all partitions get the same marker. A partition does not know the transactional id, so all coordinators are asked.
+ * Aborts a transaction for an operator who knows only one of its partitions. The coordinator decides, as for every
+ * other end, so all partitions get the same marker. A partition does not know the transactional id, so all coordinators
+ * are asked.
  */
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
@@ -37,7 +38,7 @@ export class ForcedAborts {
     });
   }
 
-  /** NONE once the abort is durable. Java's admin client retries REPLICA_NOT_AVAILABLE, but no error of a coordinator. */
+  /** NONE once the abort is durable. Java's client retries REPLICA_NOT_AVAILABLE, but no coordinator error. */
   async abort({ producerId, number }: TransactionKey): Promise<ErrorCode> {
     const { cluster, raft } = this.#options;
     const placements = cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
@@ -49,7 +50,7 @@ export class ForcedAborts {
     if (outcomes.has('aborted')) return ErrorCode.NONE;
     if (outcomes.has('tooLate')) return ErrorCode.INVALID_TXN_STATE;
     if (outcomes.has('tooOld')) return ErrorCode.UNSUPPORTED_VERSION;
-    // If no coordinator knows it, it may have been committed. Only a recovery leaves such a transaction open, and ends it.
+    // If no coordinator knows it, it may have been committed. Only a recovery leaves that open, and ends it too.
     return outcomes.has('unavailable') ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.INVALID_TXN_STATE;
   }
 

@@ -7,7 +7,8 @@
  *     forgetProducers        = as expireProducers | the leader's applied index int64
  *     identity               = producer id int64 | epoch int16 | number int64
  *
- * From level 13, endTransactions has a second kind with the same body, whose coordinator terms become part of the state.
+ * From level 13, endTransactions has a second kind with the same body, whose coordinator terms become part of the
+ * state.
  */
 import { assert } from '../../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';

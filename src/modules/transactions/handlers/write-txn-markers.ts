@@ -1,7 +1,7 @@
 /**
- * WriteTxnMarkers (27), for `kafka-transactions abort`. Kafka writes the marker into the one partition, which breaks the
- * transaction's atomicity. Here the partition only identifies the transaction, and its coordinator aborts all of it.
- * A commit is rejected, because only the producer knows that a transaction is complete.
+ * WriteTxnMarkers (27), for `kafka-transactions abort`. Kafka writes the marker into the one partition, which breaks
+ * the transaction's atomicity. Here the partition only identifies the transaction, and its coordinator aborts all of
+ * it. A commit is rejected, because only the producer knows that a transaction is complete.
  */
 import type { HandlerServices } from '../../../broker/handlers/handler-services.ts';
 import { confirmed, ledPartition } from '../../../broker/handlers/partition-access.ts';
@@ -46,7 +46,7 @@ export function writeTxnMarkersHandler(coordinator: TransactionCoordinator, serv
   });
 }
 
-/** Serves one request. It reads each partition once, and asks once for each transaction, however often they are named. */
+/** Serves one request. However often they are named, each partition is read and each transaction aborted once. */
 function aborter(
   { forcedAborts }: TransactionCoordinator,
   { cluster, audit }: Services,

@@ -41,11 +41,8 @@ export async function describedQuorum(seed: number): Promise<void> {
       'the controller',
       quorum?.leaderId === controller().brokerId && quorum.leaderEpoch === groupOf(controller())!.currentTerm,
     );
-    expect(
-      'the members',
-      `${[quorum!.currentVoters, quorum!.observers].map((list) => list.map(({ replicaId }) => replicaId).join(' '))}` ===
-        '1 2 3,4',
-    );
+    const idsOf = (list: readonly { replicaId: number }[]): string => list.map(({ replicaId }) => replicaId).join();
+    expect('the members', idsOf(quorum!.currentVoters) === '1,2,3' && idsOf(quorum!.observers) === '4');
     const members = [...quorum!.currentVoters, ...quorum!.observers];
     expect(
       'that all are caught up',
