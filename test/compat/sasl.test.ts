@@ -161,6 +161,19 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
     await expect(flotilla(alice, 'users', 'delete', 'bob')).rejects.toThrow('User bob: RESOURCE_NOT_FOUND');
   });
 
+  test('with both mechanisms are changed and deleted by one command', async () => {
+    const alice = clientProperties('alice', 's3cret, = \\\\" \\u00f8');
+    const password = (text: string) => ['--password-file', file('password', text)];
+    await flotilla(alice, 'users', 'create', 'carol', ...password('old'));
+    await flotilla(alice, 'users', 'alter', 'carol', '--mechanism', 'SCRAM-SHA-256', ...password('old'));
+    await flotilla(alice, 'users', 'alter', 'carol', ...password('new'));
+    for (const mechanism of ['SCRAM-SHA-256', 'SCRAM-SHA-512']) {
+      await flotilla(clientProperties('carol', 'new', mechanism), 'topics', 'list');
+    }
+    await flotilla(alice, 'users', 'delete', 'carol');
+    expect((await flotilla(alice, 'users', 'list')).output).not.toContain('carol');
+  });
+
   test('lose their connections to every broker when they are deleted', async () => {
     const alice = clientProperties('alice', 's3cret, = \\\\" \\u00f8');
     await flotilla(alice, 'users', 'create', 'eve', '--password-file', file('password', 'eves'));

@@ -71,8 +71,8 @@ class AnyBroker {
 
   /** Reuses assigned member ids in later requests. */
   learn(answer: unknown): void {
-    const { memberId } = (answer ?? {}) as { memberId?: string };
-    if (memberId === undefined || this.strings.includes(memberId)) return;
+    const { memberId } = (answer ?? {}) as { memberId?: string | null };
+    if (typeof memberId !== 'string' || this.strings.includes(memberId)) return;
     if (this.strings.length > 20) this.strings.splice(11, 1);
     this.strings.push(memberId);
   }
