@@ -258,6 +258,12 @@ export const BROKER_PROPERTIES = {
     min: 1024,
     documentation: 'Maximum request size. A larger request closes its connection.',
   }),
+  'max.request.partition.size.limit': int({
+    default: 2000,
+    min: 1,
+    documentation:
+      'Maximum number of partitions in a DescribeTopicPartitions response. Clients ask again for the rest.',
+  }),
   'connections.max.idle.ms': long({
     default: 600_000,
     min: 1000,
@@ -451,8 +457,8 @@ export const BROKER_PROPERTIES = {
 
   // For tools
   'inter.broker.protocol.version': oneOf({
-    words: ['3.9-IV0'],
-    default: '3.9-IV0',
+    words: ['3.9-IV0', '4.3-IV0'],
+    default: '4.3-IV0',
     documentation:
       'Kafka version whose client protocol is served. Reported for tools only: brokers use their own protocol with each other.',
   }),

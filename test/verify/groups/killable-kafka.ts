@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect, vi } from 'vitest';
 import { createTopic, openConnection, parseEndpoints } from '../../../scripts/bench/raw-client.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
@@ -83,7 +83,7 @@ export class KillableKafka {
       const partitions = topics.flatMap((topic) => topic.partitions);
       return brokers.length === IDS.length && partitions.every(({ isrNodes }) => isrNodes.length === IDS.length);
     };
-    await expect.poll(isWhole, PATIENTLY).toBe(true);
+    await vi.waitFor(async () => expect(await isWhole()).toBe(true), PATIENTLY);
   }
 
   async #kill(ids: readonly number[]): Promise<void> {
