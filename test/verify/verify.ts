@@ -80,6 +80,15 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'client-sarama': 'test/verify/clients/install.sh',
     },
   },
+  /** Ten minutes. Needs Java 17, Maven, Go and Python 3. */
+  groups: {
+    tests: ['groups/groups.verify.ts'],
+    programs: {
+      'members-java': `${JAVA_PROGRAM} members-java groups 4.3 GroupMembers`,
+      'members-franz-go': 'test/verify/groups/install.sh',
+      'kafka-class': 'test/verify/security/install.sh',
+    },
+  },
   /** Four minutes. Needs Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
   programs: {
     tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],

@@ -14,6 +14,7 @@ import { many, restart, start } from './lifecycle.ts';
 import { logSize } from './log-size.ts';
 import { batchSize, brokers, keys, partitions, produce, recordSize } from './produce.ts';
 import { reconnect } from './reconnect.ts';
+import { rollingRestart } from './rolling-restart.ts';
 import { javaProducer, tools, toolsLatency } from './tools.ts';
 import { transactions } from './transactions.ts';
 
@@ -42,6 +43,7 @@ export const WORKLOADS: readonly Workload[] = [
   start,
   failover,
   kafkajsConsumer,
+  rollingRestart,
   restart,
   many,
   brokers,

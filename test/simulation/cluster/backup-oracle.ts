@@ -28,6 +28,7 @@ import {
   restoredExtents,
 } from '../../../src/modules/remote/backup/point.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { FLEET_GROUP } from '../consumers/consumer-fleet.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { AppliedBatches } from './applied-batches.ts';
 import type { Coverage } from './coverage.ts';
@@ -239,7 +240,7 @@ function checkOffsets(number: number, bytes: Uint8Array, image: Image, ends: Rea
   extension.restoreState(bytes);
   for (const { group, offsets } of extension.state.snapshot()) {
     // These groups commit counters, not record offsets.
-    if (group.groupId === REGISTER || group.groupId.startsWith(INPUTS_OF)) continue;
+    if ([REGISTER, FLEET_GROUP].includes(group.groupId) || group.groupId.startsWith(INPUTS_OF)) continue;
     for (const { topic, partition, value } of offsets) {
       // Offsets of an earlier topic of that name mean nothing.
       const known = image.topics.get(topic);

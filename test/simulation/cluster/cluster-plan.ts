@@ -4,6 +4,8 @@
  */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { fleetProperties } from '../consumers/consumer-fleet.ts';
+import { drawFleet, type FleetPlan } from '../consumers/fleet-plan.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
 import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
@@ -133,6 +135,8 @@ export interface ClusterPlan {
   readonly users: UsersPlan | undefined;
   /** Requires SASL. Only without {@link users}, who authenticate with certificates. */
   readonly hasLogins: boolean;
+  /** A group with members of both protocols. */
+  readonly fleet: FleetPlan | undefined;
   readonly kafkajs: KafkajsPlan | undefined;
 }
 
@@ -258,6 +262,9 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   const overtaking = OVERTAKING.filter(() => random.chance(0.3));
   const volumeFaults = VOLUME_FAULTS.filter(() => hasWalDir && random.chance(0.5));
+  // The bytes of gzip and zstd depend on the version of Node.
+  const codec = random.chance(0.15) ? random.pick(['snappy', 'lz4', 'uncompressed']) : undefined;
+  const fleet = drawFleet(random.fork(), isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
   return {
     ...plan,
     settlesFirst,
@@ -283,8 +290,8 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
       ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
-      // The bytes of gzip and zstd depend on the version of Node.
-      ...(random.chance(0.15) ? { 'compression.type': random.pick(['snappy', 'lz4', 'uncompressed']) } : {}),
+      ...(codec && { 'compression.type': codec }),
+      ...(fleet && fleetProperties(fleet)),
     },
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs,
@@ -304,6 +311,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
     combined,
     users,
     hasLogins,
+    fleet,
     transactions: users?.quota === undefined ? transactions : undefined,
     kafkajs,
   };

@@ -13,6 +13,8 @@ import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
+import { ConsumerFleet } from '../consumers/consumer-fleet.ts';
+import { fleetOptionsOf } from '../consumers/fleet-plan.ts';
 import { freshBufferPool } from '../fresh-buffer-pool.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -130,6 +132,7 @@ export class ClusterSimulation {
   readonly #combined: CombinedTopic | undefined;
   readonly #transactional: TransactionalTopic | undefined;
   readonly #kafkajs: KafkajsWorkload | undefined;
+  readonly #fleet: ConsumerFleet | undefined;
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
   readonly #seed: number;
@@ -216,6 +219,7 @@ export class ClusterSimulation {
         }),
     );
     this.#kafkajs = this.#createKafkajs();
+    this.#fleet = this.#createFleet();
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -348,6 +352,18 @@ export class ClusterSimulation {
     });
   }
 
+  #createFleet(): ConsumerFleet | undefined {
+    if (this.plan.fleet === undefined) return undefined;
+    return new ConsumerFleet({
+      ...this.plan.fleet,
+      ...fleetOptionsOf(this.plan),
+      client: this.#clientOptions(),
+      oracle: this.#oracle.groups,
+      image: () => newestImage(this.#nodes),
+      log: (line) => this.#log(line),
+    });
+  }
+
   get #hasSlowCleaner(): boolean {
     const bytesPerSecond = this.plan.compaction?.overrides['log.cleaner.io.max.bytes.per.second'];
     return bytesPerSecond !== undefined && bytesPerSecond <= 1_000_000;
@@ -407,11 +423,13 @@ export class ClusterSimulation {
     this.#compacted?.start();
     this.#combined?.start();
     this.#transactional?.start();
+    this.#fleet?.churn();
     await this.#runUntil(this.#time.now + plan.chaosMs / 2);
     const halfway = this.#backup?.backup.snapshot();
     if (plan.calmMs > 0) await this.#calm(plan.calmMs);
     await this.#runUntil(this.#time.now + plan.chaosMs / 2);
     const core = this.#faults.stop();
+    this.#fleet?.calmDown();
     this.#lake?.faults.stop();
     this.#backup?.backup.stopFaults();
     if (this.#backup !== undefined) await this.#settle(this.#backup.restorer.stop(), CONVERGE_MS, 'A restore');
@@ -428,6 +446,7 @@ export class ClusterSimulation {
     await this.#becomeEmpty(core);
     for (const node of this.#nodes) this.#collect(node);
     this.#lake?.addCoverage(this.#coverage);
+    this.#fleet?.addCoverage(this.#coverage);
     this.#combined?.addCoverage(this.#coverage);
     this.#kafkajs?.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
@@ -543,6 +562,16 @@ export class ClusterSimulation {
     if (this.#transactional !== undefined) {
       await this.#settle(this.#transactional.stop(), CONVERGE_MS, 'The last transactions');
     }
+    if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
+  }
+
+  async #assignEverything(fleet: ConsumerFleet): Promise<void> {
+    // Members that crashed or sleep keep their partitions for a session, by a clock that may run at half speed.
+    const limitMs = CONVERGE_MS + 4 * this.plan.fleet!.sessionTimeoutMs;
+    if (!(await this.#runUntil(this.#time.now + limitMs, () => fleet.problem() === undefined))) {
+      throw new Violation(`${limitMs} ms after everything healed, ${fleet.problem()}`);
+    }
+    await this.#settle(fleet.stop(), limitMs, 'Closing the consumers');
   }
 
   async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {

@@ -24,6 +24,7 @@ interface Props {
 const USUAL = ['cleanup.policy', 'max.message.bytes', 'min.insync.replicas', 'retention.bytes', 'retention.ms'];
 const ORIGINS = {
   topic: 'this topic',
+  group: 'the group',
   broker: 'the broker',
   cluster: 'the cluster',
   file: "broker's file",

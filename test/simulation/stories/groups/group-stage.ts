@@ -38,7 +38,7 @@ export function fleetOn(cluster: StoryCluster, seed: number): ConsumerFleet {
     toleratedCodes: [],
     mayExpireOffsets: false,
     image: () => newestImage(cluster.nodes),
-    log: (line) => process.env.TRACE && console.log(cluster.time.now.toFixed(1), line),
+    log: () => {},
   });
 }
 
