@@ -48,6 +48,7 @@ const GOALS: readonly Goal[] = [
   ...ratioGoals(['keys-12', 'keys-100'], 'random keys, CPU s/GB', CPU, { atMost: 0.65 }, EARLIER),
   ...ratioGoals(['produce-1', 'produce-1000'], LARGE, 'throughput', NO_LOWER, EARLIER),
   ...ratioGoals(['consume-hot', 'consume-cached', 'consume-cold'], 'consume, MB/s', 'throughput', NO_LOWER, EARLIER),
+  ...ratioGoals(['trickle-1', 'trickle-3'], '1,000 partitions, CPU', 'CPU for the consumer', { atMost: 0.2 }, EARLIER),
   ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p50, ms', 'acknowledged p50', NO_HIGHER, EARLIER),
   ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p99, ms', 'acknowledged p99', NO_HIGHER, EARLIER),
   {

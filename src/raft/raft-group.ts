@@ -42,11 +42,15 @@ export interface RaftGroup {
   readonly commitIndexAtStart: LogIndex;
   /** Leader only: the ISR. Live voters that lag by at most replica.lag.time.max.ms, the leader included. */
   readonly inSyncBrokers: readonly BrokerId[];
+  /** This replica follows a live leader that lists it in the ISR, and is not quarantined or receiving a snapshot. */
+  readonly isInSyncFollower: boolean;
   readonly uncommittedBytes: number;
   /** The largest entry payload at the cluster's feature level, as far as this broker knows it. */
   readonly entryBytesMax: number;
   readonly stateMachine: StateMachine;
 
+  /** Leader only: the broker's replica is in the ISR, and has the leader's entries or is about to get them. */
+  isKeepingUp(broker: BrokerId): boolean;
   /** Commands are logged in call order. The pieces must never change. Calls `done` once, never synchronously. */
   propose(payload: readonly Uint8Array[], done: (outcome: ProposalOutcome) => void, options?: ProposalOptions): void;
   /** False if a proposal of this size would now be rejected as `overloaded`. */

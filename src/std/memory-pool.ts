@@ -9,7 +9,7 @@ export interface MemoryPool {
  * requests: being read or served. responses: not sent yet. forwarded: from gateways, not answered yet.
  * proposed: not applied yet. received: from other leaders, not flushed yet. entries: recent WAL entries.
  * tail: the newest records, and those not yet in partition files. cold: from the bucket, for consumers.
- * copies: being uploaded to the bucket. restored: from a backup, for consumers.
+ * copies: being uploaded to the bucket. restored: from a backup, for consumers. sessions: fetch sessions.
  */
 export type MemoryPoolName =
   | 'requests'
@@ -21,4 +21,5 @@ export type MemoryPoolName =
   | 'entries'
   | 'cold'
   | 'copies'
-  | 'restored';
+  | 'restored'
+  | 'sessions';

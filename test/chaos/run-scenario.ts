@@ -1,4 +1,5 @@
 /** One run: start, load, faults, heal, read everything, judge, report. */
+
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
@@ -7,6 +8,7 @@ import { checkHistory, type Verdict } from './checker/check-history.ts';
 import { finalRecords } from './checker/check-tables.ts';
 import { compareReplicas, type ReplicaComparison } from './checker/compare-replicas.ts';
 import { ClientNetwork, pause } from './clients/network.ts';
+import { RACK } from './clients/reader.ts';
 import { ChaosCluster, type ChaosClusterOptions } from './cluster/chaos-cluster.ts';
 import { HostCluster } from './cluster/host-cluster.ts';
 import { Mark, type Polled, pairOperations } from './history/history.ts';
@@ -103,6 +105,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     nodes,
     properties: {
       'group.initial.rebalance.delay.ms': '100',
+      'broker.rack': RACK,
       ...(scenario.transactional ? {} : { 'transaction.state.log.num.partitions': '3' }),
       ...lake?.properties,
       ...tier?.properties,

@@ -11,7 +11,8 @@ import { planChange } from '../../src/broker/cluster/plan-change.ts';
 import { NO_SECURITY, type SecurityState } from '../../src/broker/cluster/security-state.ts';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import type { CoordinatorCore } from '../../src/broker/coordinator/coordinator.ts';
-import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
+import { FetchSessions } from '../../src/broker/handlers/fetch/fetch-sessions.ts';
+import { type HandlerServices, RecordCounters } from '../../src/broker/handlers/handler-services.ts';
 import type { RequestContext } from '../../src/broker/network/dispatch.ts';
 import { MemoryBudget } from '../../src/broker/network/memory-budget.ts';
 import type {
@@ -31,7 +32,6 @@ import type { TransactionCoordinator } from '../../src/modules/transactions/tran
 import type { LeaderAnnouncement, RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
 import { brokerId, type GroupId, groupId, type Offset, offset, replicaId, term } from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
-import { Histogram } from '../../src/std/histogram.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
@@ -55,6 +55,7 @@ export class FakePartition implements PartitionLog {
   readonly produced: { records: Uint8Array; options: ProduceOptions; done: (result: ProduceResult) => void }[] = [];
   readonly listeners = new Set<() => void>();
   reads = 0;
+  isReadOnFollowers = false;
   /** The number of records that are only in the bucket. */
   coldRecords = 0;
   readonly prepared: number[] = [];
@@ -169,6 +170,10 @@ export class FakePartition implements PartitionLog {
     return () => this.listeners.delete(listener);
   }
 
+  noteFollowerRead(): void {
+    this.isReadOnFollowers = true;
+  }
+
   findByTimestamp(timestampMs: number): Promise<TimestampAndOffset | undefined> {
     const found = this.records.findIndex((record) => record.timestampMs >= timestampMs);
     return Promise.resolve(found === -1 ? undefined : this.#at(found));
@@ -266,7 +271,8 @@ export class FakeBroker {
       config,
       clock: this.machine,
       timers: this.machine,
-      records: { recordsIn: 0, recordBytesIn: 0, recordBytesOut: 0, fetchDurationMs: new Histogram() },
+      records: new RecordCounters(),
+      fetchSessions: new FetchSessions(config, this.machine),
       audit: new AuditLog(SILENT_LOG, this.machine, this.time),
       log: SILENT_LOG,
       responseMemory: new MemoryBudget(1_000_000),

@@ -348,6 +348,14 @@ export class FakeGroup implements RaftGroup {
     return this.commitIndex;
   }
 
+  get isInSyncFollower(): boolean {
+    return this.role === 'follower' && this.isKeepingUp(this.#broker.brokerId);
+  }
+
+  isKeepingUp(broker: BrokerId): boolean {
+    return this.inSyncBrokers.includes(broker);
+  }
+
   get inSyncBrokers(): readonly BrokerId[] {
     const { outOfSync } = this.#shared;
     return this.membership.voters

@@ -32,6 +32,8 @@ export class FakeRaftGroup implements RaftGroup {
   currentTerm: Term = term(1);
   leader: BrokerId | undefined = brokerId(1);
   isReady = true;
+  readonly isInSyncFollower = false;
+  readonly isKeepingUp = (broker: BrokerId): boolean => this.inSyncBrokers.includes(broker);
   inSyncBrokers: readonly BrokerId[] = [brokerId(1), brokerId(2), brokerId(3)];
   membership: Membership = {
     voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id + 6), brokerId: brokerId(id), storeId: '00' })),

@@ -16,6 +16,7 @@ import { batchSize, brokers, keys, partitions, produce, recordSize } from './pro
 import { reconnect } from './reconnect.ts';
 import { javaProducer, tools, toolsLatency } from './tools.ts';
 import { transactions } from './transactions.ts';
+import { trickle } from './trickle.ts';
 
 export const WORKLOADS: readonly Workload[] = [
   latency,
@@ -29,6 +30,7 @@ export const WORKLOADS: readonly Workload[] = [
   connections,
   clients,
   fanOut,
+  trickle,
   kafkajs,
   reconnect,
   recordSize,

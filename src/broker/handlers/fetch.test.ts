@@ -148,7 +148,7 @@ describe('Fetch', () => {
     expect(await error({ fetchOffset: 1 })).toBe(ErrorCode.NONE);
   });
 
-  test('declines sessions', async () => {
+  test('declines sessions to the requests of a gateway', async () => {
     const full = await fetch([{}], { sessionEpoch: 0 });
     expect([full.errorCode, full.sessionId]).toEqual([0, 0]);
     for (const sessionId of [7, 0]) {

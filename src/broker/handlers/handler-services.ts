@@ -2,21 +2,27 @@
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
-import type { Histogram } from '../../std/histogram.ts';
+import { Histogram } from '../../std/histogram.ts';
 import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PreferredLeaders } from '../cluster/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';
+import type { FetchSessions } from './fetch/fetch-sessions.ts';
 
 /** For metrics. */
-export interface RecordCounters {
-  recordsIn: number;
-  recordBytesIn: number;
-  recordBytesOut: number;
+export class RecordCounters {
+  recordsIn = 0;
+  recordBytesIn = 0;
+  recordBytesOut = 0;
+  /** The part of `recordBytesOut` that followers served. */
+  followerBytesOut = 0;
+  /** Partitions for which a consumer was sent to a follower. */
+  redirects = 0;
+  incrementalFetches = 0;
   /** Excludes the wait for new records. */
-  readonly fetchDurationMs: Histogram;
+  readonly fetchDurationMs = new Histogram();
 }
 
 export interface HandlerServices {
@@ -27,6 +33,7 @@ export interface HandlerServices {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly records: RecordCounters;
+  readonly fetchSessions: FetchSessions;
   readonly audit: AuditLog;
   readonly log: Log;
   /** Unsent response bytes across all connections. */

@@ -33,9 +33,15 @@ export function ledPartition(
   const access = localPartition(cluster, topic, partition);
   if (access.kind === 'error') return access;
   const { log } = access;
-  if (currentLeaderEpoch >= 0 && currentLeaderEpoch < log.leaderEpoch) return failed(ErrorCode.FENCED_LEADER_EPOCH);
-  if (currentLeaderEpoch > log.leaderEpoch) return failed(ErrorCode.UNKNOWN_LEADER_EPOCH);
+  const errorCode = epochError(log, currentLeaderEpoch);
+  if (errorCode !== undefined) return failed(errorCode);
   return log.isLeader ? access : failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+}
+
+/** Undefined if the client's leader epoch is the replica's, or -1. */
+export function epochError({ leaderEpoch }: PartitionLog, currentLeaderEpoch: number): ErrorCode | undefined {
+  if (currentLeaderEpoch < 0 || currentLeaderEpoch === leaderEpoch) return undefined;
+  return currentLeaderEpoch < leaderEpoch ? ErrorCode.FENCED_LEADER_EPOCH : ErrorCode.UNKNOWN_LEADER_EPOCH;
 }
 
 /** Resolves to false if the leader is not ready within {@link NOT_READY_PARK_MS}, or steps down. */

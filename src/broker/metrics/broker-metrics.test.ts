@@ -70,6 +70,7 @@ function setUp() {
   const sources: MetricSources = {
     findProblemsInSteps: () => findProblemsInSteps(sources),
     gateway: new GatewayMetrics(),
+    fetchSessions: broker.services.fetchSessions,
     requests,
     logins,
     listeners: {

@@ -5,6 +5,7 @@ import { registerCounter, registerGauge, registerHistogram, type Sample } from '
 import type { MetricSources, ProcessSources } from './metric-sources.ts';
 import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
+import { registerFetchMetrics } from './register-fetch-metrics.ts';
 import { registerGatewayMetrics } from './register-gateway-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
@@ -22,6 +23,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   Cluster: registerClusterMetrics,
   Partitions: registerPartitionMetrics,
   Clients: registerRequests,
+  'Fetch sessions and follower reads': registerFetchMetrics,
   Listeners: registerListenerMetrics,
   Security: registerSecurityMetrics,
   'Raft groups': registerRaft,

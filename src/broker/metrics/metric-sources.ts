@@ -9,6 +9,7 @@ import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
+import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producer-budget.ts';
@@ -129,6 +130,7 @@ export interface MetricSources extends ProcessSources {
   readonly denials: DenialMetrics;
   readonly quotas: Pick<ClientQuotas, 'waitedMs'>;
   readonly records: RecordCounters;
+  readonly fetchSessions: Pick<FetchSessions, 'count' | 'partitionCount' | 'evictions' | 'refusals'>;
   readonly gateway: GatewayMetrics;
   readonly cluster: Cluster;
   readonly raft: RaftGroups;

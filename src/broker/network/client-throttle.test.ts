@@ -65,7 +65,7 @@ function setUp(limits: ClientQuota['limits'], handlingMs = 0, committed?: Promis
         handle: () => {
           note();
           const partition = { partitionIndex: 0, errorCode: 0, highWatermark: 0, abortedTransactions: null, records };
-          return { errorCode: 0, sessionId: 0, responses: [{ topic: 't', partitions: [partition] }] };
+          return { errorCode: 0, sessionId: 7, responses: [{ topic: 't', partitions: [partition] }] };
         },
       }),
     ]),
@@ -150,12 +150,13 @@ describe('a client above its quota', () => {
 
   test('gets a response that is larger than its quota, and its other connections an empty one', async () => {
     const { time, connect } = setUp([['consumer_byte_rate', 100]]);
-    const [one, other] = [connect().socket, connect().socket];
+    const [{ socket: one }, { socket: other, connection }] = [connect(), connect()];
     const bodies = (socket: FakeSocket) => socket.answers.map((answer) => decodeResponse(fetchApi, 11, answer).body);
     fetch(one);
     fetch(other);
     expect(bodies(one)).toMatchObject([{ responses: [{ topic: 't' }], throttleTimeMs: expect.any(Number) }]);
-    expect(bodies(other)).toMatchObject([{ responses: [], errorCode: 0 }]);
+    expect(bodies(other)).toMatchObject([{ responses: [], errorCode: 0, sessionId: 7 }]);
+    expect(connection.withheldResponses).toBe(1);
     const { throttleTimeMs } = bodies(other)[0]!;
     expect(throttleTimeMs).toBeGreaterThan(10_000);
     await time.runFor(throttleTimeMs + 1);

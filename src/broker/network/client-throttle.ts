@@ -92,6 +92,7 @@ export class ClientThrottle {
 }
 
 export function throttledResponse(response: unknown, { ms, isWithheld }: Wait): unknown {
-  const answered = isWithheld ? { errorCode: 0, sessionId: 0, responses: [] } : (response as object);
-  return { ...answered, throttleTimeMs: ms };
+  // The session id stays, or the client would give up its session.
+  const withheld = isWithheld ? { responses: [], nodeEndpoints: [] } : {};
+  return { ...(response as object), ...withheld, throttleTimeMs: ms };
 }

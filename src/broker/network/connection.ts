@@ -25,7 +25,7 @@ import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import { type SaslServer, SaslSession } from '../security/sasl/sasl-session.ts';
 import { ClientThrottle, throttledResponse } from './client-throttle.ts';
-import type { ConnectionFacts, HandlerTable } from './dispatch.ts';
+import type { ConnectionFacts, DirectConnection, HandlerTable } from './dispatch.ts';
 import { FrameTimes } from './frame-times.ts';
 import { InFlightRequest } from './in-flight-request.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -65,10 +65,11 @@ export interface ConnectionEnvironment {
   readonly onFailure: (error: unknown) => void;
 }
 
-export class ClientConnection implements SocketHandlers, ConnectionFacts {
+export class ClientConnection implements SocketHandlers, ConnectionFacts, DirectConnection {
   readonly id: number;
   readonly openedMs: number;
   apiVersionsVersion: number | undefined;
+  withheldResponses = 0;
   /** Address of the client, without its port. */
   readonly clientHost: string;
   /** On a SASL listener, ANONYMOUS until the client has authenticated. */
@@ -78,6 +79,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   readonly #socket: Socket;
   readonly #environment: ConnectionEnvironment;
   readonly #onClosed: (connection: ClientConnection) => void;
+  readonly #closedListeners: (() => void)[] = [];
   readonly #parser: FrameParser;
   readonly #frameTimes = new FrameTimes();
   /** Frames from #backlogHead on are read but not yet dispatched. */
@@ -158,6 +160,10 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     return this.#parser.space;
   }
 
+  whenClosed(listener: () => void): void {
+    this.#closedListeners.push(listener);
+  }
+
   noteDenial({ handler, clientId }: InFlightRequest, right: Right, name: string | undefined): void {
     const { principal, clientHost, listener } = this;
     this.#environment.onDenied({ principal, clientHost, listener, clientId, api: handler.api.name, right, name });
@@ -192,6 +198,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     requestMemory.release(this.#unservedBytes - receivedBytes);
     this.#unservedBytes = receivedBytes;
     for (const request of this.#inFlight) request.closedListener?.();
+    for (const listener of this.#closedListeners) listener();
     this.#advance();
   }
 
@@ -361,6 +368,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     const wait = this.#hasAccount ? this.throttle.settle(request, sizeOf(request.answer), nowMs) : undefined;
     if (wait !== undefined) {
       if (isAnswered) request.answer = encodeAnswer(request, throttledResponse(response, wait));
+      if (wait.isWithheld) this.withheldResponses++;
       this.#mute(nowMs + wait.ms);
     }
     observer.answered(request.handler.api, response, nowMs - request.arrivedMs, request.sizeBytes);

@@ -19,6 +19,13 @@ export interface ConnectionFacts {
   readonly apiVersionsVersion: number | undefined;
 }
 
+/** A client's own connection to this broker, for state that lasts as long as it does. */
+export interface DirectConnection {
+  /** How many responses a quota has replaced with empty ones. */
+  readonly withheldResponses: number;
+  whenClosed(listener: () => void): void;
+}
+
 export interface RequestContext extends Client {
   readonly apiVersion: number;
   readonly clientId: string | null;
@@ -33,6 +40,8 @@ export interface RequestContext extends Client {
   /** Unique within the process. */
   readonly connectionId: number;
   readonly connection: ConnectionFacts;
+  /** Undefined if the request came through a gateway. */
+  readonly direct?: DirectConnection | undefined;
   readonly isClosed: boolean;
   /** The monotonic time since which the request may have been at this broker, read or not. */
   readonly waitingSinceMs?: number;

@@ -2,10 +2,10 @@ import type { Authorizer, Client, ClientRights } from '../security/authorizer.ts
 import type { Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
-import type { AnyHandler, ConnectionFacts, RequestContext } from './dispatch.ts';
+import type { AnyHandler, ConnectionFacts, DirectConnection, RequestContext } from './dispatch.ts';
 
 /** What a request needs from the connection that it arrived on. */
-interface RequestConnection extends ConnectionFacts, Client {
+interface RequestConnection extends ConnectionFacts, DirectConnection, Client {
   readonly id: number;
   readonly session: SaslSession | undefined;
   readonly isClosed: boolean;
@@ -74,6 +74,10 @@ export class InFlightRequest implements RequestContext {
   }
 
   get connection(): ConnectionFacts {
+    return this.#connection;
+  }
+
+  get direct(): DirectConnection {
     return this.#connection;
   }
 

@@ -123,10 +123,15 @@ export interface PartitionLog {
   /** A cheap estimate for min_bytes, capped at `maxBytes`. An uncached offset gives `maxBytes`: no need to wait. */
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation?: Isolation): number;
   /**
-   * Fires at most once per event loop turn, when the high watermark, log start or leadership changes, or the partition
-   * is deleted. Returns the unsubscribe function.
+   * Fires at most once per event loop turn, when the high watermark, log start, leadership or ISR changes, or the
+   * replica is removed. Returns the unsubscribe function.
    */
   onChange(listener: () => void): () => void;
+  /**
+   * Consumers read from a follower. Until the leadership changes, a leader reports each commit to its followers at
+   * once, and a follower applies it first and caches its records.
+   */
+  noteFollowerRead(): void;
 
   /**
    * The first record in offset order with a timestamp ≥ `timestampMs`, if any. Rejects with a PartitionDamageError or

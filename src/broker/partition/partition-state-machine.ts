@@ -127,6 +127,7 @@ export class PartitionStateMachine implements StateMachine {
   #hadCheckpoint = false;
   #isCatchingUp = false;
   #caughtUpIndex = 0;
+  isReadOnFollowers = false;
   /** Called after the log end, the log start or the extension's state may have changed. */
   onApplied: () => void = () => undefined;
   onLeadershipChanged: () => void = () => undefined;

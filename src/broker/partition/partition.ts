@@ -208,17 +208,18 @@ export class Partition implements PartitionLog {
       metrics: this.metrics,
       catchUps: this.#resources.catchUpPace,
     });
-    this.#machine.onApplied = () => this.#changed();
+    this.#machine.onApplied = () => this.notify();
     this.#machine.log.keepsTail = this.isLeader;
     this.#machine.onLeadershipChanged = () => {
       this.#machine.log.keepsTail = this.isLeader;
+      this.#machine.isReadOnFollowers = false;
       this.#noteLeadership();
       if (!this.isLeader) {
         this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
       }
       this.#queue.leadershipChanged();
       this.tier.makeRoom();
-      this.#changed();
+      this.notify();
       options.onLeadershipChanged?.();
     };
     this.#noteLeadership();
@@ -228,7 +229,7 @@ export class Partition implements PartitionLog {
       const refusal = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted'] as const;
       this.#transactions.refuseWaiting(...refusal);
       this.#queue.refuseWaiting(...refusal);
-      this.#changed();
+      this.notify();
     };
   }
 
@@ -446,6 +447,11 @@ export class Partition implements PartitionLog {
     return () => this.#listeners.delete(listener);
   }
 
+  noteFollowerRead(): void {
+    this.#machine.isReadOnFollowers = true;
+    this.#machine.log.keepsTail = true;
+  }
+
   findByTimestamp(timestampMs: number): Promise<TimestampAndOffset | undefined> {
     return this.#reader.findByTimestamp(timestampMs);
   }
@@ -581,7 +587,8 @@ export class Partition implements PartitionLog {
     return this.#commandTimeMs;
   }
 
-  #changed(): void {
+  /** Calls the listeners of {@link onChange} soon. */
+  notify(): void {
     if (this.#isNotifying || this.#listeners.size === 0) return;
     this.#isNotifying = true;
     this.#resources.timers.soon(() => {

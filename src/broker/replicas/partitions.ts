@@ -67,6 +67,7 @@ export class Partitions {
   readonly #resources: PartitionResources;
   readonly #byStateMachine = new Map<StateMachine, LocalPartition>();
   readonly #open = new Set<Partition>();
+  readonly #openByGroup = new Map<GroupId, Partition>();
   readonly #targets = new Map<GroupId, ScrubTarget>();
   readonly #hooks: PartitionHooks = {};
   #time: ClusterTime | undefined;
@@ -140,6 +141,9 @@ export class Partitions {
       targetOf: (group) => this.#targets.get(group),
       checkpointAgain: (group) => driver.checkpointAgain(group),
       fail: onFailure,
+    });
+    driver.onLeadersChanged((groups) => {
+      for (const group of groups) this.#openByGroup.get(group)?.notify();
     });
     this.#cleaner = this.#createCleaner(driver);
     this.#producerBudget = new ProducerBudget({
@@ -268,6 +272,7 @@ export class Partitions {
       onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);
+    this.#openByGroup.set(group.groupId, log);
     local.coordinated?.opened(log);
     return log;
   }
@@ -293,6 +298,8 @@ export class Partitions {
     this.#open.delete(log as Partition);
     const local = this.#byStateMachine.get(log.group.stateMachine);
     const { groupId } = log.group;
+    this.#openByGroup.get(groupId)?.notify();
+    this.#openByGroup.delete(groupId);
     // A new replica of the group may already have replaced this one.
     if (this.#targets.get(groupId)?.log === local?.machine.log) this.#targets.delete(groupId);
     this.#byStateMachine.delete(log.group.stateMachine);

@@ -1,11 +1,11 @@
-/** v10 allows zstd. */
+/** v10 allows zstd. v17 and v18 add fields that only Kafka's own followers set. */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, int8, int16, int32, int64, records, string, struct, uuid } from '../schema.ts';
 
 export const fetchApi = defineApi({
   key: 1,
   name: 'Fetch',
-  versions: '4-16',
+  versions: '4-18',
   flexible: '12+',
   request: {
     clusterId: string('12+', { nullable: '12+', default: null, ignorable: true, tag: 0 }),
@@ -34,6 +34,8 @@ export const fetchApi = defineApi({
         lastFetchedEpoch: int32('12+', { default: -1 }),
         logStartOffset: int64('5+', { default: -1, ignorable: true }),
         partitionMaxBytes: int32('0+'),
+        replicaDirectoryId: uuid('17+', { ignorable: true, tag: 0 }),
+        highWatermark: int64('18+', { default: Number.MAX_SAFE_INTEGER, ignorable: true, tag: 1 }),
       }),
     }),
     forgottenTopicsData: array('7+', {

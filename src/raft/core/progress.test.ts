@@ -123,6 +123,13 @@ test("caughtUpMs is the last time at which the follower had the leader's whole l
   expect(progress.caughtUpMs(at(30), 999)).toBe(999);
 });
 
+test('a follower of an idle group was caught up until the next entry was sent', () => {
+  const progress = replicating(10);
+  progress.sent(at(11), at(10), 60_000);
+  progress.sent(at(12), at(10), 60_500);
+  expect(progress.caughtUpMs(at(12), 61_000)).toBe(60_000);
+});
+
 test('keeps the match index below the next index, and respects the window, for any order of events', () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant('send' as const), value: fc.nat(5) }),

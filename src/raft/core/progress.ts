@@ -85,6 +85,12 @@ export class Progress {
   sent(lastIndex: LogIndex, commitIndex: LogIndex, nowMs: number): void {
     assert(this.#state !== 'snapshot' && lastIndex >= this.#nextIndex - 1, 'A message must not be sent out of turn');
     this.#commitSent = commitIndex;
+    // It had the whole log until now, however long the group was idle.
+    if (this.#matchIndex >= this.#markIndex && lastIndex > this.#matchIndex) {
+      this.#caughtUpMs = nowMs;
+      this.#markIndex = lastIndex;
+      this.#markMs = nowMs;
+    }
     if (this.#state === 'probe') {
       this.#probeSent = true;
       this.#probeLastIndex = lastIndex;

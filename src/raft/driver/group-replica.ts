@@ -13,7 +13,7 @@ import type { StateMachine } from '../state-machine.ts';
 import { AppendStream } from './append-stream.ts';
 import { type Deadline, DeadlineTimer } from './deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
-import { activeReplicas, hasQuorumWithSpace, inSyncBrokers } from './in-sync.ts';
+import { activeReplicas, hasQuorumWithSpace, inSyncBrokers, isKeepingUp, isListedInSync } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import { MembershipChange } from './membership-change.ts';
 import { MembershipHistory } from './membership-history.ts';
@@ -158,6 +158,14 @@ export class GroupReplica implements ReplicaView, Deadline {
 
   get inSyncBrokers(): readonly BrokerId[] {
     return inSyncBrokers(this.#context, this);
+  }
+
+  get isInSyncFollower(): boolean {
+    return this.#core?.barred === false && !this.frozen && !this.removed && isListedInSync(this.#context, this);
+  }
+
+  isKeepingUp(broker: BrokerId): boolean {
+    return isKeepingUp(this.#context, this, broker);
   }
 
   get entryBytesMax(): number {

@@ -4,6 +4,10 @@ import { isQuorum } from '../core/quorum.ts';
 import type { DriverServices } from './driver-services.ts';
 import type { ReplicaView } from './replica-view.ts';
 
+/** A follower keeps up if it lags by at most this time, or by this many entries, as after a short absence. */
+const KEEPING_UP_MS = 500;
+const KEEPING_UP_ENTRIES = 4;
+
 /** A live peer counts as following until it reports an exception, even before it has seen the announcement. */
 function isFollowing(context: DriverServices, replica: ReplicaView, brokerId: BrokerId): boolean {
   const peer = context.peers.get(brokerId);
@@ -43,6 +47,23 @@ export function inSyncBrokers(context: DriverServices, replica: ReplicaView): re
       inSync.push(member.brokerId);
   }
   return inSync;
+}
+
+export function isKeepingUp(context: DriverServices, replica: ReplicaView, broker: BrokerId): boolean {
+  const follower = replica.members.get(broker);
+  const progress = follower === undefined ? undefined : replica.progressOf(follower);
+  if (progress === undefined || progress.state === 'snapshot') return false;
+  const isClose =
+    replica.lastIndex - progress.matchIndex <= KEEPING_UP_ENTRIES ||
+    !replica.core!.isBehindSince(progress.replicaId, context.nowMs - KEEPING_UP_MS);
+  return isClose && inSyncBrokers(context, replica).includes(broker);
+}
+
+/** The follower's view of the ISR, from the announcement of the leader that it follows. */
+export function isListedInSync({ peers, brokerId }: DriverServices, replica: ReplicaView): boolean {
+  const peer = replica.leader === undefined ? undefined : peers.get(replica.leader);
+  const announced = peer?.live === true && peer.link !== undefined ? peer.leaderships.get(replica.groupId) : undefined;
+  return announced?.term === replica.currentTerm && announced.inSync.includes(brokerId);
 }
 
 /** A lagging voter can drop out of the ISR without any event, so its group needs periodic checks. */

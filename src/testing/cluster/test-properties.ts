@@ -22,6 +22,8 @@ export const TEST_DEFAULTS: Configs = {
   'transaction.state.log.num.partitions': 1,
   'group.initial.rebalance.delay.ms': 0,
   'group.min.session.timeout.ms': 100,
+  // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
+  'max.incremental.fetch.session.cache.slots': 0,
   'raft.heartbeat.interval.ms': 50,
   'raft.liveness.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 1000,

@@ -1,6 +1,8 @@
 /** Protocol-level clients: a partition consumer, an end offset reader, and the final read after healing. */
 
+import { ClientSession, type PartitionAnswer, SessionError } from '../../../scripts/bench/client-session.ts';
 import type { Connection } from '../../../src/client/connection.ts';
+import { ZERO_UUID } from '../../../src/kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { listOffsetsApi } from '../../../src/kafka-protocol/messages/list-offsets.ts';
@@ -12,6 +14,9 @@ import type { Recorder } from '../history/recorder.ts';
 import { decodeValue, type Keys } from './keys.ts';
 import { type ClientNetwork, pause, requestWithin } from './network.ts';
 import { nameOfCode } from './outcome.ts';
+
+/** The rack of all brokers, so that each of them serves a reader that names it. */
+export const RACK = 'chaos';
 
 const FETCH_VERSION = 11;
 const LIST_OFFSETS_VERSION = 5;
@@ -27,22 +32,28 @@ export interface ReaderOptions {
   readonly requestTimeoutMs: number;
 }
 
-/** A reconnecting connection to a partition's leader. */
+/** A reconnecting connection to a partition's leader or, with `isAnyBroker`, to each broker in turn. */
 class LeaderConnection {
   readonly #options: ReaderOptions;
   readonly topic: string;
   readonly partition: number;
+  readonly #isAnyBroker: boolean;
+  #turn: number;
   #connection: Connection | undefined;
 
-  constructor(options: ReaderOptions, key: number) {
+  constructor(options: ReaderOptions, key: number, isAnyBroker = false) {
     this.#options = options;
+    this.#isAnyBroker = isAnyBroker;
+    this.#turn = key;
     ({ topic: this.topic, partition: this.partition } = options.keys.partitionOf(key));
   }
 
   async get(waitMs: number): Promise<Connection | undefined> {
     if (this.#connection?.isOpen === true) return this.#connection;
     const { network } = this.#options;
-    const leader = await network.leaderOf(this.topic, this.partition, performance.now() + waitMs);
+    const leader = this.#isAnyBroker
+      ? network.bootstrap[++this.#turn % network.bootstrap.length]
+      : await network.leaderOf(this.topic, this.partition, performance.now() + waitMs);
     if (leader === undefined) return undefined;
     try {
       this.#connection = await network.connect(leader);
@@ -55,7 +66,7 @@ class LeaderConnection {
 
   lose(): void {
     this.close();
-    this.#options.network.forgetLeader(this.topic, this.partition);
+    if (!this.#isAnyBroker) this.#options.network.forgetLeader(this.topic, this.partition);
   }
 
   close(): void {
@@ -69,13 +80,18 @@ export class PartitionReader {
   readonly #key: number;
   readonly #leader: LeaderConnection;
   readonly #isFinal: boolean;
+  readonly #isInRack: boolean;
+  readonly #session: ClientSession;
   #process: number;
   position = 0;
 
-  constructor(options: ReaderOptions, key: number, purpose: { final?: boolean } = {}) {
+  /** With `inRack`, it uses a fetch session, and reads from followers too. */
+  constructor(options: ReaderOptions, key: number, purpose: { final?: boolean; inRack?: boolean } = {}) {
     this.#options = options;
     this.#key = key;
-    this.#leader = new LeaderConnection(options, key);
+    this.#isInRack = purpose.inRack ?? false;
+    this.#session = new ClientSession(FETCH_VERSION, this.#isInRack);
+    this.#leader = new LeaderConnection(options, key, this.#isInRack);
     this.#isFinal = purpose.final ?? false;
     this.#process = options.recorder.newProcess();
     options.recorder.client(this.#process, 'invoke', 'assign', [key]);
@@ -84,7 +100,7 @@ export class PartitionReader {
 
   /** Records one fetch. Returns false on error. */
   async poll(maxWaitMs: number): Promise<boolean> {
-    const { recorder, requestTimeoutMs } = this.#options;
+    const { recorder } = this.#options;
     const connection = await this.#leader.get(500);
     if (connection === undefined) {
       await pause(RETRY_PAUSE_MS);
@@ -92,27 +108,11 @@ export class PartitionReader {
     }
     recorder.client(this.#process, 'invoke', 'poll', [['poll']]);
     try {
-      const { responses } = await requestWithin(
-        connection,
-        fetchApi,
-        FETCH_VERSION,
-        {
-          maxWaitMs,
-          minBytes: 1,
-          maxBytes: FETCH_BYTES,
-          topics: [
-            {
-              topic: this.#leader.topic,
-              partitions: [
-                { partition: this.#leader.partition, fetchOffset: this.position, partitionMaxBytes: FETCH_BYTES },
-              ],
-            },
-          ],
-          forgottenTopicsData: [],
-        },
-        requestTimeoutMs + maxWaitMs,
-      );
-      const answer = responses[0]!.partitions[0]!;
+      const answer = await this.#fetch(connection, maxWaitMs);
+      if (answer === undefined) {
+        recorder.client(this.#process, 'ok', 'poll', [['poll', {}]]);
+        return true;
+      }
       if (answer.errorCode !== 0) {
         this.#leader.lose();
         this.#failed(
@@ -128,11 +128,13 @@ export class PartitionReader {
       const last = records.at(-1);
       if (last !== undefined) this.position = last[0] + 1;
       recorder.client(this.#process, 'ok', 'poll', [['poll', { [this.#key]: records }]], {
-        highWatermarks: { [this.#key]: answer.highWatermark },
+        // A follower's can be lower than the leader's was.
+        ...(this.#isInRack ? {} : { highWatermarks: { [this.#key]: answer.highWatermark } }),
         ...(this.#isFinal ? { final: true as const } : {}),
       });
       return true;
     } catch (error) {
+      if (error instanceof SessionError) throw error;
       this.#leader.lose();
       this.#failed(
         error instanceof CorruptBatchError
@@ -146,6 +148,21 @@ export class PartitionReader {
 
   close(): void {
     this.#leader.close();
+  }
+
+  /** Undefined if the session has no news. */
+  async #fetch(connection: Connection, maxWaitMs: number): Promise<PartitionAnswer | undefined> {
+    const { topic, partition } = this.#leader;
+    const place = { topic, topicId: ZERO_UUID, partition, currentLeaderEpoch: -1 };
+    const body = {
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: FETCH_BYTES,
+      rackId: this.#isInRack ? RACK : '',
+      ...this.#session.request([{ ...place, fetchOffset: this.position, partitionMaxBytes: FETCH_BYTES }]),
+    };
+    const timeoutMs = this.#options.requestTimeoutMs + maxWaitMs;
+    return this.#session.accept(await requestWithin(connection, fetchApi, FETCH_VERSION, body, timeoutMs))[0]?.[1];
   }
 
   /** Skips ahead to the log start offset, like `auto.offset.reset`. */
@@ -167,6 +184,7 @@ export class PartitionReader {
   }
 
   #failed(error: readonly (string | number)[]): void {
+    this.#session.reset();
     this.#options.recorder.client(this.#process, 'fail', 'poll', [['poll', {}]], { error });
   }
 }

@@ -98,6 +98,7 @@ export class Workload {
         ),
       );
       this.#thread(`reader ${key}`, () => this.#follow(new PartitionReader(common, key)));
+      this.#thread(`rack reader ${key}`, () => this.#follow(new PartitionReader(common, key, { inRack: true })));
       if (readsAgain) this.#thread(`reader of all of ${key}`, () => this.#readAgain(common, key));
     }
     const acks = [-1, 1, 0] as const;

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
 import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
+import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
@@ -134,6 +135,8 @@ export interface ClusterPlan {
   /** Requires SASL. Only without {@link users}, who authenticate with certificates. */
   readonly hasLogins: boolean;
   readonly kafkajs: KafkajsPlan | undefined;
+  /** Consumers with fetch sessions and racks. */
+  readonly fetch: FetchPlan | undefined;
 }
 
 /** How many brokers may have lost or corrupt data at a time: a minority of every group. */
@@ -258,6 +261,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   const overtaking = OVERTAKING.filter(() => random.chance(0.3));
   const volumeFaults = VOLUME_FAULTS.filter(() => hasWalDir && random.chance(0.5));
+  const fetch = drawFetch(random.fork(), brokers);
   return {
     ...plan,
     settlesFirst,
@@ -283,6 +287,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
       ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
+      ...fetch?.properties,
     },
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs,
@@ -304,6 +309,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
     hasLogins,
     transactions: users?.quota === undefined ? transactions : undefined,
     kafkajs,
+    fetch,
   };
 }
 

@@ -36,6 +36,7 @@ import {
   type ReplicaView,
   viewOf,
 } from './coverage.ts';
+import { rackOf } from './fetch/fetch-plan.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
 import { LostMajority } from './lost-majority.ts';
@@ -193,6 +194,7 @@ export class ClusterSimulation {
             ...plan.tier?.overrides,
             ...plan.compaction?.overrides,
             ...plan.combined?.overrides,
+            ...(plan.fetch && { 'broker.rack': rackOf(at + 1) }),
           },
           voters: plan.voters,
           users: plan.users,
@@ -430,6 +432,7 @@ export class ClusterSimulation {
     this.#lake?.addCoverage(this.#coverage);
     this.#combined?.addCoverage(this.#coverage);
     this.#kafkajs?.addCoverage(this.#coverage);
+    for (const reader of this.#workload.sessionReaders) reader.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
     return {
@@ -532,6 +535,8 @@ export class ClusterSimulation {
     this.#tempo.scale = 1;
     this.#log('every partition acknowledges');
     await this.#settle(this.#workload.stop(), CONVERGE_MS, 'The requests of the clients');
+    const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
+    await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#kafkajs !== undefined) {
       await this.#settle(this.#kafkajs.stop(), CONVERGE_MS, 'A send of kafkajs to every partition');
     }

@@ -16,6 +16,7 @@ import type { Actor, ActorContext } from './actor.ts';
 import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
 import type { ClusterTruth } from './cluster-truth.ts';
 import { ConfigSwitch, type TopicConfig } from './config-switch.ts';
+import { type ListKeys, SessionReader } from './fetch/session-reader.ts';
 import { GroupAssignments, GroupMember, OffsetRegister } from './group-clients.ts';
 import { EndOffsetReader, Follower, NO_TOPIC_ID, Poller } from './partition-reader.ts';
 import { PlainSender } from './plain-sender.ts';
@@ -90,6 +91,8 @@ export class ClusterWorkload {
   #isAdministering = false;
   #isStopping = false;
   #hasQuota = false;
+  /** They outlast {@link stop}, to read what the producers wrote last. */
+  readonly sessionReaders: SessionReader[] = [];
   isRunning = false;
   /** A topic had records before it could be exported. */
   exportsLater = false;
@@ -116,6 +119,7 @@ export class ClusterWorkload {
         this.#startTrimmed();
       }
       this.#startGroups();
+      this.#startSessionReaders();
       this.isRunning = true;
     });
   }
@@ -513,6 +517,17 @@ export class ClusterWorkload {
     if (random.chance(0.7)) actors.push(new EndOffsetReader(this.#context(50, PATIENCE), [key]));
     for (const actor of actors) actor.start(this.#options.fail);
     topic.actors.push(...actors);
+  }
+
+  #startSessionReaders(): void {
+    const { plan, fail } = this.#options;
+    const listKeys: ListKeys = () =>
+      this.#topics.flatMap(({ keys, topicId }) => keys.map((key) => [key, topicId!] as const));
+    for (const kind of plan.fetch?.consumers ?? []) {
+      const reader = new SessionReader(this.#context(60), kind, listKeys);
+      this.sessionReaders.push(reader);
+      reader.start(fail);
+    }
   }
 
   #senderOptions(key: Key) {

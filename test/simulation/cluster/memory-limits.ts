@@ -63,6 +63,7 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
     cold: entryBytesMax,
     copies: entryBytesMax,
     restored: entryBytesMax,
+    sessions: 0,
   };
   for (const { name, usedBytes, limitBytes } of pools) {
     if (usedBytes > limitBytes + beyond[name]) return `${usedBytes} bytes of ${name}, the limit is ${limitBytes}`;
@@ -84,6 +85,7 @@ export function isAtRest({ name, usedBytes, limitBytes }: MemoryPool): boolean {
     case 'proposed':
     case 'received':
     case 'copies':
+    case 'sessions':
       return usedBytes === 0;
     case 'cold':
     case 'restored':

@@ -3,11 +3,12 @@
  * for them, since late results are cached for the next Fetch. Otherwise it waits for the first. An unavailable bucket
  * delays it as long as a slow one, so that clients do not retry in a tight loop.
  */
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { RequestContext } from '../network/dispatch.ts';
-import type { ReadResult } from '../partition/partition-log.ts';
-import { divergenceOf, type FetchTarget } from './fetch-target.ts';
-import type { HandlerServices } from './handler-services.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { RequestContext } from '../../network/dispatch.ts';
+import type { ReadResult } from '../../partition/partition-log.ts';
+import type { HandlerServices } from '../handler-services.ts';
+import { type FetchTarget, isReadable } from './fetch-target.ts';
+import { NO_REPLICA } from './replica-selector.ts';
 
 export class ColdReads {
   /** By target position. Undefined: still pending, or deferred to the next request. */
@@ -33,10 +34,9 @@ export class ColdReads {
     this.#results.set(position, undefined);
     Promise.resolve(read).then(
       (result) => {
-        // The bucket is unavailable.
-        if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) return;
         this.#results.set(position, result);
-        this.#onResult();
+        // An unavailable bucket does not end the wait.
+        if (result.errorCode !== ErrorCode.REQUEST_TIMED_OUT) this.#onResult();
       },
       (error: unknown) => {
         this.#failure = error;
@@ -71,35 +71,33 @@ export class ColdReads {
 
 /** Starts remote reads for up to `bytesMax`, beginning at target `rotation`. Undefined if all data is local. */
 export function readCold(targets: readonly FetchTarget[], rotation: number, bytesMax: number): ColdReads | undefined {
-  if (!targets.some(({ log, fetchOffset }) => log?.prepareRead(fetchOffset))) return undefined;
+  if (!targets.some(prepare)) return undefined;
   const cold = new ColdReads(targets.some(hasOther));
   let bytesLeft = Math.max(1, bytesMax);
   for (let step = 0; step < targets.length; step++) {
     const position = (step + rotation) % targets.length;
     const target = targets[position]!;
     const { log, fetchOffset, isolation } = target;
-    if (log === undefined || needsImmediateResponse(target) || !log.prepareRead(fetchOffset)) continue;
+    if (!isReadable(target) || !prepare(target)) continue;
     if (bytesLeft <= 0) {
       cold.leave(position);
       continue;
     }
     const maxBytes = Math.min(Math.max(0, target.maxBytes), bytesLeft);
-    cold.begin(position, log.read(fetchOffset, maxBytes, true, isolation));
+    cold.begin(position, log!.read(fetchOffset, maxBytes, true, isolation));
     bytesLeft -= maxBytes;
   }
   return cold;
 }
 
+/** Whether the target's records are remote. Starts to prefetch them, unless another replica will serve them. */
+function prepare({ log, fetchOffset, preferredReplica }: FetchTarget): boolean {
+  return preferredReplica === NO_REPLICA && log?.prepareRead(fetchOffset) === true;
+}
+
 /** Whether the target has local records or an error to return. */
 function hasOther(target: FetchTarget): boolean {
   const { log, fetchOffset, isolation } = target;
-  if (needsImmediateResponse(target)) return true;
+  if (!isReadable(target)) return true;
   return fetchOffset >= log!.localStartOffset && log!.bytesAvailable(fetchOffset, 1, isolation) > 0;
-}
-
-/** Whether the target has an error or divergence that must be reported without delay. */
-function needsImmediateResponse(target: FetchTarget): boolean {
-  const { log, errorCode, fetchOffset } = target;
-  if (log === undefined || errorCode !== ErrorCode.NONE || !log.isReady) return true;
-  return fetchOffset < log.logStartOffset || fetchOffset > log.highWatermark || divergenceOf(target) !== undefined;
 }

@@ -1,0 +1,139 @@
+/** Fetch sessions and follower reads with real clients. Broker 1 leads, and the consumers are in broker 3's rack. */
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { BenchCluster } from '../../scripts/bench/bench-cluster.ts';
+import { openConnection } from '../../scripts/bench/raw-client.ts';
+import { Router } from '../../scripts/bench/router.ts';
+import { TransactionalProducer } from '../../scripts/bench/transactional-producer.ts';
+import { BUILT_BROKER } from '../../scripts/bench/with-cluster.ts';
+import { RACK_AWARE_SELECTOR } from '../../src/broker/config/fetch-properties.ts';
+import type { Connection } from '../../src/client/connection.ts';
+import { alterPartitionReassignmentsApi } from '../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
+import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
+import { PATIENTLY } from './killable-cluster.ts';
+import { RunningProgram } from './running-program.ts';
+
+const LIBRARIES = ['java', 'platformatic', 'librdkafka', 'franz-go'];
+const PARTITIONS = [0, 1, 2, 3, 4, 5];
+const TIMEOUT_MS = 60_000;
+
+// Below the five minutes after which clients leave a follower by themselves.
+vi.setConfig({ testTimeout: 200_000 });
+
+const directory = mkdtempSync(join(tmpdir(), 'flotilla-fetch-'));
+const cluster = new BenchCluster({
+  directory,
+  port: Number(process.env.FLOTILLA_PORT ?? 28_400),
+  main: BUILT_BROKER,
+  nodeArguments: [],
+  properties: (id) => ({
+    'broker.rack': `rack-${id}`,
+    'replica.selector.class': RACK_AWARE_SELECTOR,
+    'group.initial.rebalance.delay.ms': 0,
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+    // A busy machine must not move the leaders.
+    'raft.liveness.timeout.ms': 5_000,
+    'raft.election.timeout.ms': 5_000,
+  }),
+});
+const router = new Router({ bootstrap: cluster.endpoints, requestTimeoutMs: 30_000, deliveryTimeoutMs: TIMEOUT_MS });
+let admin: Connection;
+
+beforeAll(async () => {
+  execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help']);
+  cluster.startAll();
+  await cluster.allReadyMs(0);
+  admin = await openConnection(cluster.endpoints[0]!);
+});
+afterAll(async () => {
+  router.close();
+  await cluster.kill(cluster.ids);
+  const log = cluster.ids.flatMap((id) => readFileSync(join(directory, `broker-${id}/broker.log`), 'utf8').split('\n'));
+  rmSync(directory, { recursive: true, force: true });
+  expect(log.filter((line) => line.includes('Closing a client connection'))).toEqual([]);
+});
+
+async function metric(broker: number, name: string): Promise<number> {
+  return Number(new RegExp(`^flotilla_${name} (\\S+)`, 'm').exec(await cluster.metrics(broker))![1]);
+}
+
+/** How much these metrics grow during `work`. */
+async function growth(metrics: readonly (readonly [number, string])[], work: () => Promise<void>): Promise<number[]> {
+  const read = () => Promise.all(metrics.map(([broker, name]) => metric(broker, name)));
+  const before = await read();
+  await work();
+  return (await read()).map((value, at) => value - before[at]!);
+}
+
+/** A new topic and a read_committed consumer of it, which has moved to the follower when this resolves. */
+async function consume(library: string, topic: string) {
+  const assignments = PARTITIONS.map((partitionIndex) => ({ partitionIndex, brokerIds: [1, 2, 3] }));
+  const topics = [{ name: topic, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }];
+  const created = await admin.request(createTopicsApi, 4, { topics, timeoutMs: TIMEOUT_MS, validateOnly: false });
+  expect(created.topics[0]!.errorCode).toBe(0);
+  const producer = new TransactionalProducer(router, { transactionalId: topic, timeoutMs: TIMEOUT_MS, protocol: 1 });
+  await producer.init();
+  const bootstrap = cluster.endpoints.map(({ host, port }) => `${host}:${port}`).join();
+  const consumer = new RunningProgram(`rack-${library}`, [bootstrap, topic, 'rack-3']);
+  let round = 0;
+  const write = async (value: string, decision: 'commit' | 'abort'): Promise<void> => {
+    const batch = [{ timestamp: Date.now(), value: Buffer.from(value) }];
+    for (const partition of PARTITIONS) await producer.send(topic, partition, batch);
+    await producer.end(decision);
+  };
+  /** Writes to every partition. The consumer must get each committed record once, and nothing else. */
+  const expectRead = async (): Promise<void> => {
+    await write('aborted', 'abort');
+    await write(`${++round}`, 'commit');
+    const lines: string[] = [];
+    for (const _ of PARTITIONS) lines.push(await consumer.nextLine());
+    expect(lines.sort(), library).toEqual(PARTITIONS.map((partition) => `${partition} ${round}`));
+  };
+  const leaderBytes = async () => (await growth([[1, 'record_bytes_out_total']], expectRead))[0];
+  await expect.poll(leaderBytes, PATIENTLY).toBe(0);
+  return { expectRead };
+}
+
+test.for(LIBRARIES)('%s reads from its rack until the replica there is removed', async (library, { annotate }) => {
+  const { expectRead } = await consume(library, library);
+  const [atLeader, atFollower, incremental] = await growth(
+    [
+      [1, 'record_bytes_out_total'],
+      [3, 'fetch_follower_bytes_total'],
+      [3, 'fetch_incremental_requests_total'],
+    ],
+    async () => {
+      for (let round = 0; round < 5; round++) await expectRead();
+    },
+  );
+  const inSessions = await metric(3, 'fetch_session_partitions');
+  await annotate(`${atFollower} bytes from the follower, ${atLeader} from the leader, ${incremental} incremental`);
+  expect([atLeader, atFollower! > 0]).toEqual([0, true]);
+  // librdkafka has no sessions.
+  expect([incremental! > 0, inSessions > 0]).toEqual([library !== 'librdkafka', library !== 'librdkafka']);
+
+  const partitions = PARTITIONS.map((partitionIndex) => ({ partitionIndex, replicas: [1, 2] }));
+  await admin.request(alterPartitionReassignmentsApi, 0, {
+    timeoutMs: TIMEOUT_MS,
+    topics: [{ name: library, partitions }],
+  });
+  const followerBytes = async () => (await growth([[3, 'fetch_follower_bytes_total']], expectRead))[0];
+  await expect.poll(followerBytes, PATIENTLY).toBe(0);
+  await expectRead();
+});
+
+test('all consumers return to the leader when their follower crashes and comes back with a full disk', async () => {
+  await expect.poll(() => metric(3, 'fetch_sessions'), PATIENTLY).toBe(0);
+  const consumers = [];
+  for (const library of LIBRARIES) consumers.push(await consume(library, `${library}-full`));
+  await cluster.kill([3]);
+  appendFileSync(join(directory, 'broker-3/broker.properties'), `disk.free.min.bytes=${2 ** 50}\n`);
+  cluster.start(3);
+  await expect.poll(() => metric(3, 'fetch_sessions').catch(() => -1), PATIENTLY).not.toBe(-1);
+  for (let round = 0; round < 3; round++) for (const { expectRead } of consumers) await expectRead();
+});
