@@ -1,7 +1,8 @@
 /**
  * A trickle of records to a consumer of many partitions. Every record ends a Fetch, so without a session the brokers
- * go through all partitions for each. One run measures the producer alone, and then with each kind of consumer.
+ * go through all partitions for each. One run measures the producer alone, and with each kind of consumer.
  */
+import type { Connection } from '../../../src/client/connection.ts';
 import { ZERO_UUID } from '../../../src/kafka-protocol/byte-reader.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
@@ -10,13 +11,14 @@ import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { groupBy } from '../../../src/std/group-by.ts';
 import { ClientSession, type Position } from '../client-session.ts';
-import { type CpuUsage, usageBetween } from '../machine.ts';
-import { openLoop } from '../open-loop.ts';
+import { usageBetween } from '../machine.ts';
 import { createTopic, deleteTopic, type Endpoint, openConnection } from '../raw-client.ts';
 import { type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 
 const PARTITIONS = 1_000;
-const RECORDS_PER_SECOND = 200;
+/** An upper bound, since each record waits for the one before. */
+const PER_SECOND = 200;
+const ACKS_ALL = { acks: -1, timeoutMs: 30_000 };
 /** The newest that earlier versions serve. */
 const FETCH_VERSION = 16;
 const FETCH_WAIT_MS = 500;
@@ -28,32 +30,34 @@ interface Share {
   readonly positions: Position[];
 }
 
-interface Phase {
-  readonly usage: CpuUsage;
-  /** Milliseconds of all brokers for each record. */
-  readonly cpuMs: number;
-  readonly fetches: number;
-}
+/** There is no consumer, or one that asks for a session, or one that does not. */
+type Variant = 'alone' | 'session' | 'full';
+
+const VARIANTS: readonly Variant[] = ['alone', 'session', 'full'];
 
 async function run(context: Context): Promise<Outcome> {
-  const { endpoints } = context.system;
+  const { endpoints, managed } = context.system;
   const name = `bench-${process.pid}-trickle-${Date.now()}`;
-  const replicationFactor = context.system.managed ? endpoints.length : context.replicationFactor;
+  const replicationFactor = managed ? Math.min(endpoints.length, context.replicationFactor) : context.replicationFactor;
   const { leaders } = await createTopic(endpoints[0]!, { name, partitions: PARTITIONS, replicationFactor });
   try {
     const shares = await sharesOf(name, leaders);
-    const alone = await measure(context, shares, undefined);
-    const asking = await measure(context, shares, true);
-    const full = await measure(context, shares, false);
+    await trickleTo(context, shares, 'alone', PARTITIONS);
+    for (const variant of VARIANTS) await trickleTo(context, shares, variant, context.warmupSeconds * PER_SECOND);
+    const count = Math.ceil((context.seconds * PER_SECOND) / 2);
+    const cpuMs = { alone: 0, session: 0, full: 0 };
+    const before = context.takeSnapshot();
+    // There and back, so that a drift affects all variants alike.
+    for (const variant of [...VARIANTS, ...VARIANTS.toReversed()]) {
+      cpuMs[variant] += (1000 * (await trickleTo(context, shares, variant, count))) / (2 * count);
+    }
     const cpu = (name: string, value: number): Figure => ({ name, unit: 'ms/record', better: 'lower', value });
-    const [withSession, without] = [asking.cpuMs - alone.cpuMs, full.cpuMs - alone.cpuMs];
+    const [withSession, without] = [cpuMs.session - cpuMs.alone, cpuMs.full - cpuMs.alone];
     return {
-      usage: asking.usage,
-      remark:
-        Math.min(asking.fetches, full.fetches) < 0.8 ? 'the consumer fetched several records at a time' : undefined,
+      usage: usageBetween(before, context.takeSnapshot()),
       figures: [
-        cpu('CPU without a consumer', alone.cpuMs),
-        cpu('CPU with the consumer', asking.cpuMs),
+        cpu('CPU without a consumer', cpuMs.alone),
+        cpu('CPU with the consumer', cpuMs.session),
         cpu('CPU for the consumer', withSession),
         cpu('CPU for a consumer that asks for no session', without),
         { name: 'with a session to without', unit: 'x', better: 'lower', value: withSession / without },
@@ -75,83 +79,75 @@ async function sharesOf(topic: string, leaders: ReadonlyMap<number, Endpoint>): 
   }));
 }
 
-/** Without `asksForSession`, there is no consumer. */
-async function measure(
-  context: Context,
-  shares: readonly Share[],
-  asksForSession: boolean | undefined,
-): Promise<Phase> {
-  const state = { isOver: false, fetches: 0 };
-  const consumers = asksForSession === undefined ? [] : shares.map((share) => consume(share, asksForSession, state));
-  const producer = async (): Promise<Phase> => {
-    // The first round gives every partition its files.
-    await produce(
-      shares,
-      Math.max(asksForSession === undefined ? PARTITIONS : 0, context.warmupSeconds * RECORDS_PER_SECOND),
-    );
-    const total = Math.round(context.seconds * RECORDS_PER_SECOND);
-    state.fetches = 0;
-    const before = context.takeSnapshot();
-    await produce(shares, total);
-    const usage = usageBetween(before, context.takeSnapshot());
-    const phase = { usage, cpuMs: (1000 * usage.brokersSeconds) / total, fetches: state.fetches / total };
-    await sleep(FETCH_WAIT_MS);
-    return phase;
-  };
-  const ended = producer().finally(() => {
-    state.isOver = true;
-  });
-  return (await Promise.all([ended, ...consumers]))[0];
-}
-
-async function produce(shares: readonly Share[], total: number): Promise<void> {
-  const connections = await Promise.all(shares.map(({ endpoint }) => openConnection(endpoint)));
+/**
+ * Writes `count` records, and returns the brokers' CPU seconds. Each record is consumed before the next is written, so
+ * that a slow consumer does not save fetches.
+ */
+async function trickleTo(context: Context, shares: readonly Share[], variant: Variant, count: number): Promise<number> {
+  const producers = await Promise.all(shares.map(({ endpoint }) => openConnection(endpoint)));
+  const consumers = variant === 'alone' ? [] : await Promise.all(shares.map((share) => Consumer.open(share, variant)));
   const records = encodeRecordBatch([{ timestamp: Date.now(), value: Buffer.alloc(100, 'x') }]);
-  const sent: Promise<unknown>[] = [];
-  await openLoop({ perSecond: RECORDS_PER_SECOND, total: Math.round(total) }, (index) => {
-    const { positions } = shares[index % shares.length]!;
-    const { topic, partition } = positions[Math.floor(index / shares.length) % positions.length]!;
-    const body = {
-      acks: -1,
-      timeoutMs: 30_000,
-      topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
-    };
-    const response = connections[index % shares.length]!.request(produceApi, 7, body);
-    sent.push(response.then(({ responses }) => responses[0]!.partitionResponses[0]!.errorCode, String));
-  });
-  const error = (await Promise.all(sent)).find((code) => code !== 0);
-  for (const connection of connections) connection.close();
-  if (error !== undefined) throw new Error(`A record failed with error ${error}`);
+  try {
+    const before = context.takeSnapshot();
+    for (let index = 0; index < count; index++) {
+      const at = index % shares.length;
+      const { positions } = shares[at]!;
+      const { topic, partition } = positions[Math.floor(index / shares.length) % positions.length]!;
+      const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
+      const consumed = consumers[at]?.next();
+      const [{ responses }] = await Promise.all([
+        sleep(1000 / PER_SECOND).then(() => producers[at]!.request(produceApi, 7, { ...ACKS_ALL, topicData })),
+        consumed,
+      ]);
+      const { errorCode } = responses[0]!.partitionResponses[0]!;
+      if (errorCode !== 0) throw new Error(`A record failed with error ${errorCode}`);
+    }
+    return usageBetween(before, context.takeSnapshot()).brokersSeconds;
+  } finally {
+    for (const connection of [...producers, ...consumers.map((each) => each.connection)]) connection.close();
+  }
 }
 
-async function consume(
-  share: Share,
-  asksForSession: boolean,
-  state: { isOver: boolean; fetches: number },
-): Promise<void> {
-  const { endpoint, positions } = share;
-  const places = new Map(positions.map(({ partition }, at) => [partition, at]));
-  const connection = await openConnection(endpoint);
-  const session = new ClientSession(FETCH_VERSION, asksForSession);
-  try {
-    while (!state.isOver) {
-      const body = { maxWaitMs: FETCH_WAIT_MS, minBytes: 1, maxBytes: 50 * MIB, ...session.request(positions) };
-      for (const [position, answer] of session.accept(await connection.request(fetchApi, FETCH_VERSION, body))) {
-        if (answer.errorCode !== 0) throw new Error(`A fetch failed with error ${answer.errorCode}`);
-        for (const { lastOffset } of iterateBatches(answer.records ?? new Uint8Array(0))) {
-          positions[places.get(position.partition)!] = { ...position, fetchOffset: lastOffset + 1 };
-        }
-      }
-      state.fetches++;
+class Consumer {
+  readonly connection: Connection;
+  readonly #positions: Position[];
+  readonly #session: ClientSession;
+
+  private constructor(connection: Connection, positions: Position[], variant: Variant) {
+    this.connection = connection;
+    this.#positions = positions;
+    this.#session = new ClientSession(FETCH_VERSION, variant === 'session');
+  }
+
+  /** Resolves when it has read what was written before. */
+  static async open({ endpoint, positions }: Share, variant: Variant): Promise<Consumer> {
+    const consumer = new Consumer(await openConnection(endpoint), positions, variant);
+    for (let hasRead = true; hasRead; ) hasRead = await consumer.#fetch(0);
+    return consumer;
+  }
+
+  /** Resolves when it has read a record. */
+  async next(): Promise<void> {
+    for (let hasRead = false; !hasRead; ) hasRead = await this.#fetch(FETCH_WAIT_MS);
+  }
+
+  async #fetch(maxWaitMs: number): Promise<boolean> {
+    const positions = this.#positions;
+    const body = { maxWaitMs, minBytes: 1, maxBytes: 50 * MIB, ...this.#session.request(positions) };
+    const listed = this.#session.accept(await this.connection.request(fetchApi, FETCH_VERSION, body));
+    for (const [position, { errorCode, records }] of listed) {
+      if (errorCode !== 0) throw new Error(`A fetch failed with error ${errorCode}`);
+      const last = records?.length ? [...iterateBatches(records)].at(-1) : undefined;
+      if (last !== undefined)
+        positions[positions.indexOf(position)] = { ...position, fetchOffset: last.lastOffset + 1 };
     }
-  } finally {
-    connection.close();
+    return listed.some(([, { records }]) => records?.length);
   }
 }
 
 export const trickle: Workload = {
   name: 'trickle',
-  about: `${RECORDS_PER_SECOND} records a second to one consumer of ${PARTITIONS} partitions`,
+  about: `One record at a time to one consumer of ${PARTITIONS} partitions`,
   everyday: false,
   cells: () => [
     {

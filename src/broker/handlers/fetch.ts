@@ -13,9 +13,10 @@ import { type FetchRequest, type FetchResponse, fetchApi } from '../../kafka-pro
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import { readCold } from './fetch/cold-reads.ts';
-import { type FetchScope, fullScope, type PartitionResponse } from './fetch/fetch-scope.ts';
+import type { FetchScope, PartitionResponse } from './fetch/fetch-scope.ts';
 import { type FetchTarget, TargetResolver } from './fetch/fetch-target.ts';
 import { FetchWait } from './fetch/fetch-wait.ts';
+import { FullScope } from './fetch/full-scope.ts';
 import { failedPartition, readTargets } from './fetch/read-targets.ts';
 import { type RackReads, ReplicaSelector } from './fetch/replica-selector.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -47,7 +48,8 @@ export function fetchHandler(services: HandlerServices): AnyHandler {
       }
       rotation = (rotation + 1) % 0x4000_0000;
       const session = fetchSessions.open(request, context);
-      const scope = session?.scopeOf(request, context, resolver, rotation) ?? fullScope(request, resolver, rotation);
+      const scope =
+        session?.scopeOf(request, context, resolver, rotation) ?? new FullScope(request, resolver, rotation);
       return fetch(services, request, context, scope, rack);
     },
   });

@@ -35,7 +35,8 @@ export const fetchApi = defineApi({
         logStartOffset: int64('5+', { default: -1, ignorable: true }),
         partitionMaxBytes: int32('0+'),
         replicaDirectoryId: uuid('17+', { ignorable: true, tag: 0 }),
-        highWatermark: int64('18+', { default: Number.MAX_SAFE_INTEGER, ignorable: true, tag: 1 }),
+        // Kafka's default is the largest int64, which a number cannot hold. A default is never sent.
+        highWatermark: int64('18+', { default: -1, ignorable: true, tag: 1 }),
       }),
     }),
     forgottenTopicsData: array('7+', {

@@ -1,5 +1,5 @@
-import type { FetchRequest, FetchResponse } from '../../../kafka-protocol/messages/fetch.ts';
-import type { FetchTarget, TargetResolver } from './fetch-target.ts';
+import type { FetchResponse } from '../../../kafka-protocol/messages/fetch.ts';
+import type { FetchTarget } from './fetch-target.ts';
 
 export type TopicResponse = FetchResponse['responses'][number];
 export type PartitionResponse = TopicResponse['partitions'][number];
@@ -25,32 +25,4 @@ export interface FetchScope {
   watch(watcher: ScopeWatcher): () => void;
   /** Takes the result of each target, in their order. Call it once. */
   toTopics(answers: PartitionResponse[]): TopicResponse[];
-}
-
-/** The scope of a request without a session: every partition that it names. */
-export function fullScope({ topics }: FetchRequest, resolver: TargetResolver, rotation: number): FetchScope {
-  const targets: FetchTarget[] = [];
-  for (const named of topics) {
-    const topic = resolver.topic(named);
-    for (const wanted of named.partitions) targets.push(resolver.partition(topic, wanted));
-  }
-  return {
-    sessionId: 0,
-    targets,
-    rotation,
-    isEmpty: targets.length === 0,
-    watch(watcher) {
-      const unsubscribe = targets.map(({ log }, position) => log?.onChange(() => watcher.changed(position)));
-      return () => {
-        for (const stop of unsubscribe) stop?.();
-      };
-    },
-    toTopics(answers) {
-      let end = 0;
-      return topics.map(({ topic, topicId, partitions: { length } }) => {
-        end += length;
-        return { topic, topicId, partitions: answers.slice(end - length, end) };
-      });
-    },
-  };
 }

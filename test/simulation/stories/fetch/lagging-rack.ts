@@ -30,6 +30,8 @@ export async function laggingRack(seed: number): Promise<void> {
   if (consumer.counts.redirects > 0) throw new Violation('A consumer is sent to a follower of an older version');
 
   await upgrade(follower);
+  await time.runFor(1_000);
+  await stage.expectRead(TOPIC, cursors, 'A consumer gets no records after an upgrade');
   await stage.expectAtFollower(TOPIC, cursors);
   for (let record = 0; record < 3; record++) {
     await time.runFor(100);

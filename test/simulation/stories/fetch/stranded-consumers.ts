@@ -34,6 +34,11 @@ export async function strandedConsumers(seed: number): Promise<void> {
   cluster.isolate(follower);
   await cluster.moveLeader(TOPIC, third);
   java.stop();
+  await cluster.until(
+    () => cluster.replicaOf(follower, TOPIC)!.leader === undefined,
+    STEP_MS,
+    'A leader is not missed',
+  );
   const informed = stage.poll([stage.cursor(TOPIC)]);
   const cursor = informed.cursors[0]!;
   await stage.expectRead(TOPIC, [cursor], 'A consumer gets no records from a new leader');

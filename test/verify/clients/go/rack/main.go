@@ -12,7 +12,11 @@ import (
 
 func main() {
 	brokers := strings.Split(os.Args[1], ",")
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(os.Args[2]), kgo.Rack(os.Args[3]))
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(brokers...),
+		kgo.ConsumeTopics(os.Args[2]),
+		kgo.Rack(os.Args[3]),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	for err == nil {
 		fetches := client.PollFetches(context.Background())
 		fetches.EachRecord(func(record *kgo.Record) { fmt.Println(record.Partition, string(record.Value)) })
