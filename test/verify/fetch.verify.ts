@@ -132,6 +132,8 @@ test('all consumers return to the leader when their follower crashes and comes b
   const consumers = [];
   for (const library of LIBRARIES) consumers.push(await consume(library, `${library}-full`));
   await cluster.kill([3]);
+  // franz-go, the last one, keeps trying a follower that is down.
+  for (const { expectRead } of consumers.slice(0, -1)) await expectRead();
   appendFileSync(join(directory, 'broker-3/broker.properties'), `disk.free.min.bytes=${2 ** 50}\n`);
   cluster.start(3);
   await expect.poll(() => metric(3, 'fetch_sessions').catch(() => -1), PATIENTLY).not.toBe(-1);

@@ -86,7 +86,7 @@ export class Progress {
     assert(this.#state !== 'snapshot' && lastIndex >= this.#nextIndex - 1, 'A message must not be sent out of turn');
     this.#commitSent = commitIndex;
     // It had the whole log until now, however long the group was idle.
-    if (this.#matchIndex >= this.#markIndex && lastIndex > this.#matchIndex) {
+    if (this.#state === 'replicate' && this.#matchIndex >= this.#markIndex && lastIndex > this.#matchIndex) {
       this.#caughtUpMs = nowMs;
       this.#markIndex = lastIndex;
       this.#markMs = nowMs;

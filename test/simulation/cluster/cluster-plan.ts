@@ -279,6 +279,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
     ],
     properties: {
       ...plan.properties,
+      ...fetch?.properties,
       'default.replication.factor': `${replicationFactor}`,
       'offsets.topic.replication.factor': `${replicationFactor}`,
       'transaction.state.log.replication.factor': `${replicationFactor}`,
@@ -287,7 +288,6 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
       ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
       ...(isLong ? SLOW_BEAT : {}),
       ...(hasLogins ? LOGIN_PROPERTIES : {}),
-      ...fetch?.properties,
     },
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs,

@@ -202,13 +202,14 @@ describe("A broker's fetch sessions", () => {
   });
 
   test('stay within their memory, also with long names and as they grow', async () => {
-    const { broker, open, sessions } = setUp('fetch.session.cache.bytes=8192', 4);
+    const { broker, open, sessions } = setUp('fetch.session.cache.bytes=8200', 4);
     expect((await open(4)).sessionId, 'more than a quarter').toBe(0);
-    expect((await new FakeConsumer(broker).open([{ topic: 'x'.repeat(1_000) }])).length).toBe(1);
+    await new FakeConsumer(broker).open([{ topic: 'x'.repeat(1_000) }]);
+    expect(sessions.count).toBe(0);
     const consumers = [await open(3), await open(3), await open(3), await open(3), await open(3)];
-    expect([sessions.count, sessions.memory.usedBytes]).toEqual([4, 8_192]);
+    expect([sessions.count, sessions.memory.usedBytes]).toEqual([4, 8_200]);
     await consumers[0]!.next([{ partition: 3 }]);
-    expect([consumers[0]!.errorCode, sessions.memory.usedBytes]).toEqual([ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 6_144]);
+    expect([consumers[0]!.errorCode, sessions.memory.usedBytes]).toEqual([ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 6_150]);
   });
 
   test('are rarely given to a client that never continues them', async () => {

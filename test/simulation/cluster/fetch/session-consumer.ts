@@ -37,7 +37,7 @@ export interface ConsumerKind {
   /** Empty for none. */
   readonly rack: string;
   readonly usesSessions: boolean;
-  /** Like franz-go, it stays with a follower that returns errors. Otherwise it returns to the leader, like Java's consumer. */
+  /** Like franz-go, it stays with a follower that returns errors. Otherwise it is like Java's consumer. */
   readonly isSticky: boolean;
   readonly isolationLevel: number;
 }

@@ -2,6 +2,10 @@
  * Consumers read from the follower in their rack, which then stops being of use: it is cut off from the other brokers,
  * its disk is full, or clients cannot reach it. They must get every record from the leader, and return afterwards.
  */
+import { ClientSession } from '../../../../scripts/bench/client-session.ts';
+import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
+import { Violation } from '../../raft-oracle.ts';
 import { RackStage, STEP_MS } from './rack-stage.ts';
 
 const TOPIC = 'topic';
@@ -30,26 +34,23 @@ export async function strandedConsumers(seed: number): Promise<void> {
   await stage.expectAtFollower(TOPIC, cursors);
   for (const each of others) each.stop();
 
-  // The consumer learns of the new leader epoch, but the follower does not.
+  // A consumer learns of a new leader epoch, but the follower does not.
   cluster.isolate(follower);
   await cluster.moveLeader(TOPIC, third);
-  java.stop();
-  await cluster.until(
-    () => cluster.replicaOf(follower, TOPIC)!.leader === undefined,
-    STEP_MS,
-    'A leader is not missed',
-  );
-  const informed = stage.poll([stage.cursor(TOPIC)]);
-  const cursor = informed.cursors[0]!;
-  await stage.expectRead(TOPIC, [cursor], 'A consumer gets no records from a new leader');
-  cursor.preferred = follower.port;
-  await cluster.time.runFor(500);
-  await stage.expectRead(TOPIC, [cursor], 'A consumer stays with a follower that has an old leader epoch');
+  await stage.expectRead(TOPIC, java.cursors, 'A consumer gets no records from a new leader');
+  const currentLeaderEpoch = cluster.replicaOf(third, TOPIC)!.currentTerm;
+  const wanted = new ClientSession(11, false).request([{ ...java.cursors[0]!.position, currentLeaderEpoch }]);
+  const connection = await cluster.step(cluster.client.connect(follower.port));
+  const body = { maxWaitMs: 0, minBytes: 1, rackId: stage.rack, ...wanted };
+  const { responses } = await cluster.step(connection!.request(fetchApi, 11, body, STEP_MS));
+  if (responses[0]!.partitions[0]!.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) {
+    throw new Violation("A follower with an old leader epoch does not send Java's consumer back");
+  }
   cluster.network.heal();
-  await stage.expectAtFollower(TOPIC, [cursor]);
+  await stage.expectAtFollower(TOPIC, java.cursors);
 
   // To the leader, this follower looks healthy.
   cluster.clients.block(follower.brokerId);
   await cluster.time.runFor(500);
-  await stage.expectRead(TOPIC, [cursor], 'A consumer is always sent to a follower that it cannot reach');
+  await stage.expectRead(TOPIC, java.cursors, 'A consumer is always sent to a follower that it cannot reach');
 }
