@@ -17,6 +17,7 @@ import { reconnect } from './reconnect.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { javaProducer, tools, toolsLatency } from './tools.ts';
 import { transactions } from './transactions.ts';
+import { trickle } from './trickle.ts';
 
 export const WORKLOADS: readonly Workload[] = [
   latency,
@@ -30,6 +31,7 @@ export const WORKLOADS: readonly Workload[] = [
   connections,
   clients,
   fanOut,
+  trickle,
   kafkajs,
   reconnect,
   recordSize,

@@ -221,10 +221,11 @@ export class Partition implements PartitionLog {
       metrics: this.metrics,
       catchUps: this.#resources.catchUpPace,
     });
-    this.#machine.onApplied = () => this.#changed();
+    this.#machine.onApplied = () => this.notify();
     this.#machine.log.keepsTail = this.isLeader;
     this.#machine.onLeadershipChanged = () => {
       this.#machine.log.keepsTail = this.isLeader;
+      this.#machine.isReadOnFollowers = false;
       this.#noteLeadership();
       if (!this.isLeader) {
         this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
@@ -232,7 +233,7 @@ export class Partition implements PartitionLog {
       this.#queue.leadershipChanged();
       if (!this.isLeader) this.#line?.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
       this.tier.makeRoom();
-      this.#changed();
+      this.notify();
       options.onLeadershipChanged?.();
     };
     this.#noteLeadership();
@@ -243,7 +244,7 @@ export class Partition implements PartitionLog {
       this.#transactions.refuseWaiting(...refusal);
       this.#queue.refuseWaiting(...refusal);
       this.#line?.refuseWaiting(...refusal);
-      this.#changed();
+      this.notify();
     };
   }
 
@@ -505,6 +506,11 @@ export class Partition implements PartitionLog {
     return () => this.#listeners.delete(listener);
   }
 
+  noteFollowerRead(): void {
+    this.#machine.isReadOnFollowers = true;
+    this.#machine.log.keepsTail = true;
+  }
+
   findByTimestamp(timestampMs: number): Promise<TimestampAndOffset | undefined> {
     return this.#reader.findByTimestamp(timestampMs);
   }
@@ -641,7 +647,8 @@ export class Partition implements PartitionLog {
     return this.#commandTimeMs;
   }
 
-  #changed(): void {
+  /** Calls the listeners of {@link onChange} soon. */
+  notify(): void {
     if (this.#isNotifying || this.#listeners.size === 0) return;
     this.#isNotifying = true;
     this.#resources.timers.soon(() => {

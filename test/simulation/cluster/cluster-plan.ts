@@ -8,6 +8,7 @@ import { fleetProperties } from '../consumers/consumer-fleet.ts';
 import { drawFleet, type FleetPlan } from '../consumers/fleet-plan.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
 import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
+import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
@@ -138,6 +139,8 @@ export interface ClusterPlan {
   /** A group with members of both protocols. */
   readonly fleet: FleetPlan | undefined;
   readonly kafkajs: KafkajsPlan | undefined;
+  /** Consumers with fetch sessions and racks. */
+  readonly fetch: FetchPlan | undefined;
 }
 
 /** How many brokers may have lost or corrupt data at a time: a minority of every group. */
@@ -265,6 +268,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   // The bytes of gzip and zstd depend on the version of Node.
   const codec = random.chance(0.15) ? random.pick(['snappy', 'lz4', 'uncompressed']) : undefined;
   const fleet = drawFleet(random.fork(), isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
+  const fetch = drawFetch(random.fork(), brokers);
   return {
     ...plan,
     settlesFirst,
@@ -282,6 +286,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
     ],
     properties: {
       ...plan.properties,
+      ...fetch?.properties,
       'default.replication.factor': `${replicationFactor}`,
       'offsets.topic.replication.factor': `${replicationFactor}`,
       'transaction.state.log.replication.factor': `${replicationFactor}`,
@@ -314,6 +319,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
     fleet,
     transactions: users?.quota === undefined ? transactions : undefined,
     kafkajs,
+    fetch,
   };
 }
 
