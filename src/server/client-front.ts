@@ -6,8 +6,9 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import type { Coordinator } from '../broker/coordinator/coordinator.ts';
 import { Gateway } from '../broker/gateway/gateway.ts';
 import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
+import { FetchSessions } from '../broker/handlers/fetch/fetch-sessions.ts';
 import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
-import type { HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
+import { type HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
@@ -23,7 +24,6 @@ import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
-import { Histogram } from '../std/histogram.ts';
 import type { BrokerMachine } from './broker-machine.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -46,12 +46,8 @@ export class ClientFront {
   readonly requests = new RequestMetrics();
   readonly denials = new DenialMetrics();
   readonly logins: LoginMetrics;
-  readonly records: RecordCounters = {
-    recordsIn: 0,
-    recordBytesIn: 0,
-    recordBytesOut: 0,
-    fetchDurationMs: new Histogram(),
-  };
+  readonly records = new RecordCounters();
+  readonly fetchSessions: FetchSessions;
   readonly requestMemory: MemoryBudget;
   readonly responseMemory: MemoryBudget;
   readonly forwardedMemory: MemoryBudget;
@@ -69,6 +65,7 @@ export class ClientFront {
     this.#options = options;
     this.audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock, machine.timers);
     this.logins = new LoginMetrics(this.audit);
+    this.fetchSessions = new FetchSessions(config, machine.clock);
     this.requestMemory = new MemoryBudget(config['queued.max.request.bytes']);
     this.responseMemory = new MemoryBudget(config['fetch.max.buffered.bytes']);
     this.forwardedMemory = new MemoryBudget(config['queued.max.request.bytes']);
@@ -142,6 +139,7 @@ export class ClientFront {
       clock,
       timers,
       records: this.records,
+      fetchSessions: this.fetchSessions,
       audit: this.audit,
       log,
       responseMemory: this.responseMemory,

@@ -89,6 +89,14 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
+  /** Two minutes. Needs Java 17, Maven, Go and Python 3. */
+  fetch: {
+    tests: ['fetch.verify.ts'],
+    programs: {
+      'rack-java': `${JAVA_PROGRAM} rack-java clients 4.3 RackConsumer`,
+      'rack-platformatic': 'test/verify/clients/install-rack-consumers.sh',
+    },
+  },
   /** Four minutes. Needs Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
   programs: {
     tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
