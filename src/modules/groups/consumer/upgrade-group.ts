@@ -71,7 +71,7 @@ export function upgradeGroup(group: ClassicGroup, image: MetadataImage, config: 
     sizeBytes += profileBytes(memberId, profile);
   }
   if (sizeBytes > GROUP_PROFILE_BYTES_MAX / 2) return 'their subscriptions are too large';
-  // The classic group may have been rebalancing, so it gets new targets whoever joins.
+  // The classic group may have been rebalancing, so it always gets new targets.
   const lists = { topics: claims.topics, metadataIndex: image.appliedIndex };
   return { header: { ...header, ...lists, epoch: header.epoch + 1 }, members };
 }
