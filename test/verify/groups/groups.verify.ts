@@ -82,11 +82,7 @@ describe.each([
   const brokers = create();
   const prepare = async (purpose: string): Promise<Application[]> => {
     await brokers.createTopics(PARTITIONS, ...LIBRARIES.map((library) => `${purpose}-${library}`));
-    // With Kafka, the stream of @platformatic/kafka ends with an error when its epoch is stale or a failover is long.
-    const isLeftOut = (library: string): boolean => system === 'Kafka' && purpose !== 'joins' && isPlain(library);
-    return LIBRARIES.filter((library) => !isLeftOut(library)).map(
-      (library) => new Application(brokers, library, purpose),
-    );
+    return LIBRARIES.map((library) => new Application(brokers, library, purpose));
   };
   /** Every library runs to its end, so that one failure does not hide another. */
   const each = async (all: Application[], run: (application: Application) => Promise<void>): Promise<void> => {

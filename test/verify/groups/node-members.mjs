@@ -43,9 +43,18 @@ async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstan
     before = now;
   };
   const timer = setInterval(report, 5);
-  const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' });
-  stream.on('data', ({ value }) => say(name, 'record', value));
-  stream.on('error', (error) => say(name, 'error', JSON.stringify(error.message)));
+  // With either broker, a stream ends when its broker drops out of the metadata. With Kafka, a stale epoch ends it too.
+  const isCurable = ({ message, apiId, errors = [] }) =>
+    message.startsWith('Cannot find broker') || apiId === 'STALE_MEMBER_EPOCH' || errors.some(isCurable);
+  const failed = (error) => {
+    if (!isCurable(error)) return say(name, 'error', JSON.stringify(error.errors?.at(-1)?.message ?? error.message));
+    return consume().catch(failed);
+  };
+  const consume = async () => {
+    const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' });
+    stream.on('data', ({ value }) => say(name, 'record', value)).on('error', failed);
+  };
+  await consume();
   return async () => {
     clearInterval(timer);
     say(name, 'revoked', ...before);
