@@ -22,8 +22,6 @@ export const TEST_DEFAULTS: Configs = {
   'transaction.state.log.num.partitions': 1,
   'group.initial.rebalance.delay.ms': 0,
   'group.min.session.timeout.ms': 100,
-  // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
-  'max.incremental.fetch.session.cache.slots': 0,
   'raft.heartbeat.interval.ms': 50,
   'raft.liveness.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 1000,
@@ -42,6 +40,8 @@ export function testProperties(given: Configs, users: Readonly<Record<string, st
     given['listener.security.protocol.map'] ?? `${CLIENT_LISTENER}:${hasUsers ? 'SASL_PLAINTEXT' : 'PLAINTEXT'}`;
   return {
     ...TEST_DEFAULTS,
+    // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
+    'max.incremental.fetch.session.cache.slots': 0,
     ...(hasUsers ? logins(Object.entries(users)) : {}),
     ...given,
     ...(given['authorizer.class.name'] ? superUsers(given, `${protocol}`) : {}),
