@@ -57,6 +57,8 @@ test('a config without effect is stored, and both the command and the log say so
 
 test('configs of a group are set, described and reset', async () => {
   const configs = (...args: readonly string[]) => flotilla('configs', ...args, '--group', 'billing');
+  const inherited = await configs('describe');
+  expect(inherited).toMatch(/^consumer.heartbeat.interval.ms +file +500$/m);
   await configs('set', 'consumer.session.timeout.ms=50000', 'share.isolation.level=read_committed');
   const described = await configs('describe');
   expect(described).toMatch(/^consumer.session.timeout.ms +group +50000$/m);
@@ -66,7 +68,7 @@ test('configs of a group are set, described and reset', async () => {
     /^Group billing: INVALID_CONFIG.*above group.consumer.max.session.timeout.ms=60000/,
   );
   await configs('reset', 'consumer.session.timeout.ms', 'share.isolation.level');
-  expect(await configs('describe')).toMatch(/^Nothing is set/);
+  expect(await configs('describe')).toBe(inherited);
 });
 
 test('clients of each listener are told the addresses of that listener', async () => {

@@ -77,7 +77,7 @@ test('command-line.md', async () => {
   expect(await next()).toContain('{"id":9223372036854775807}');
   expect(await next()).toContain('"key":"ada","value":{"id":9223372036854775807},"headers":[]}');
   expect((await next()).trim().split('\n')).toHaveLength(17);
-  expect(await next()).toMatch(/^audit +Empty +consumer +0\nbilling +Empty +- +3$/m);
+  expect(await next()).toMatch(/^audit +Empty +classic +consumer +0\nbilling +Empty +classic +- +3$/m);
   expect(await next()).toMatch(/orders +0 +12 +13 +2 +skips 1\n\nDry run: billing would skip 1 record/);
   expect(await next()).toMatch(/0 +0 +10 +10 +5\n\nDry run: 10 records of orders would be deleted/);
   await flotilla('topics delete orders customers');

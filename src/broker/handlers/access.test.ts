@@ -14,10 +14,13 @@ import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { consumerGroupDescribeApi } from '../../kafka-protocol/messages/consumer-group-describe.ts';
+import { consumerGroupHeartbeatApi } from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import type { TransactionPartition } from '../../modules/transactions/transaction-command.ts';
 import type { TransactionShard } from '../../modules/transactions/transaction-shard.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
@@ -146,6 +149,7 @@ describe('handlers', () => {
       current.add(right);
       return random.chance(0.5);
     };
+    const allow = (right: Right): boolean => current.add(right).has(right);
     const rights: ClientRights = { has: decide, hasSomewhere: decide, operationsOn: () => 0 };
     served.broker.authorizer = { isEnabled: true, rightsOf: () => rights, isSuperUser: () => false };
     for (const log of served.broker.partitions.values()) {
@@ -169,6 +173,17 @@ describe('handlers', () => {
       { stateFilters: [], producerIdFilters: [] },
     );
     await served.ask(listTransactionsApi, 0, Buffer.concat(unfiltered).subarray(4));
+    // Nor do random requests describe a group that has an assignment.
+    served.broker.featureLevel = LEVEL.consumerGroups;
+    served.broker.authorizer = { ...served.broker.authorizer, rightsOf: () => ({ ...rights, has: allow }) };
+    const ask = (api: AnyApi, body: object): Promise<string> => {
+      current = asked.get(api.name)!;
+      const frame = encodeRequest(api, 1, { correlationId: 7, clientId: null }, body as never);
+      return served.ask(api, 1, Buffer.concat(frame).subarray(4));
+    };
+    const member = { groupId: 'assigned', memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 1000 };
+    await ask(consumerGroupHeartbeatApi, { ...member, subscribedTopicNames: ['t'], topicPartitions: [] });
+    await ask(consumerGroupDescribeApi, { groupIds: ['assigned'] });
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(
       Object.fromEntries(named),

@@ -206,14 +206,14 @@ describe('PeerSessionFile', () => {
   it('resolves only when durable, with one write for starts that come together', async () => {
     const m = machine();
     const sessions = await m.time.settle(PeerSessionFile.open(m.disk));
-    let syncs = 0;
+    let writes = 0;
     m.platter.onOperation = (operation) => {
-      if (operation.kind === 'sync') syncs++;
+      if (operation.kind === 'rename') writes++;
       return undefined;
     };
     const stores = Array.from({ length: 20 }, (_, i) => `${i}`.padStart(32, '0'));
     await m.time.settle(Promise.all(stores.map((store) => sessions.record(store, start(1)))));
-    expect(syncs).toBeLessThanOrEqual(2);
+    expect([1, 2]).toContain(writes);
     m.platter.crash(m.random, 'lose');
     const again = await m.time.settle(PeerSessionFile.open(m.platter.mount()));
     for (const store of stores) expect(again.highest(store)).toEqual(start(1));

@@ -26,8 +26,6 @@ export const TEST_DEFAULTS: Configs = {
   'group.consumer.min.heartbeat.interval.ms': 50,
   'group.consumer.min.session.timeout.ms': 100,
   'group.consumer.assignment.interval.ms': 0,
-  // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
-  'max.incremental.fetch.session.cache.slots': 0,
   'raft.heartbeat.interval.ms': 50,
   'raft.liveness.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 1000,
@@ -46,6 +44,8 @@ export function testProperties(given: Configs, users: Readonly<Record<string, st
     given['listener.security.protocol.map'] ?? `${CLIENT_LISTENER}:${hasUsers ? 'SASL_PLAINTEXT' : 'PLAINTEXT'}`;
   return {
     ...TEST_DEFAULTS,
+    // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
+    'max.incremental.fetch.session.cache.slots': 0,
     ...(hasUsers ? logins(Object.entries(users)) : {}),
     ...given,
     ...(given['authorizer.class.name'] ? superUsers(given, `${protocol}`) : {}),

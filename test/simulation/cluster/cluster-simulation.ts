@@ -573,7 +573,10 @@ export class ClusterSimulation {
   async #assignEverything(fleet: ConsumerFleet): Promise<void> {
     // Members that crashed or sleep keep their partitions for a session, by a clock that may run at half speed.
     const limitMs = CONVERGE_MS + 4 * this.plan.fleet!.sessionTimeoutMs;
-    if (!(await this.#runUntil(this.#time.now + limitMs, () => fleet.problem() === undefined))) {
+    // Some upgrades never raise the feature level.
+    const isSettled = (): boolean =>
+      newestImage(this.#nodes)!.featureLevel < LEVEL.consumerGroups || fleet.problem() === undefined;
+    if (!(await this.#runUntil(this.#time.now + limitMs, isSettled))) {
       throw new Violation(`${limitMs} ms after everything healed, ${fleet.problem()}`);
     }
     await this.#settle(fleet.stop(), limitMs, 'Closing the consumers');

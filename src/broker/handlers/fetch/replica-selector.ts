@@ -3,13 +3,16 @@
  * so it can be late but never wrong. The rules here keep a consumer from waiting at a follower that makes no progress.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
+import type { Clock } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
 import type { TopicImage } from '../../cluster/metadata-image.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import { RACK_AWARE_SELECTOR } from '../../config/fetch-properties.ts';
 import type { DirectConnection, RequestContext } from '../../network/dispatch.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
-import type { HandlerServices } from '../handler-services.ts';
 import { epochError, leaderHint, localPartition, type PartitionAccess } from '../partition-access.ts';
 import { Redirects } from './redirects.ts';
 
@@ -25,13 +28,21 @@ export interface RackReads {
   wayBack(topic: TopicImage, partition: number): number;
 }
 
+interface SelectorServices {
+  readonly cluster: Cluster;
+  readonly raft: RaftGroups;
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly records: { redirects: number };
+}
+
 export class ReplicaSelector {
-  readonly #services: HandlerServices;
+  readonly #services: SelectorServices;
   readonly #isEnabled: boolean;
   readonly #redirects = new WeakMap<DirectConnection, Redirects>();
   #turn = 0;
 
-  constructor(services: HandlerServices) {
+  constructor(services: SelectorServices) {
     this.#services = services;
     this.#isEnabled = services.config['replica.selector.class'] === RACK_AWARE_SELECTOR;
   }
