@@ -28,7 +28,7 @@ async function joinConfluent(name, group, protocol, subscription, instance) {
 
 async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstanceId) {
   const { Consumer } = await import('@platformatic/kafka');
-  const settings = { clientId: name, bootstrapBrokers: bootstrap.split(','), retries: 1000, retryDelay: 300 };
+  const settings = { clientId: name, bootstrapBrokers: bootstrap.split(','), retries: 100, retryDelay: 300 };
   const consumer = new Consumer({ ...settings, groupId, groupProtocol, ...(groupInstanceId && { groupInstanceId }) });
   // It has no rebalance listener.
   let before = [];
@@ -43,12 +43,16 @@ async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstan
     before = now;
   };
   const timer = setInterval(report, 5);
-  // With either broker, a stream ends when its broker drops out of the metadata. With Kafka, a stale epoch ends it too.
-  const isCurable = ({ message, apiId, errors = [] }) =>
-    message.startsWith('Cannot find broker') || apiId === 'STALE_MEMBER_EPOCH' || errors.some(isCurable);
+  // It repeats requests at a broker that has died or lost some of the partitions, and then ends the stream. With Kafka,
+  // a stale epoch ends the stream too. Any other error code fails the test.
+  const curable = ['STALE_MEMBER_EPOCH', 'ILLEGAL_GENERATION'];
+  const isCurable = ({ apiId, canRetry, errors = [] }) =>
+    (apiId === undefined || canRetry || curable.includes(apiId)) && errors.every(isCurable);
   const failed = (error) => {
     if (!isCurable(error)) return say(name, 'error', JSON.stringify(error.errors?.at(-1)?.message ?? error.message));
-    return consume().catch(failed);
+    console.error(`${name} consumes again after: ${error.message}`);
+    consumer.clearMetadata();
+    return setTimeout(() => consume().catch(failed), settings.retryDelay);
   };
   const consume = async () => {
     const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' });
