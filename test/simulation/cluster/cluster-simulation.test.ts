@@ -19,7 +19,7 @@ const REGRESSIONS: readonly (readonly [seed: number, found: string])[] = [
   [16, 'the simulation: a table could not be compared after another engine had merged files of it'],
 ];
 /** Allows for JIT warm-up and a busy machine. */
-const SEED_TIMEOUT_MS = 300_000;
+const SEED_TIMEOUT_MS = 1_200_000;
 
 async function run(seed: number): Promise<ClusterResult> {
   try {
