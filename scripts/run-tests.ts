@@ -1,6 +1,6 @@
 /**
- * Runs the tests for `npm test`. Tests with real brokers spend much of their time waiting, so the simulation runs beside
- * them at a low priority, on the CPU time that they leave. Arguments select tests for a single run of vitest.
+ * Runs the tests for `npm test`. Tests with real brokers often wait, so the simulation runs beside them at a low
+ * priority, on the CPU time that they leave. Arguments select tests for a single run of vitest.
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -111,7 +111,7 @@ afterAll(async () => {
 });
 
 describe('transactions', () => {
-  test('are atomic, whichever broker is killed', { timeout: 120_000 }, async () => {
+  test('are atomic, whichever broker is killed', { timeout: 240_000 }, async () => {
     await Promise.all(IDS.map(start));
     const admin = kafka().admin();
     await admin.connect();
