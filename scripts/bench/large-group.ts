@@ -3,7 +3,6 @@
  * of its own. They send heartbeats when they are told to, and confirm a new assignment at once, as Java does.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
 import type { Connection } from '../../src/client/connection.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
@@ -12,18 +11,16 @@ import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coord
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { createTopic, type Endpoint, openConnection } from './raw-client.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
+import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const SETTLE_MS = 15_000;
 const POLL_MS = 20;
 
-const options = new Command('large-group')
+const options = clusterCommand('large-group')
   .option('--members <N>', 'members of each group', Number, 1_000)
   .option('--topics <N>', 'topics, which every member subscribes to', Number, 20)
   .option('--partitions <N>', 'partitions of replication factor 3, in all', Number, 10_000)
   .option('--rounds <N>', 'groups, one after the other', Number, 5)
-  .option('--port <PORT>', 'first of the ports; uses PORT to PORT+2, and 100 and 200 above', Number, 23000)
-  .option('--main <FILE>', 'the broker to run', BUILT_BROKER)
   .parse()
   .opts<{ members: number; topics: number; partitions: number; rounds: number; port: number; main: string }>();
 const TOPICS = Array.from({ length: options.topics }, (_, at) => `many-${at}`);

@@ -3,21 +3,18 @@
  * event loop takes more than 50 ms of CPU during the scrapes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { createTopic } from './raw-client.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
+import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const TURN_MS_MAX = 50;
 const TOPIC_PARTITIONS = 500;
 const SETTLE_MS = 15_000;
 
-const options = new Command('large-scrape')
+const options = clusterCommand('large-scrape')
   .option('--partitions <N>', 'partitions of replication factor 3', Number, 10_000)
   .option('--scrapes <N>', 'scrapes of each broker', Number, 10)
-  .option('--port <PORT>', 'first of the ports; uses PORT to PORT+2, and 100 and 200 above', Number, 23000)
-  .option('--main <FILE>', 'the broker to run', BUILT_BROKER)
   .parse()
   .opts<{ partitions: number; scrapes: number; port: number; main: string }>();
 

@@ -3,7 +3,6 @@
  * partitions. Exits with 1 if a broker exceeds max.producer.states, or if retries lose or duplicate a record.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
 import type { Connection } from '../../src/client/connection.ts';
 import { ErrorCode, errorName } from '../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
@@ -12,7 +11,7 @@ import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { groupBy } from '../../src/std/group-by.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { createTopic, leadersOf, openConnection, type TopicLeaders } from './raw-client.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
+import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const TOPIC = 'many';
 const AT_ONCE = 500;
@@ -28,13 +27,11 @@ const RETRIABLE: readonly number[] = [
   ErrorCode.REQUEST_TIMED_OUT,
 ];
 
-const options = new Command('many-producers')
+const options = clusterCommand('many-producers')
   .option('--producers <N>', 'producers in all', Number, 100_000)
   .option('--partitions <N>', 'partitions of replication factor 3', Number, 1_000)
   .option('--each <N>', 'partitions that one producer writes to', Number, 10)
   .option('--limit <N>', 'max.producer.states', Number, 500_000)
-  .option('--port <PORT>', 'first of the ports; uses PORT to PORT+2, and 100 and 200 above', Number, 23000)
-  .option('--main <FILE>', 'the broker to run', BUILT_BROKER)
   .parse()
   .opts<{ producers: number; partitions: number; each: number; limit: number; port: number; main: string }>();
 

@@ -3,7 +3,6 @@
  * of its leader's event loop. The records are JSON, and megabytes count their uncompressed size.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
 import { compress } from '../../src/kafka-protocol/compress.ts';
 import { Codec } from '../../src/kafka-protocol/compression.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
@@ -13,17 +12,15 @@ import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { takeSnapshot } from './machine.ts';
 import { produceThroughput, type ThroughputResult } from './produce-throughput.ts';
 import { createTopic, deleteTopic } from './raw-client.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
+import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const RECORD_BYTES = 200;
 const CASES = 'none:producer,none:snappy,none:lz4,none:zstd,none:gzip,lz4:producer,lz4:zstd,zstd:uncompressed';
 
-const options = new Command('recompression')
+const options = clusterCommand('recompression')
   .option('--cases <LIST>', "pairs of the producer's codec and the topic's compression.type", CASES)
   .option('--batch-bytes <N>', 'uncompressed size of a batch', Number, 65_536)
   .option('--seconds <S>', 'for the throughput of each case, and again for its longest turn', Number, 8)
-  .option('--port <PORT>', 'first of the ports; uses PORT to PORT+2, and 100 and 200 above', Number, 23000)
-  .option('--main <FILE>', 'the broker to run', BUILT_BROKER)
   .parse()
   .opts<{ cases: string; batchBytes: number; seconds: number; port: number; main: string }>();
 

@@ -2,8 +2,8 @@ import type { ConfigChange } from '../cluster/change-requests.ts';
 
 /** The supported config resource types, with Kafka's codes. */
 export const CONFIG_RESOURCE = { topic: 2, broker: 4, group: 32 } as const;
-const BROKER_LOGGER = 8;
-const CLIENT_METRICS = 16;
+export const BROKER_LOGGER = 8;
+export const CLIENT_METRICS = 16;
 
 type ResourceKind = ConfigChange['resource'];
 

@@ -7,16 +7,15 @@ import { listConfigResourcesApi } from '../../kafka-protocol/messages/list-confi
 import type { Cluster } from '../cluster/cluster.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
+import { BROKER_LOGGER, CLIENT_METRICS, CONFIG_RESOURCE } from './config-resource.ts';
 import type { HandlerServices } from './handler-services.ts';
 
-const TYPE = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
-
 const NAMES = new Map<number, (cluster: Cluster) => readonly string[]>([
-  [TYPE.topic, (cluster) => cluster.listedTopics().map(({ name }) => name)],
-  [TYPE.broker, ({ image }) => Array.from(image.brokers.keys(), String)],
-  [TYPE.brokerLogger, () => []],
-  [TYPE.clientMetrics, () => []],
-  [TYPE.group, ({ image }) => [...image.groupConfigs.keys()]],
+  [CONFIG_RESOURCE.topic, (cluster) => cluster.listedTopics().map(({ name }) => name)],
+  [CONFIG_RESOURCE.broker, ({ image }) => Array.from(image.brokers.keys(), String)],
+  [BROKER_LOGGER, () => []],
+  [CLIENT_METRICS, () => []],
+  [CONFIG_RESOURCE.group, ({ image }) => [...image.groupConfigs.keys()]],
 ]);
 
 export function listConfigResourcesHandler({ cluster }: HandlerServices): AnyHandler {
@@ -27,7 +26,7 @@ export function listConfigResourcesHandler({ cluster }: HandlerServices): AnyHan
       if (!context.isAllowed(CLUSTER.describeConfigs)) {
         return { errorCode: CLUSTER.describeConfigs.errorCode, configResources: [] };
       }
-      const all = context.apiVersion === 0 ? [TYPE.clientMetrics] : NAMES.keys();
+      const all = context.apiVersion === 0 ? [CLIENT_METRICS] : NAMES.keys();
       const types = [...new Set(resourceTypes.length === 0 ? all : resourceTypes)];
       if (!types.every((type) => NAMES.has(type)))
         return { errorCode: ErrorCode.UNSUPPORTED_VERSION, configResources: [] };
