@@ -158,7 +158,7 @@ export interface RaftGroups {
   featureLevelOf(broker: BrokerId): number | undefined;
   /** How many starts of a peer this process has observed in the last `withinMs`. */
   startsOf(broker: BrokerId, withinMs: number): number;
-  /** A broker's client addresses, if its handshake had any. */
+  /** A broker's client addresses, if its latest handshake had any. */
   clientAddressesOf(broker: BrokerId): readonly NamedAddress[] | undefined;
   onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void;
   /** A peer's wall clock, extrapolated from its last heartbeat even while it is offline. Undefined before the first. */

@@ -10,6 +10,7 @@ import { FetchSessions } from '../broker/handlers/fetch/fetch-sessions.ts';
 import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
 import { type HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
+import { LingeringBrokers } from '../broker/handlers/lingering-brokers.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
 import { RequestMetrics } from '../broker/metrics/request-metrics.ts';
@@ -140,6 +141,7 @@ export class ClientFront {
       timers,
       records: this.records,
       fetchSessions: this.fetchSessions,
+      lingering: new LingeringBrokers(raft, clock),
       audit: this.audit,
       log,
       responseMemory: this.responseMemory,

@@ -13,6 +13,7 @@ import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.t
 import type { CoordinatorCore } from '../../src/broker/coordinator/coordinator.ts';
 import { FetchSessions } from '../../src/broker/handlers/fetch/fetch-sessions.ts';
 import { type HandlerServices, RecordCounters } from '../../src/broker/handlers/handler-services.ts';
+import { LingeringBrokers } from '../../src/broker/handlers/lingering-brokers.ts';
 import type { RequestContext } from '../../src/broker/network/dispatch.ts';
 import { MemoryBudget } from '../../src/broker/network/memory-budget.ts';
 import type {
@@ -30,6 +31,7 @@ import type { Right } from '../../src/broker/security/rights.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import type { TransactionCoordinator } from '../../src/modules/transactions/transaction-coordinator.ts';
 import type { LeaderAnnouncement, RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
+import type { BrokerId } from '../../src/std/brands.ts';
 import { brokerId, type GroupId, groupId, type Offset, offset, replicaId, term } from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
@@ -242,6 +244,7 @@ export class FakeBroker {
   recordRefusal: string | undefined;
   readonly services: HandlerServices;
   readonly transactions: TransactionCoordinator;
+  readonly #watchers: ((broker: BrokerId, isLive: boolean) => void)[] = [];
   #nextGroup = 1;
 
   constructor(properties = '') {
@@ -275,6 +278,10 @@ export class FakeBroker {
       timers: this.machine,
       records: new RecordCounters(),
       fetchSessions: new FetchSessions(config, this.machine),
+      lingering: new LingeringBrokers(
+        { onBrokerLivenessChanged: (listener) => this.#watchers.push(listener) },
+        this.machine,
+      ),
       audit: new AuditLog(SILENT_LOG, this.machine, this.time),
       log: SILENT_LOG,
       responseMemory: new MemoryBudget(1_000_000),
@@ -286,6 +293,12 @@ export class FakeBroker {
   get core(): CoordinatorCore {
     const environment = { clock: this.machine, timers: this.machine, random: new SeededRandom(1) };
     return { ...this.services, environment, time: { agreedMs: () => undefined, stampNowMs: () => 0 } };
+  }
+
+  setLive(id: number, isLive: boolean): void {
+    if (isLive) this.live.add(id);
+    else this.live.delete(id);
+    for (const watcher of this.#watchers) watcher(brokerId(id), isLive);
   }
 
   /** A topic whose partitions are led as given, by broker id. */

@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { FetchSessions } from './fetch/fetch-sessions.ts';
+import type { LingeringBrokers } from './lingering-brokers.ts';
 
 /** For metrics. */
 export class RecordCounters {
@@ -34,6 +35,7 @@ export interface HandlerServices {
   readonly timers: Timers;
   readonly records: RecordCounters;
   readonly fetchSessions: FetchSessions;
+  readonly lingering: LingeringBrokers;
   readonly audit: AuditLog;
   readonly log: Log;
   /** Unsent response bytes across all connections. */

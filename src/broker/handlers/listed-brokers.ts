@@ -1,17 +1,20 @@
 /** The brokers that are listed to a listener's clients. */
+import type { BrokerId } from '../../std/brands.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 const REGISTRATION_WAIT_MS = 2_000;
 
-export function listedBrokers(cluster: Cluster, listener: string) {
-  const brokers = cluster.liveBrokers().flatMap((brokerId) => {
+/** The live brokers, followed by those of `offline`. */
+export function listedBrokers(cluster: Cluster, listener: string, offline: readonly BrokerId[] = []) {
+  const addressed = (brokerId: BrokerId) => {
     const address = cluster.addressOf(brokerId, listener);
     return address === undefined ? [] : { brokerId, ...address };
-  });
+  };
+  const live = cluster.liveBrokers().flatMap(addressed);
   // Any broker forwards controller requests, so this one stands in if clients cannot reach the controller.
-  const controller = brokers.find(({ brokerId }) => brokerId === cluster.controllerId);
-  return { brokers, controllerId: controller?.brokerId ?? cluster.brokerId };
+  const controller = live.find(({ brokerId }) => brokerId === cluster.controllerId);
+  return { brokers: [...live, ...offline.flatMap(addressed)], controllerId: controller?.brokerId ?? cluster.brokerId };
 }
 
 /** A new broker starts listening just before it is registered, and clients fail on a broker list without it. */

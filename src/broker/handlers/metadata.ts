@@ -164,12 +164,13 @@ function unknownTopic(errorCode: ErrorCode, name: string | null, topicId: string
 }
 
 function respond(
-  { cluster }: HandlerServices,
+  { cluster, lingering }: HandlerServices,
   { includeClusterAuthorizedOperations }: MetadataRequest,
-  { listener, rights }: RequestContext,
+  context: RequestContext,
   topics: TopicResponse[],
 ): MetadataResponse {
-  const { brokers, controllerId } = listedBrokers(cluster, listener);
+  const { listener, rights } = context;
+  const { brokers, controllerId } = listedBrokers(cluster, listener, lingering.listedTo(context));
   return {
     brokers: brokers.map(({ brokerId, ...address }) => ({ nodeId: brokerId, ...address })),
     clusterId: cluster.image.clusterId,

@@ -9,10 +9,12 @@
  * - Complete pipelined requests are dispatched even after the client closes, because an acks=0 producer has no response
  *   to wait for.
  */
+
 import { ApiKey, apiName } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { FrameParser } from '../../kafka-protocol/framing.ts';
 import { decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-protocol/headers.ts';
+import type { ApiVersionsRequest } from '../../kafka-protocol/messages/api-versions.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
 import type { SaslAuthenticateResponse } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
@@ -69,6 +71,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   readonly id: number;
   readonly openedMs: number;
   apiVersionsVersion: number | undefined;
+  softwareName: string | undefined;
   withheldResponses = 0;
   /** Address of the client, without its port. */
   readonly clientHost: string;
@@ -319,6 +322,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       this.#release(sizeBytes);
       throw error instanceof ProtocolError ? error.within(`${handler.api.name} v${apiVersion}`) : error;
     }
+    if (apiKey === ApiKey.ApiVersions) this.softwareName = (decoded.body as ApiVersionsRequest).clientSoftwareName;
     const arrivedMs = this.#environment.clock.monotonicMs();
     const request = new InFlightRequest(this, handler, decoded.header, sizeBytes, arrivedMs, waitingSinceMs);
     request.isBareToken = isBareToken;

@@ -17,6 +17,8 @@ export interface ConnectionFacts {
   readonly openedMs: number;
   /** The version of its first ApiVersions request, served or not; undefined if it has sent none. */
   readonly apiVersionsVersion: number | undefined;
+  /** The client library, as named by ApiVersions v3+. */
+  readonly softwareName?: string | undefined;
 }
 
 /** A client's own connection to this broker, for state that lasts as long as it does. */

@@ -2,7 +2,7 @@
  * v4 may list features whose minimum version is 0. The response header is always v0, and an unknown request version
  * gets UNSUPPORTED_VERSION in a v0 body, because the client does not yet know what the broker supports.
  */
-import { defineApi } from '../api.ts';
+import { defineApi, type RequestOf } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 
 export const apiVersionsApi = defineApi({
@@ -44,3 +44,5 @@ export const apiVersionsApi = defineApi({
     zkMigrationReady: bool('3+', { default: false, ignorable: true, tag: 3 }),
   },
 });
+
+export type ApiVersionsRequest = RequestOf<typeof apiVersionsApi>;

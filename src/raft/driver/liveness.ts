@@ -72,6 +72,7 @@ export class Liveness {
     this.#context.metrics.linksUp++;
     peer.resetLink();
     peer.link = link;
+    peer.clientAddresses = link.clientAddresses;
     peer.heardDelayMs = 0;
     peer.sizes = messageSizes(link, this.#context);
     peer.lastHeardMs = this.#context.nowMs;

@@ -18,6 +18,8 @@ import type { WireWriter } from './wire.ts';
 export class Peer implements AppendTarget {
   readonly brokerId: BrokerId;
   link: LinkInfo | undefined;
+  /** From its latest link, even if that is down. */
+  clientAddresses: LinkInfo['clientAddresses'];
   /** The peer's latest known start counter. */
   session = 0;
   readonly starts = new StartHistory();

@@ -769,7 +769,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   clientAddressesOf(broker: BrokerId): readonly NamedAddress[] | undefined {
     if (broker === this.brokerId) return this.#options.clientAddresses;
-    return this.peers.get(broker)?.link?.clientAddresses;
+    return this.peers.get(broker)?.clientAddresses;
   }
 
   onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void {
