@@ -9,6 +9,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 const CERTAINLY_NOT_DONE: ReadonlySet<number> = new Set([
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.LEADER_NOT_AVAILABLE,
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.OFFSET_METADATA_TOO_LARGE,
@@ -38,6 +39,7 @@ const CERTAINLY_NOT_DONE: ReadonlySet<number> = new Set([
 const WORTH_ANOTHER_TRY: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_SERVER_ERROR,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.LEADER_NOT_AVAILABLE,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.REQUEST_TIMED_OUT,

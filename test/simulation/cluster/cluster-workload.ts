@@ -190,11 +190,11 @@ export class ClusterWorkload {
 
   /** Resolves when every partition acknowledged something that was sent after this call. */
   async probe(): Promise<void> {
-    const keys = this.#topics.flatMap((topic) => topic.keys);
+    const partitions = this.#topics.flatMap((topic) => topic.keys.map((key) => ({ topic, key })));
     await Promise.all(
-      keys.map(async (key) => {
+      partitions.map(async ({ topic, key }) => {
         const sender = new PlainSender(this.#context(50), {
-          ...this.#senderOptions(key),
+          ...this.#senderOptions(topic, key),
           recordBytesMax: 20,
           largeRecordBytes: 0,
         });
@@ -220,7 +220,10 @@ export class ClusterWorkload {
     const history = new SimulatedHistory(time);
     const key = history.newKey(name, 0);
     const reader = new TrimmedPartitionReader(this.#context(60, 1, history), key);
-    const sender = new SequencedSender(this.#context(plan.senderPaceMs, 1, history), this.#senderOptions(key));
+    const sender = new SequencedSender(
+      this.#context(plan.senderPaceMs, 1, history),
+      this.#senderOptions(this.#trimmed, key),
+    );
     this.#trimmedReader = reader;
     this.#trimmed.actors.push(reader, sender);
     for (const actor of this.#trimmed.actors) actor.start(fail);
@@ -507,13 +510,14 @@ export class ClusterWorkload {
     }
     const fetchVersion = random.pick([4, 7, 11, 12]);
     const actors: Actor[] = [
-      new SequencedSender(this.#context(plan.senderPaceMs), { ...this.#senderOptions(key), continues }),
+      new SequencedSender(this.#context(plan.senderPaceMs), { ...this.#senderOptions(topic, key), continues }),
       new Follower(this.#context(60), key, fetchVersion),
     ];
-    if (random.chance(0.5)) actors.push(new PlainSender(this.#context(plan.senderPaceMs), this.#senderOptions(key)));
+    if (random.chance(0.5))
+      actors.push(new PlainSender(this.#context(plan.senderPaceMs), this.#senderOptions(topic, key)));
     if (random.chance(0.3))
-      actors.push(new SequencedSender(this.#context(plan.senderPaceMs), this.#senderOptions(key)));
-    if (random.chance(0.3)) actors.push(new RogueSender(this.#context(100), this.#senderOptions(key)));
+      actors.push(new SequencedSender(this.#context(plan.senderPaceMs), this.#senderOptions(topic, key)));
+    if (random.chance(0.3)) actors.push(new RogueSender(this.#context(100), this.#senderOptions(topic, key)));
     if (random.chance(0.7)) actors.push(new EndOffsetReader(this.#context(50, PATIENCE), [key]));
     for (const actor of actors) actor.start(this.#options.fail);
     topic.actors.push(...actors);
@@ -530,11 +534,12 @@ export class ClusterWorkload {
     }
   }
 
-  #senderOptions(key: Key) {
+  #senderOptions({ topicId }: Topic, key: Key) {
     const { random, plan } = this.#options;
     return {
       key,
-      produceVersion: random.pick([3, 7, 8, 9, 11]),
+      topicId: topicId!,
+      produceVersion: random.pick([3, 7, 8, 9, 11, 13]),
       recordBytesMax: plan.recordBytesMax,
       largeRecordBytes: plan.largeRecordBytes,
       compresses: plan.compresses,

@@ -44,7 +44,7 @@ export class PlainSender extends Actor {
     const connection = await this.#leader.get();
     if (connection === undefined) return;
     const { history, client } = this.context;
-    const { key, produceVersion, compresses, recordMode } = this.#options;
+    const { key, topicId, produceVersion, compresses, recordMode } = this.#options;
     const { random, time, requestTimeoutMs } = client.options;
     const values = Array.from({ length: random.between(1, 3) }, () => history.newValue());
     const acks = random.pick([1, -1]);
@@ -65,7 +65,7 @@ export class PlainSender extends Actor {
         {
           acks,
           timeoutMs: requestTimeoutMs,
-          topicData: [{ name: key.topic, partitionData: [{ index: key.partition, records }] }],
+          topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records }] }],
         },
         2 * requestTimeoutMs,
       );

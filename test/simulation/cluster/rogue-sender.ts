@@ -62,7 +62,7 @@ export class RogueSender extends Actor {
     const connection = await this.#leader.get();
     if (connection === undefined) return undefined;
     const { history, client, truth } = this.context;
-    const { key, produceVersion, recordMode } = this.#options;
+    const { key, topicId, produceVersion, recordMode } = this.#options;
     const { random, time, requestTimeoutMs } = client.options;
     const value = history.newValue();
     const mops: SendMop[] = [['send', key.key, value]];
@@ -91,7 +91,7 @@ export class RogueSender extends Actor {
         {
           acks: -1,
           timeoutMs: requestTimeoutMs,
-          topicData: [{ name: key.topic, partitionData: [{ index: key.partition, records }] }],
+          topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records }] }],
         },
         2 * requestTimeoutMs,
       );

@@ -25,6 +25,7 @@ const RETRY_MS = 30;
 
 export interface SenderOptions {
   readonly key: Key;
+  readonly topicId: string;
   readonly produceVersion: number;
   readonly recordBytesMax: number;
   readonly largeRecordBytes: number;
@@ -180,7 +181,7 @@ export class SequencedSender extends Actor {
   }
 
   #send(connection: Connection, batch: Batch): void {
-    const { key, produceVersion } = this.#options;
+    const { key, topicId, produceVersion } = this.#options;
     const { requestTimeoutMs, time } = this.context.client.options;
     batch.attempts++;
     const timer = time.after(requestTimeoutMs, () => {
@@ -193,7 +194,7 @@ export class SequencedSender extends Actor {
       {
         acks: -1,
         timeoutMs: requestTimeoutMs,
-        topicData: [{ name: key.topic, partitionData: [{ index: key.partition, records: batch.bytes }] }],
+        topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records: batch.bytes }] }],
       },
       ({ responses }) => {
         timer.cancel();

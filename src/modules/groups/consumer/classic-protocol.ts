@@ -8,10 +8,11 @@ import { commonProtocols } from '../classic/select-protocol.ts';
 import { CONSUMER_PROTOCOL_TYPE, encodeAssignment, readSubscription } from '../consumer-subscription.ts';
 import { joinError, syncError } from '../group-answers.ts';
 import type { JoinRequest, JoinResult, MemberIdentity, SyncRequest, SyncResult } from '../group-requests.ts';
+import { classicProfile } from './classic-profile.ts';
 import type { ConsumerMember } from './consumer-state.ts';
 import { namedPartitions } from './describe-consumer-group.ts';
 import type { Step } from './group-passes.ts';
-import { type Membership, sortedNames } from './membership.ts';
+import type { Membership } from './membership.ts';
 import { partitionsOf } from './reconcile.ts';
 
 export class ClassicProtocol {
@@ -32,7 +33,7 @@ export class ClassicProtocol {
   }
 
   #join(request: JoinRequest): () => JoinResult {
-    const { groupInstanceId: instanceId, clientId, clientHost, sessionTimeoutMs, protocols } = request;
+    const { groupInstanceId: instanceId, clientId, protocols } = request;
     const membership = this.#membership;
     const refusal = this.#refuseJoin(request);
     if (refusal !== undefined) return () => joinError(refusal, request.memberId);
@@ -42,18 +43,7 @@ export class ClassicProtocol {
     if (request.memberId === '' && instanceId === null && request.requiresKnownMemberId) {
       return () => joinError(ErrorCode.MEMBER_ID_REQUIRED, memberId);
     }
-    const tooLarge = membership.admit(memberId, {
-      instanceId,
-      rackId: subscription.rackId,
-      clientId,
-      clientHost,
-      principal: '',
-      rebalanceTimeoutMs: Math.max(0, request.rebalanceTimeoutMs),
-      topicNames: sortedNames(subscription.topics),
-      regex: '',
-      assignor: null,
-      classic: { sessionTimeoutMs, protocols },
-    });
+    const tooLarge = membership.admit(memberId, classicProfile(request, subscription));
     return () => {
       const before = membership.draft.members.get(memberId);
       if (tooLarge !== undefined || before === undefined) {

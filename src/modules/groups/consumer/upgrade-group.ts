@@ -8,15 +8,10 @@ import {
   readSubscription,
 } from '../consumer-subscription.ts';
 import type { GroupConfig } from '../group-config.ts';
-import {
-  type AssignedTopic,
-  type ConsumerMember,
-  type ConsumerState,
-  emptyConsumerState,
-  type Grants,
-} from './consumer-state.ts';
+import { classicProfile } from './classic-profile.ts';
+import { type AssignedTopic, type ConsumerState, emptyConsumerState, type Grants } from './consumer-state.ts';
 import { profileBytes } from './group-draft.ts';
-import { GROUP_PROFILE_BYTES_MAX, sortedNames } from './membership.ts';
+import { GROUP_PROFILE_BYTES_MAX } from './membership.ts';
 import { grant, partitionsOf } from './reconcile.ts';
 
 /** Some clients put user data into the assignments of these assignors, but none depends on it. */
@@ -49,23 +44,12 @@ export function upgradeGroup(group: ClassicGroup, image: MetadataImage, config: 
   }
   let sizeBytes = 0;
   for (const { member, subscription, assigned } of parsed) {
-    const { memberId, groupInstanceId: instanceId, clientId, clientHost, sessionTimeoutMs, protocols } = member;
+    const { memberId } = member;
     // A cooperative consumer may still be revoking what it owned when it last joined.
     const { grants: revoking } = claims.take(memberId, subscription.ownedPartitions);
     // It may not know its member id yet, and would then join a second time.
     if (member.awaitingJoin !== undefined && assigned.size === 0 && revoking.size === 0) continue;
-    const profile: ConsumerMember['profile'] = {
-      instanceId,
-      rackId: subscription.rackId,
-      clientId,
-      clientHost,
-      principal: '',
-      rebalanceTimeoutMs: Math.max(0, member.rebalanceTimeoutMs),
-      topicNames: sortedNames(subscription.topics),
-      regex: '',
-      assignor: null,
-      classic: { sessionTimeoutMs, protocols },
-    };
+    const profile = classicProfile(member, subscription);
     const current = { epoch: header.epoch, previousEpoch: header.epoch, assigned, revoking };
     members.set(memberId, { memberId, profile, target: partitionsOf(assigned), current });
     sizeBytes += profileBytes(memberId, profile);
