@@ -11,6 +11,7 @@ import { chooseCompression } from './compression-choice.ts';
 import { drawRecordBytes } from './record-size.ts';
 import { encodeRecordValue } from './record-value.ts';
 import type { SenderOptions } from './sequenced-sender.ts';
+import { topicData } from './topic-data.ts';
 import { RoutedConnection } from './virtual-client.ts';
 
 export class PlainSender extends Actor {
@@ -44,7 +45,7 @@ export class PlainSender extends Actor {
     const connection = await this.#leader.get();
     if (connection === undefined) return;
     const { history, client } = this.context;
-    const { key, topicId, produceVersion, compresses, recordMode } = this.#options;
+    const { key, produceVersion, compresses, recordMode } = this.#options;
     const { random, time, requestTimeoutMs } = client.options;
     const values = Array.from({ length: random.between(1, 3) }, () => history.newValue());
     const acks = random.pick([1, -1]);
@@ -65,7 +66,7 @@ export class PlainSender extends Actor {
         {
           acks,
           timeoutMs: requestTimeoutMs,
-          topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records }] }],
+          topicData: topicData(this.#options, records),
         },
         2 * requestTimeoutMs,
       );

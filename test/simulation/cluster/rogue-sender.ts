@@ -10,6 +10,7 @@ import { Actor, type ActorContext } from './actor.ts';
 import { encodeRecordValue } from './record-value.ts';
 import type { SenderOptions } from './sequenced-sender.ts';
 import { ProcessPool } from './simulated-history.ts';
+import { topicData } from './topic-data.ts';
 import { RoutedConnection } from './virtual-client.ts';
 
 const GAP = 7;
@@ -62,7 +63,7 @@ export class RogueSender extends Actor {
     const connection = await this.#leader.get();
     if (connection === undefined) return undefined;
     const { history, client, truth } = this.context;
-    const { key, topicId, produceVersion, recordMode } = this.#options;
+    const { key, produceVersion, recordMode } = this.#options;
     const { random, time, requestTimeoutMs } = client.options;
     const value = history.newValue();
     const mops: SendMop[] = [['send', key.key, value]];
@@ -91,7 +92,7 @@ export class RogueSender extends Actor {
         {
           acks: -1,
           timeoutMs: requestTimeoutMs,
-          topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records }] }],
+          topicData: topicData(this.#options, records),
         },
         2 * requestTimeoutMs,
       );

@@ -18,6 +18,7 @@ import { chooseCompression } from './compression-choice.ts';
 import { drawRecordBytes } from './record-size.ts';
 import { encodeRecordValue } from './record-value.ts';
 import type { Key } from './simulated-history.ts';
+import { topicData } from './topic-data.ts';
 import { RoutedConnection } from './virtual-client.ts';
 
 export const IN_FLIGHT_MAX = 5;
@@ -181,7 +182,7 @@ export class SequencedSender extends Actor {
   }
 
   #send(connection: Connection, batch: Batch): void {
-    const { key, topicId, produceVersion } = this.#options;
+    const { produceVersion } = this.#options;
     const { requestTimeoutMs, time } = this.context.client.options;
     batch.attempts++;
     const timer = time.after(requestTimeoutMs, () => {
@@ -194,7 +195,7 @@ export class SequencedSender extends Actor {
       {
         acks: -1,
         timeoutMs: requestTimeoutMs,
-        topicData: [{ name: key.topic, topicId, partitionData: [{ index: key.partition, records: batch.bytes }] }],
+        topicData: topicData(this.#options, batch.bytes),
       },
       ({ responses }) => {
         timer.cancel();
