@@ -45,9 +45,8 @@ async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstan
   const timer = setInterval(report, 5);
   // It repeats requests at a broker that has died or lost some of the partitions, and then ends the stream. With Kafka,
   // a stale epoch ends the stream too. Any other error code fails the test.
-  const curable = ['STALE_MEMBER_EPOCH', 'ILLEGAL_GENERATION'];
   const isCurable = ({ apiId, canRetry, errors = [] }) =>
-    (apiId === undefined || canRetry || curable.includes(apiId)) && errors.every(isCurable);
+    (apiId === undefined || canRetry || apiId === 'STALE_MEMBER_EPOCH') && errors.every(isCurable);
   const failed = (error) => {
     if (!isCurable(error)) return say(name, 'error', JSON.stringify(error.errors?.at(-1)?.message ?? error.message));
     console.error(`${name} consumes again after: ${error.message}`);
