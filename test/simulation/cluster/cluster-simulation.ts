@@ -6,13 +6,11 @@
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
-import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
-import { splitBatches } from '../../support/partition-fixture.ts';
 import { ConsumerFleet } from '../consumers/consumer-fleet.ts';
 import { fleetOptionsOf } from '../consumers/fleet-plan.ts';
 import { freshBufferPool } from '../fresh-buffer-pool.ts';
@@ -28,21 +26,14 @@ import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
 import { CompactedTopic } from './compacted-topic.ts';
-import {
-  addCoverage,
-  type Coverage,
-  isDamageLine,
-  noteChange,
-  noteLine,
-  noteResumption,
-  type ReplicaView,
-  viewOf,
-} from './coverage.ts';
+import { addCoverage, type Coverage, isDamageLine, noteLine, noteResumption } from './coverage.ts';
 import { rackOf } from './fetch/fetch-plan.ts';
+import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
 import { LostMajority } from './lost-majority.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
+import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { checkRestored } from './restored-point.ts';
@@ -57,6 +48,7 @@ import { TierOracle } from './tier-oracle.ts';
 import { TopicRestorer } from './topic-restorer.ts';
 import { OFTEN_COMPACTED, TransactionalTopic } from './transactions/transactional-topic.ts';
 import type { VirtualClientOptions } from './virtual-client.ts';
+import { NOT_COMPACTED, whyUnsettled } from './why-unsettled.ts';
 
 export interface ClusterResult {
   readonly hash: number;
@@ -87,19 +79,8 @@ interface BackupParts {
   readonly restorer: TopicRestorer;
 }
 
-/** A replica's state at the last check. */
-interface Seen {
-  readonly commit: number;
-  readonly applied: number;
-  readonly term: number;
-  readonly end: number;
-  readonly stable: number;
-  readonly view: ReplicaView;
-}
-
 const FORM_MS = 30_000;
 const CONVERGE_MS = 90_000;
-const NOT_COMPACTED = 'is not compacted';
 /** At 20 KB/s on a slow clock, a pass over a partition can take two minutes. Removing markers takes two more passes. */
 const SLOW_CLEANER_MS = 600_000;
 /** After repeated failures, an exporter backs off for 30 s by its own clock. */
@@ -119,6 +100,7 @@ const TIMELINE_LINES = 150;
 
 export class ClusterSimulation {
   readonly plan: ClusterPlan;
+  readonly #monotone = new MonotoneReplicas();
   readonly #time = new SimulatedTime();
   readonly #network: SimulatedNetwork;
   readonly #clients: SimulatedClientNetwork;
@@ -248,7 +230,7 @@ export class ClusterSimulation {
       workload: this.#workload,
       tempo: this.#tempo,
       isFormed: () => this.#oracle.applied > 0,
-      isSettled: () => this.#problem(this.#nodes) === undefined,
+      isSettled: () => whyUnsettled(this.#nodes) === undefined,
       willEnd: (node) => this.#collect(node),
       fail,
       log: (line) => this.#log(line),
@@ -406,9 +388,9 @@ export class ClusterSimulation {
     );
     if (!formed && !plan.chaosFromStart) throw new Violation(`The cluster did not form within ${FORM_MS} ms`);
     if (plan.settlesFirst) {
-      const isSettled = (): boolean => this.#problem(this.#nodes) === undefined;
+      const isSettled = (): boolean => whyUnsettled(this.#nodes) === undefined;
       if (!(await this.#runUntil(this.#time.now + FORM_MS, isSettled))) {
-        throw new Violation(`A new cluster does not settle: ${this.#problem(this.#nodes)}`);
+        throw new Violation(`A new cluster does not settle: ${whyUnsettled(this.#nodes)}`);
       }
       this.#faults.noticeRecovery();
     }
@@ -477,7 +459,7 @@ export class ClusterSimulation {
       const stepMs = this.#tempo.scale === 1 ? STEP_MS : CALM_STEP_MS;
       await this.#time.runUntil(Math.min(untilMs, this.#time.now + stepMs));
       if (this.#failure !== undefined) throw this.#failure.error;
-      this.#checkMonotone();
+      this.#monotone.check(this.#nodes, this.#coverage);
       this.#checkMemory();
       this.#lake?.oracle.look(newestImage(this.#nodes));
       this.#backup?.oracle.look();
@@ -658,7 +640,7 @@ export class ClusterSimulation {
   async #becomeQuiet(core: readonly SimulatedNode[]): Promise<void> {
     let problem: string | undefined;
     const hasNoProblem = (): boolean => {
-      problem = this.#problem(core);
+      problem = whyUnsettled(core, this.#nodes.length);
       return problem === undefined;
     };
     let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
@@ -677,60 +659,6 @@ export class ClusterSimulation {
       if (growing === undefined) return;
       if (this.#time.now > untilMs) throw new Violation(`Terms still grow after all healed: ${growing[0]}`);
     }
-  }
-
-  /** Why these nodes are not settled with each other, undefined if they are. */
-  #problem(nodes: readonly SimulatedNode[]): string | undefined {
-    const isWhole = nodes.length === this.#nodes.length;
-    for (const { brokerId, state } of nodes) if (state !== 'running') return `broker ${brokerId} is ${state}`;
-    const images = nodes.map((node) => imageOf(node));
-    const image = images[0];
-    if (image === undefined) return `broker ${nodes[0]?.brokerId} has no metadata`;
-    for (const [at, other] of images.entries()) {
-      if (other === undefined) return `broker ${nodes[at]!.brokerId} has no metadata`;
-      if (other.topics.size !== image.topics.size) return 'brokers know different topics';
-      // A broker that stays broken may never have registered.
-      if (isWhole && other.brokers.size !== this.#nodes.length)
-        return `broker ${nodes[at]!.brokerId} knows too few brokers`;
-      const store = nodes[at]!.driver?.storeId;
-      if (other.brokers.get(nodes[at]!.driver!.brokerId)?.storeId !== store)
-        return `broker ${nodes[at]!.brokerId} is not registered with its store`;
-      if (isWhole && other.deletionMarkers.size > 0)
-        return `${other.deletionMarkers.size} removed replicas still exist`;
-    }
-    const metadata = nodes
-      .map(({ driver }) => driver?.get(METADATA_GROUP_ID))
-      .find((group) => group?.role === 'leader');
-    if (metadata === undefined) return 'the metadata has no leader';
-    for (const { brokerId, storeId } of metadata.membership.voters) {
-      const node = nodes.find((each) => each.brokerId === brokerId);
-      // Until its replacement is a voter, a lost data directory counts as an offline voter.
-      if (node !== undefined && node.driver?.storeId !== storeId) return `a voter of broker ${brokerId} is gone`;
-    }
-    const groups = [...image.topics.values()].flatMap(({ name, partitions }) =>
-      partitions.map((placement) => ({ name: `${name}/${placement.partition}`, ...placement })),
-    );
-    for (const { name, groupId, replicas, removing } of groups) {
-      if (isWhole && removing.length > 0) return `${name} still changes its replicas`;
-      const leader = nodes.map(({ driver }) => driver?.get(groupId)).find((group) => group?.role === 'leader');
-      if (leader === undefined) return `${name} (group ${groupId}) has no leader`;
-      if (!leader.isReady) return `the leader of ${name} (group ${groupId}) is not ready`;
-      if (isWhole && leader.inSyncBrokers.length !== replicas.length) {
-        return `${name} (group ${groupId}) has ${leader.inSyncBrokers.length} of ${replicas.length} replicas in sync`;
-      }
-      for (const { brokerId, replicaId } of replicas) {
-        const node = nodes.find((each) => each.brokerId === brokerId);
-        if (node === undefined) continue;
-        const replica = node.driver?.get(groupId);
-        if (replica?.replicaId !== replicaId) return `replica ${replicaId} of ${name} is not on broker ${brokerId}`;
-        const { stateMachine } = replica;
-        if (stateMachine instanceof PartitionStateMachine && stateMachine.hasAllRecords && !stateMachine.isCompacted)
-          return `replica ${replicaId} of ${name} ${NOT_COMPACTED}`;
-        if (replica.appliedIndex !== leader.lastIndex)
-          return `replica ${replicaId} of ${name} is at ${replica.appliedIndex} of ${leader.lastIndex}`;
-      }
-    }
-    return undefined;
   }
 
   #terms(nodes: readonly SimulatedNode[]): Map<string, number> {
@@ -776,31 +704,6 @@ export class ClusterSimulation {
         bufferedResponseBytesMax,
       });
       if (beyond !== undefined) throw new Violation(`Broker ${brokerId} holds ${beyond}`);
-    }
-  }
-
-  readonly #seen = new WeakMap<object, Seen>();
-
-  #checkMonotone(): void {
-    for (const { brokerId, driver } of this.#nodes) {
-      for (const group of driver?.all() ?? []) {
-        const { commitIndex, appliedIndex, currentTerm, stateMachine } = group;
-        const isPartition = stateMachine instanceof PartitionStateMachine;
-        const end = isPartition ? stateMachine.log.endOffset : 0;
-        const stable = isPartition ? stateMachine.lastStableOffset : 0;
-        const seen = this.#seen.get(group);
-        const view = viewOf(group);
-        const who = `Replica ${group.replicaId} of group ${group.groupId} on broker ${brokerId}`;
-        if (seen !== undefined) {
-          noteChange(this.#coverage, seen.view, view);
-          if (commitIndex < seen.commit || appliedIndex < seen.applied || currentTerm < seen.term || end < seen.end) {
-            throw new Violation(`${who} moved an index, its term or its log end backwards`);
-          }
-          if (stable < seen.stable) throw new Violation(`${who} moved its last stable offset below ${seen.stable}`);
-        }
-        if (appliedIndex > commitIndex) throw new Violation(`${who} applied what is not committed`);
-        this.#seen.set(group, { commit: commitIndex, applied: appliedIndex, term: currentTerm, end, stable, view });
-      }
     }
   }
 
@@ -852,7 +755,7 @@ export class ClusterSimulation {
   async #compareReplicas(core: readonly SimulatedNode[]): Promise<void> {
     // Wait for repairs first. They take seconds, in which a coordinator may write, and the comparison must be atomic.
     for (const { machine, node } of partitionsOf(core)) await this.#hashOfHealed(machine, node);
-    while (this.#problem(core) !== undefined)
+    while (whyUnsettled(core, this.#nodes.length) !== undefined)
       await new Promise((resolve) => this.#time.after(10, () => resolve(undefined)));
     const known = new Map<number, { end: number; start: number; hash: number; who: string }>();
     for (const { group, machine, node } of partitionsOf(core)) {
@@ -875,7 +778,7 @@ export class ClusterSimulation {
   async #hashOfHealed(machine: PartitionStateMachine, node: SimulatedNode): Promise<number> {
     for (;;) {
       try {
-        return await hashOf(machine);
+        return await hashOfLog(machine);
       } catch (error) {
         if (!this.#faults.isDamaged(node) || !(error instanceof PartitionDamageError)) throw error;
         await new Promise((resolve) => this.#time.after(1_000, () => resolve(undefined)));
@@ -905,34 +808,4 @@ function partitionsOf(nodes: readonly SimulatedNode[]) {
       return stateMachine instanceof PartitionStateMachine ? [{ node, group, machine: stateMachine }] : [];
     }),
   );
-}
-
-/** Hashes the part of the log that every replica has on disk. */
-async function hashOf({ log, tier }: PartitionStateMachine): Promise<number> {
-  let hash = 0;
-  if (log.gapsTo > 0) return hashOfFiles(log);
-  for (let offset = Math.max(log.startOffset, tier.releasedOffset); offset < log.endOffset; ) {
-    const read = await log.read(offset, 64 * 1024, true);
-    if (read === undefined || read.sizeBytes === 0) throw new Violation(`${log.directory} cannot be read at ${offset}`);
-    for (const piece of read.pieces) hash = crc32c(piece, hash);
-    offset = read.nextOffset;
-  }
-  return hash;
-}
-
-/** Reads the files, because the cached records are not compacted. */
-async function hashOfFiles(log: PartitionStateMachine['log']): Promise<number> {
-  let hash = 0;
-  await log.writeOutNow();
-  for (const segment of [...log.segments]) {
-    for (let offset = segment.baseOffset; offset < segment.nextOffset; ) {
-      const read = await log.readFile(segment, offset, 64 * 1024, segment.writtenBytes);
-      if (read === undefined) throw new Violation(`${segment.logPath} cannot be read at ${offset}`);
-      // Replicas delete their tiered segments independently.
-      for (const { nextOffset, bytes } of splitBatches([read.bytes]))
-        if (nextOffset > log.commonStartOffset) hash = crc32c(bytes, hash);
-      offset = read.nextOffset;
-    }
-  }
-  return hash;
 }
