@@ -49,6 +49,8 @@ export interface FakeClusterOptions {
   readonly firstUsers?: readonly BootstrapUser[];
   readonly replaceAfterMs?: number;
   readonly rebalances?: boolean;
+  /** An initial voter that is offline before it has registered. */
+  readonly absent?: number;
   /** Clients need ACLs. */
   readonly authorizes?: boolean;
   /** Highest feature levels that the brokers know, if not those of this version. */
@@ -94,13 +96,14 @@ export class FakeMetadataCluster {
       });
     }
     cluster.network.elect(METADATA_GROUP_ID, brokerId(1));
-    for (const broker of cluster.brokers) {
+    if (options.absent !== undefined) cluster.network.setLive(brokerId(options.absent), false);
+    const present = cluster.brokers.filter(({ id }) => id !== options.absent);
+    for (const broker of present) {
       if (options.tasks === true) broker.services.start();
       else await cluster.register(broker);
     }
     await cluster.time.runFor(1000);
-    for (const broker of cluster.brokers)
-      assert(broker.controller.image.brokers.size === voters.length, 'All are registered');
+    for (const broker of present) assert(broker.controller.image.brokers.size === present.length, 'All are registered');
     return cluster;
   }
 

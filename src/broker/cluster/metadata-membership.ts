@@ -5,6 +5,7 @@
  * last one stopped.
  */
 
+import { allMembers } from '../../raft/core/membership.ts';
 import type { Member, Membership } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -43,7 +44,10 @@ export function desiredMembership(
     founders,
   );
   const votes = new Set(voters.map((voter) => voter.brokerId));
-  const learners = [...image.brokers.values()].filter(({ brokerId }) => !votes.has(brokerId)).map(memberOf);
+  // An initial voter has its replica before it registers, and a registration finds that replica's id only here.
+  const unregistered = allMembers(current).filter(({ brokerId }) => !image.registrations.has(brokerId));
+  const members = [...Array.from(image.brokers.values(), memberOf), ...unregistered];
+  const learners = members.filter(({ brokerId }) => !votes.has(brokerId));
   const isRight =
     current.votersOutgoing.length === 0 &&
     voters.length === current.voters.length &&

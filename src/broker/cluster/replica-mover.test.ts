@@ -108,6 +108,18 @@ describe('ReplicaMover', () => {
     expect(voters(cluster)).toEqual([1, 2, 3, 4, 5]);
   });
 
+  test('lets an initial voter join that lost its vote before it registered', async () => {
+    const cluster = await FakeMetadataCluster.start({ brokers: 5, absent: 5, tasks: true, replaceAfterMs: 1_000 });
+    cluster.network.setLive(brokerId(4), false);
+    await cluster.time.runFor(10_000);
+    expect(voters(cluster)).toEqual([1, 2, 3]);
+    for (const id of [4, 5]) cluster.network.setLive(brokerId(id), true);
+    cluster.broker(5).services.start();
+    await cluster.time.runFor(10_000);
+    expect(cluster.broker(5).controller.image.brokers.get(brokerId(5))).toMatchObject({ metadataReplicaId: 5 });
+    expect(voters(cluster)).toEqual([1, 2, 3, 4, 5]);
+  });
+
   test('does not fill a broker that an operator left empty', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
     await cluster.time.runFor(5_000);
