@@ -92,6 +92,13 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/transactions/partition-transactions.ts',
     find: '    const wasOpen = openNumber === number;',
     replace: "    const wasOpen = openNumber === number;\n    if (!wasOpen) return { effect: 'closed', wasOpen };",
+    also: [
+      {
+        file: 'src/broker/partition/producer-states.ts',
+        find: '    this.#producers.get(producerId)!.abortedMs = monotonicMs;',
+        replace: '    if (this.#producers.has(producerId)) this.#producers.get(producerId)!.abortedMs = monotonicMs;',
+      },
+    ],
   },
   {
     name: 'markers-before-decision',
