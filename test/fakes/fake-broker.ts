@@ -31,8 +31,16 @@ import type { Right } from '../../src/broker/security/rights.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import type { TransactionCoordinator } from '../../src/modules/transactions/transaction-coordinator.ts';
 import type { LeaderAnnouncement, RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
-import type { BrokerId } from '../../src/std/brands.ts';
-import { brokerId, type GroupId, groupId, type Offset, offset, replicaId, term } from '../../src/std/brands.ts';
+import {
+  type BrokerId,
+  brokerId,
+  type GroupId,
+  groupId,
+  type Offset,
+  offset,
+  replicaId,
+  term,
+} from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
