@@ -64,6 +64,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'main.cjs': { source: 'src/bin/main.ts' },
   'encoder-thread.cjs': { source: 'src/server/node/encoder-thread.ts' },
   'recompression-thread.cjs': { source: 'src/server/node/recompression-thread.ts' },
+  'schema-thread.cjs': { source: 'src/server/node/schema-thread.ts' },
   'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
   'aws-sdk.cjs': { source: 'src/node/s3/aws-sdk.ts', kind: { mainFields: ['module', 'main'] } },
   'local.cjs': { source: 'src/bin/local.ts' },

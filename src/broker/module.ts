@@ -2,17 +2,21 @@
  * The seam between the core and the capabilities in src/modules. The core imports no module: it hands each one a
  * {@link BrokerCore}, and calls what the module returns. server/modules.ts lists them.
  */
+
 import type { Registry } from 'prom-client';
 import type { Finding } from '../admin-api/finding.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { Environment } from '../std/environment.ts';
+import type { HttpRequest } from '../std/http.ts';
 import type { Log } from '../std/log.ts';
 import type { MemoryPool } from '../std/memory-pool.ts';
+import type { ListenerCertificate } from '../std/network.ts';
 import type { ClusterController } from './cluster/cluster-controller.ts';
 import type { ClusterTime } from './cluster/cluster-time.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
 import type { Coordinator } from './coordinator/coordinator.ts';
+import type { HttpListenerRules, Identified } from './http/http-clients.ts';
 import type { AnyHandler } from './network/dispatch.ts';
 import type { PartitionHooks } from './replicas/partition-hooks.ts';
 import type { Partitions } from './replicas/partitions.ts';
@@ -27,6 +31,8 @@ export interface BrokerCore {
   readonly raft: RaftDriver;
   readonly time: ClusterTime;
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
+  /** Authenticates a client of a module's own HTTP listener. */
+  identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;
   /** The disk is too full to accept records. */
   isSpaceShort(): boolean;
   /** Stops the broker, because an invariant is broken. */
@@ -50,6 +56,8 @@ export interface ModuleParts {
   readonly commands?: readonly ServedCommand[];
   metrics?(registry: Registry): void;
   findings?(): Iterable<Finding>;
+  /** Those of the module's own listeners, whose expiry the metrics and the doctor then watch. */
+  certificates?(): Iterable<{ readonly listener: string; readonly certificate: ListenerCertificate }>;
   /** Why the cluster is rejecting writes, if it is. Called for every batch. */
   refuseProduce?(): string | undefined;
   /** Clients cannot connect before it resolves. */

@@ -150,7 +150,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
   } else {
     for (const { topic, partition, from, to, problem } of flaws.slice(0, LINES_MAX)) {
       const what = from === undefined ? 'whole partition' : `offsets ${from} to ${to! - 1}`;
-      print(`${topic}-${partition}, ${what}: ${problem}`);
+      print(`${partition < 0 ? `The ${topic}` : `${topic}-${partition}, ${what}`}: ${problem}`);
     }
     print(
       style(

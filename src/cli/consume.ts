@@ -44,6 +44,8 @@ export function addConsumeCommand(program: Command): void {
         .choices(Object.keys(ISOLATION_LEVELS))
         .default('read_committed'),
     )
+    .option('--decode', 'print keys and values that name a schema as JSON (default on a terminal, unless --json)')
+    .option('--no-decode', 'print them as they are stored')
     .option('--key-separator <TEXT>', 'print only the key and value, separated by this text', separatorText)
     .addOption(new Option('--json', 'print each record as one line of JSON').conflicts('keySeparator'));
   addConnectionOptions(command).action((topics: string[], options: Omit<ConsumeOptions, 'topics'>) =>

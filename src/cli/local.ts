@@ -33,7 +33,7 @@ export interface LocalActions {
 const ENVIRONMENT = `
 Environment:
   FLOTILLA_DIR   data, logs and pids (default: .flotilla in a clone, else ~/.local/share/flotilla)
-  FLOTILLA_PORT  broker N has Kafka on PORT+N-1, Raft 100 above, HTTP 200 above (default: 9092);
+  FLOTILLA_PORT  broker N has Kafka on PORT+N-1, Raft 100 above, HTTP 200, schemas 250 (default: 9092);
                  the console has PORT+299, or a free port if that is taken`;
 
 export function addLocalCommand(program: Command): void {

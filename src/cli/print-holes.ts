@@ -14,7 +14,8 @@ export function printHoles(holes: readonly NamedHole[]): void {
     const coordinator = LOST_WITH_STATE.get(topic) ?? 'has lost its producer state';
     const state = isStateLost ? coordinator : '';
     const what = [records, state].filter((text) => text !== '').join(', and ');
-    print(`${style('yellow', 'Corrupt')}: ${topic}-${partition} ${what}. ${problem}`);
+    const loss = partition < 0 ? `The ${topic} has lost its schemas` : `${topic}-${partition} ${what}`;
+    print(`${style('yellow', 'Corrupt')}: ${loss}. ${problem}`);
   }
   if (holes.length > LINES_MAX) print(`… and ${holes.length - LINES_MAX} more (--json shows all)`);
 }

@@ -15,9 +15,10 @@ import { mapLines } from './input/map-lines.ts';
 import { onInterrupt } from './on-interrupt.ts';
 import { ProduceTally } from './produce-tally.ts';
 import { progressMeter } from './progress-meter.ts';
+import type { SchemaEncoding } from './schemas/schema-encoding.ts';
 import { hint, printError } from './terminal.ts';
 
-export interface Production extends InputFormat {
+export interface Production extends InputFormat, SchemaEncoding {
   readonly topic: string;
   /** `-` is standard input. */
   readonly file: string;
@@ -29,6 +30,7 @@ interface Job {
   readonly producer: Producer;
   readonly input: Input;
   readonly options: Production;
+  readonly encode: ((record: InputRecord) => InputRecord) | undefined;
 }
 
 export async function produceInput(client: KafkaClient, options: Production): Promise<ProduceTally> {
@@ -45,7 +47,11 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
     const compression = compressorOf(options.compression);
     input = await openInput(file);
     if (partition !== undefined) await partitionsOf(client, topic, [partition]);
-    const job = { client, producer: await Producer.open(client, topic, compression), input, options };
+    const hasSchema = (options.schema ?? options.keySchema) !== undefined;
+    const encode = hasSchema
+      ? await (await import('./schemas/schema-encoding.ts')).schemaEncoding(client, options)
+      : undefined;
+    const job = { client, producer: await Producer.open(client, topic, compression), input, options, encode };
     if (input.bytes !== undefined) await check(job);
     await write(job, tally);
     return tally;
@@ -57,7 +63,7 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
   }
 }
 
-async function check({ client, producer, input, options }: Job): Promise<void> {
+async function check({ client, producer, input, options, encode }: Job): Promise<void> {
   const { topic, file } = options;
   const config = await visibleTopicConfigs(client, topic);
   const bytesMax = Number(config.get('max.message.bytes') ?? BATCH_BYTES_MAX);
@@ -66,13 +72,13 @@ async function check({ client, producer, input, options }: Job): Promise<void> {
   const chunks = metered(input, (bytes) => meter(`Checking ${file}`, bytes, input.bytes));
   const checkRecord = (record: InputRecord): void => {
     if (needsKey && !record.key) throw new Error(`The record has no key, which the compacted topic ${topic} requires`);
-    if (!producer.fits(record, bytesMax))
+    if (!producer.fits(encode?.(record) ?? record, bytesMax))
       throw new Error(`The record is too large for ${topic}, which has max.message.bytes=${bytesMax}`);
   };
   for await (const _ of mapLines(inputRecords(chunks, options, { nowMs: () => 0, onBlank() {} }), checkRecord));
 }
 
-async function write({ client, producer, input, options }: Job, tally: ProduceTally): Promise<void> {
+async function write({ client, producer, input, options, encode }: Job, tally: ProduceTally): Promise<void> {
   const { topic, file } = options;
   const isTyped = file === '-' && process.stdin.isTTY;
   if (isTyped) hint(`Writing to ${topic}; press Ctrl-D to finish`);
@@ -92,7 +98,7 @@ async function write({ client, producer, input, options }: Job, tally: ProduceTa
       printError(`flotilla: Line ${line} is not UTF-8 text, and is written unchanged. ${advice}`);
     },
   });
-  for await (const records of batches) {
+  for await (const records of encode === undefined ? batches : mapLines(batches, encode)) {
     if (records.length === 0) continue;
     tally.sending(records);
     tally.acknowledged(await producer.send(records));

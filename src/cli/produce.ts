@@ -42,6 +42,8 @@ export function addProduceCommand(program: Command): void {
       'split each line into a key and a value at this text; \\t is a tab',
       separatorText,
     )
+    .option('--schema <SUBJECT[@VERSION]>', 'encode each value, given as JSON, with this schema', someText)
+    .option('--key-schema <SUBJECT[@VERSION]>', 'the same for each key', someText)
     .option('-H, --header <NAME=VALUE>', 'add a header to every record (repeatable)', collectHeader)
     .option('-p, --partition <N>', 'write to this partition instead of partitioning by key', wholeNumber(0))
     .option('--encoding <NAME>', 'such as windows-1252; binary converts nothing and keeps blank lines', parseEncoding)

@@ -19,6 +19,7 @@ import { addProfileCommands } from './profiles.ts';
 import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
 import { RootCommand } from './root-command.ts';
+import { addSchemaCommands } from './schemas/schemas.ts';
 import { addTopicCommands } from './topics.ts';
 import { addTransactionCommands } from './transactions.ts';
 import { addUpgradeCommand } from './upgrade.ts';
@@ -34,6 +35,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addTopicCommands(program);
   addProduceCommand(program);
   addConsumeCommand(program);
+  addSchemaCommands(program);
   addGroupCommands(program);
   addTransactionCommands(program);
   addConfigCommands(program);

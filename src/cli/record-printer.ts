@@ -1,16 +1,20 @@
 /** Reads ranges of partitions, and writes the records that match to standard output. */
+
 import { bufferOf } from '../client/bytes-as-text.ts';
-import type { Piece, ReadRange } from '../client/fetched-pieces.ts';
+import type { ReadRange } from '../client/fetched-pieces.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import type { Isolation } from '../client/list-offsets.ts';
 import { recordToJson } from '../client/record-to-json.ts';
+import { orNamesSchema } from '../client/schemas/or-names-schema.ts';
+import { type DecodedPiece, type DecodedRecord, RecordDecoder } from '../client/schemas/record-decoder.ts';
+import { registryOf } from '../client/schemas/registry-of.ts';
 import { nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { standardOutput } from '../node/standard-output.ts';
 import { counted } from '../std/counted.ts';
 import { progressMeter } from './progress-meter.ts';
 import { recordLine } from './record-line.ts';
-import { isTerminal, printableLines, printProblem, progress } from './terminal.ts';
+import { hint, isTerminal, printableLines, printProblem, progress } from './terminal.ts';
 
 export interface PrintOptions {
   readonly topics: readonly string[];
@@ -20,6 +24,7 @@ export interface PrintOptions {
   readonly isolation: Isolation;
   readonly keySeparator?: string;
   readonly json?: boolean;
+  readonly decode?: boolean;
 }
 
 /** Tracks how far each partition has been printed. With one, printing stops at offsets that cannot be read. */
@@ -28,8 +33,9 @@ export interface PrintTracker {
   advance(next: TopicPartition & { readonly offset: number }): void;
 }
 
-type Format = (source: TopicPartition, records: readonly LogRecord[]) => string | Uint8Array;
+type Format = (source: TopicPartition, records: readonly DecodedRecord[]) => string | Uint8Array;
 
+const REASONS_MAX = 10;
 const NOTHING = Buffer.alloc(0);
 const NEWLINE = Buffer.from('\n');
 
@@ -37,11 +43,17 @@ export class RecordPrinter {
   readonly #client: KafkaClient;
   readonly #options: PrintOptions;
   readonly #output = standardOutput();
+  readonly #decoder: RecordDecoder | undefined;
+  /** Why records were not decoded, for output that has no room for it. */
+  readonly #reasons = new Set<string>();
   #printed = 0;
 
   constructor(client: KafkaClient, options: PrintOptions) {
     this.#client = client;
     this.#options = options;
+    const decodes = options.decode ?? (isTerminal && options.json !== true);
+    const expectsRegistry = options.decode === true;
+    this.#decoder = decodes ? new RecordDecoder(registryOf(client), client.clock, { expectsRegistry }) : undefined;
   }
 
   get printed(): number {
@@ -54,9 +66,12 @@ export class RecordPrinter {
     const format = formatOf(ranges, this.#options);
     for await (const piece of this.#read(ranges, tracker?.revoked)) {
       const { topic, partition, problem, from, next } = piece;
-      const records = piece.records.filter((record) => matches(record, this.#options)).slice(0, limit - this.#printed);
+      const records = piece.records
+        .filter((record) => [record, record.decoding?.stored].some((each) => each && matches(each, this.#options)))
+        .slice(0, limit - this.#printed);
       if (records.length > 0 && !(await this.#write(format(piece, records)))) return false;
       this.#printed += records.length;
+      if (!isForPeople(this.#options)) this.#reportUndecoded(piece, records);
       const afterPrinted = records.length > 0 ? records.at(-1)!.offset + 1 : from;
       const isComplete = problem === undefined && records.length === piece.records.length;
       tracker?.advance({ topic, partition, offset: isComplete ? next : afterPrinted });
@@ -69,19 +84,35 @@ export class RecordPrinter {
     return true;
   }
 
+  #reportUndecoded(source: TopicPartition, records: readonly DecodedRecord[]): void {
+    for (const { offset, decoding } of records) {
+      const reason = decoding?.value?.problem ?? decoding?.key?.problem;
+      if (reason === undefined || this.#reasons.has(reason) || this.#reasons.size === REASONS_MAX) continue;
+      this.#reasons.add(reason);
+      const text = `Offset ${offset} of ${nameOf(source)} is printed as it is stored. ${reason}`;
+      if (this.#options.decode === true) printProblem(text);
+      else hint(text);
+    }
+  }
+
   /** Shows progress, and adds the offset at which each piece starts. */
-  async *#read(ranges: readonly ReadRange[], signal?: AbortSignal): AsyncGenerator<Piece & { readonly from: number }> {
+  async *#read(
+    ranges: readonly ReadRange[],
+    signal?: AbortSignal,
+  ): AsyncGenerator<DecodedPiece & { readonly from: number }> {
     // Imported lazily, so that other commands do not load the codecs.
     const { readPartitions } = await import('../client/read-partitions.ts');
     const { isolation, key, contains, topics } = this.#options;
     const sought = key ?? contains;
-    const mayMatch = sought && ((records: Buffer) => records.includes(sought));
+    const includes = sought && ((records: Buffer) => records.includes(sought));
+    const mayMatch = this.#decoder === undefined ? includes : orNamesSchema(includes);
     const positions = new Map(ranges.map((range) => [nameOf(range), range.from]));
     const total = ranges.reduce((sum, { from, to = from }) => sum + Math.max(0, to - from), 0);
     // The next program in a pipe may write to the same terminal.
     const meter = this.#output.isFile || (isTerminal && total > 0) ? progressMeter(this.#client.clock) : undefined;
     let done = 0;
-    for await (const piece of readPartitions(this.#client, ranges, { isolation, mayMatch, signal })) {
+    const stored = readPartitions(this.#client, ranges, { isolation, mayMatch, signal });
+    for await (const piece of this.#decoder?.pieces(stored) ?? stored) {
       if (signal?.aborted) return;
       const from = positions.get(nameOf(piece))!;
       positions.set(nameOf(piece), piece.next);
@@ -111,9 +142,14 @@ function matches(record: LogRecord, { key, contains }: PrintOptions): boolean {
   return parts.some((part) => part !== null && bufferOf(part).includes(contains));
 }
 
-function formatOf(ranges: readonly ReadRange[], { json, keySeparator, topics }: PrintOptions): Format {
+function isForPeople({ json, keySeparator }: PrintOptions): boolean {
+  return isTerminal && json !== true && keySeparator === undefined;
+}
+
+function formatOf(ranges: readonly ReadRange[], options: PrintOptions): Format {
+  const { json, keySeparator, topics } = options;
   if (json) return (source, records) => records.map((record) => `${recordToJson(source, record)}\n`).join('');
-  if (isTerminal && keySeparator === undefined) {
+  if (isForPeople(options)) {
     const withTopic = topics.length > 1;
     const places = ranges.map((each) => `${withTopic ? nameOf(each) : each.partition}@${each.to ?? 10 * each.from}`);
     const width = Math.max(...places.map(({ length }) => length));

@@ -1,7 +1,9 @@
 /** A local cluster's directory (FLOTILLA_DIR), ports (FLOTILLA_PORT), manifest and broker properties. */
+
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { stringify } from 'dot-properties';
+import { parseEndpoint } from '../broker/config/endpoint.ts';
 import { PACKAGE_ROOT } from '../node/built-program.ts';
 import { LOCAL_NODES_DEFAULT, LOCAL_NODES_MAX, LOCAL_PORT_DEFAULT } from '../node/local-cluster.ts';
 import { clusterDirectory } from './cluster-directory.ts';
@@ -11,7 +13,9 @@ import { typedCommand } from './typed-command.ts';
 
 export const NODES_DEFAULT = LOCAL_NODES_DEFAULT;
 export const NODES_MAX = LOCAL_NODES_MAX;
+const REGISTRY_OFFSET = 250;
 const HOST = '127.0.0.1';
+const REGISTRY_LISTENER = 'schema.registry.listener';
 
 /** Properties that are set for each broker, and that users cannot override. */
 const OWN_PROPERTIES = new Set([
@@ -41,6 +45,8 @@ export interface BrokerPorts {
   readonly kafka: number;
   readonly raft: number;
   readonly http: number;
+  /** Absent if the cluster's properties turn the built-in registry off. */
+  readonly registry?: number;
 }
 
 export class ClusterFiles {
@@ -142,7 +148,21 @@ export class ClusterFiles {
 
   ports(id: number): BrokerPorts {
     const kafka = this.port + id - 1;
-    return { kafka, raft: kafka + 100, http: kafka + 200 };
+    const registry = this.#firstRegistry;
+    return { kafka, raft: kafka + 100, http: kafka + 200, ...(registry && { registry: registry.port + id - 1 }) };
+  }
+
+  /** One for each broker, unless the registry is off. */
+  get registryUrls(): string[] {
+    const start = this.secure === undefined ? `http://${HOST}` : 'https://localhost';
+    return this.#firstRegistry === undefined ? [] : this.ids.map((id) => `${start}:${this.ports(id).registry}`);
+  }
+
+  /** A given schema.registry.listener is that of broker 1, and an empty one turns the registry off. */
+  get #firstRegistry(): { host: string; port: number } | undefined {
+    const { [REGISTRY_LISTENER]: given, 'schema.registry.url': url } = this.properties;
+    if (given === undefined) return url ? undefined : { host: HOST, port: this.port + REGISTRY_OFFSET };
+    return given === '' ? undefined : parseEndpoint(given);
   }
 
   kafkaEndpoint(id: number): { host: string; port: number } {
@@ -210,7 +230,9 @@ export class ClusterFiles {
   }
 
   #brokerProperties(id: number): Record<string, string> {
-    const { kafka, raft, http } = this.ports(id);
+    const { kafka, raft, http, registry } = this.ports(id);
+    const { [REGISTRY_LISTENER]: _, ...given } = this.properties;
+    const host = this.#firstRegistry?.host.replace(/.*:.*/, '[$&]');
     return {
       'node.id': `${id}`,
       listeners: `PLAINTEXT://${HOST}:${kafka}`,
@@ -220,7 +242,8 @@ export class ClusterFiles {
       'controller.quorum.voters': this.voters.map((voter) => `${voter}@${HOST}:${this.ports(voter).raft}`).join(','),
       'log.dirs': this.dataDirectory(id),
       ...this.secure?.brokerProperties(kafka),
-      ...this.properties,
+      ...(registry !== undefined && { [REGISTRY_LISTENER]: `${host}:${registry}` }),
+      ...given,
     };
   }
 }

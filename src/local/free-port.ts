@@ -16,7 +16,7 @@ export async function findFreePort(nodes: number): Promise<number> {
 }
 
 async function isFree(port: number, nodes: number): Promise<boolean> {
-  for (const offset of [0, 100, 200]) {
+  for (const offset of [0, 100, 200, 250]) {
     for (let i = 0; i < nodes; i++) if (!(await canListen(port + offset + i))) return false;
   }
   return true;

@@ -312,6 +312,7 @@ function printCluster(
   const rows = [
     ['bootstrap servers', files.bootstrapServers],
     ...(consoleAddress === undefined ? [] : [['console', consoleAddress] as const]),
+    ...(files.registryUrls.length === 0 ? [] : [['schema registry', files.registryUrls.join(',')] as const]),
     ['metrics', files.ids.map((id) => files.url(id, '/metrics')).join('\n')],
     ...Object.entries(files.secure ? files.httpHeaders : {}).map(
       ([name, value]) => ['', `with the header ${name}: ${value}`] as const,

@@ -62,6 +62,7 @@ export class SecureCluster {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': `User:${ADMIN}`,
       'raft.tls.mode': 'required',
+      'schema.registry.security.protocol': 'SSL',
     };
   }
 

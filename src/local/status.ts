@@ -19,6 +19,7 @@ export interface BrokerRow {
   readonly kafka: number;
   readonly raft: number;
   readonly http: number;
+  readonly registry?: number;
   /** The number of Raft groups that it leads. Null if the broker does not respond. */
   readonly leaders: number | null;
 }
@@ -33,6 +34,7 @@ const COLUMNS: readonly Column<BrokerRow>[] = [
   { title: 'KAFKA', align: 'right', text: (row) => `${row.kafka}` },
   { title: 'RAFT', align: 'right', text: (row) => `${row.raft}` },
   { title: 'HTTP', align: 'right', text: (row) => `${row.http}` },
+  { title: 'REGISTRY', align: 'right', text: (row) => `${row.registry ?? '-'}` },
   { title: 'LEADS', align: 'right', text: (row) => `${row.leaders ?? '-'}` },
 ];
 

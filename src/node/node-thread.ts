@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import type { Thread, ThreadMessage } from '../std/thread.ts';
+import { type Thread, ThreadLimitError, type ThreadMessage } from '../std/thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
 
 /** Excludes buffers. A worker that exceeds it is terminated, and the process survives. */
@@ -20,13 +20,15 @@ interface Running {
 
 export class NodeThread implements Thread {
   readonly #program: URL;
+  readonly #timeLimitMs: number | undefined;
   #running: Running | undefined;
   /** Serializes calls. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** `program` must call `serveThread`. A TypeScript file is run with tsx. */
-  constructor(program: URL) {
+  /** `program` must call `serveThread`. A TypeScript file is run with tsx. A call that exceeds the limit ends it. */
+  constructor(program: URL, timeLimitMs?: number) {
+    this.#timeLimitMs = timeLimitMs;
     this.#program = program;
   }
 
@@ -51,12 +53,20 @@ export class NodeThread implements Thread {
     const { worker } = running;
     // Only a busy thread keeps the process alive.
     worker.ref();
+    const limitMs = this.#timeLimitMs;
+    const giveUp = (): void => {
+      this.#running = undefined;
+      running.settle?.reject(new ThreadLimitError(`It took more than ${limitMs! / 1000} s`));
+      void worker.terminate();
+    };
+    const timer = limitMs === undefined ? undefined : setTimeout(giveUp, limitMs);
     try {
       return await new Promise<ThreadMessage>((resolve, reject) => {
         running.settle = { resolve, reject };
         worker.postMessage(packed, transfer);
       });
     } finally {
+      clearTimeout(timer);
       running.settle = undefined;
       worker.unref();
     }
@@ -77,7 +87,8 @@ export class NodeThread implements Thread {
     worker.on('exit', (code) => {
       if (this.#running === running) this.#running = undefined;
       const what = cause instanceof Error ? cause.message : `exit code ${code}`;
-      running.settle?.reject(this.#isClosed ? this.#closed() : new Error(`The thread ended: ${what}`, { cause }));
+      const Failure = (cause as NodeJS.ErrnoException)?.code === 'ERR_WORKER_OUT_OF_MEMORY' ? ThreadLimitError : Error;
+      running.settle?.reject(this.#isClosed ? this.#closed() : new Failure(`The thread ended: ${what}`, { cause }));
     });
     return running;
   }

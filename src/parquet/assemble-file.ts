@@ -1,11 +1,12 @@
 /** Assembles column chunks into a file, and computes the file's statistics for its manifest entry. */
 
+import { fromBigEndian, toBigEndian } from '../std/big-endian.ts';
 import { decimalOf, type ValueType } from '../std/column-types.ts';
 import type { ColumnChunk } from './column-writer.ts';
 import { type Column, leavesOf } from './columns.ts';
 import { encodeFooter, type FooterRowGroup } from './encode-footer.ts';
 import { type CodecName, MAGIC } from './format.ts';
-import { fromBigEndian, storageOf, toBigEndian } from './storage.ts';
+import { storageOf } from './storage.ts';
 
 /** Small pages are joined into pieces of about this size. */
 const PIECE_BYTES = 1 << 20;

@@ -1,5 +1,6 @@
 /** Iterates over the values of one leaf column, through all pages and row groups. */
 import { crc32 } from 'node:zlib';
+import { fromBigEndian } from '../std/big-endian.ts';
 import { isWidening } from '../std/column-types.ts';
 import type { ColumnWriter } from './column-writer.ts';
 import type { Leaf } from './columns.ts';
@@ -7,7 +8,7 @@ import type { ChunkPlace } from './decode-footer.ts';
 import { DATA_PAGE, Encoding, type PageDecompress, ParquetError } from './format.ts';
 import { decodeLevels } from './levels.ts';
 import type { Storage } from './storage.ts';
-import { fromBigEndian, storageOf, widthOf } from './storage.ts';
+import { storageOf, widthOf } from './storage.ts';
 import { ThriftReader } from './thrift-reader.ts';
 
 /** Uncompressed. One large value can take a page far beyond its usual size. */

@@ -6,11 +6,12 @@
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../std/assert.ts';
+import { toBigEndian } from '../std/big-endian.ts';
 import type { Leaf } from './columns.ts';
 import { DATA_PAGE, Encoding, type PageCompression } from './format.ts';
 import { LevelEncoder } from './levels.ts';
 import type { Storage } from './storage.ts';
-import { storageOf, toBigEndian, widthOf } from './storage.ts';
+import { storageOf, widthOf } from './storage.ts';
 import { TextBounds } from './text-bounds.ts';
 import { ThriftWriter } from './thrift-writer.ts';
 

@@ -1,13 +1,13 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fromBigEndian, toBigEndian } from '../std/big-endian.ts';
 import type { ValueType } from '../std/column-types.ts';
 import type { ParquetFile } from './assemble-file.ts';
 import type { Column } from './columns.ts';
 import { type PageCompression, type PageDecompress, ParquetError } from './format.ts';
 import { ParquetReader } from './parquet-reader.ts';
 import { ParquetWriter, type ParquetWriterOptions } from './parquet-writer.ts';
-import { fromBigEndian, toBigEndian } from './storage.ts';
 
 const gzip: PageCompression = { codec: 'gzip', compress: (bytes) => gzipSync(bytes, { level: 1 }) };
 const gunzip: PageDecompress = (_, bytes) => gunzipSync(bytes);

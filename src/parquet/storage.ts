@@ -1,4 +1,5 @@
 /** How the values of each type are stored. Iceberg's specification chooses for decimals by their precision. */
+import { toBigEndian } from '../std/big-endian.ts';
 import { decimalOf, type ValueType } from '../std/column-types.ts';
 
 export type Storage = 'boolean' | 'int' | 'long' | 'float' | 'double' | 'binary' | 'fixed';
@@ -31,20 +32,4 @@ export function widthOf(type: ValueType): number {
   const storage = storageOf(type);
   if (storage === 'fixed') return toBigEndian(10n ** BigInt(decimalOf(type)!.precision) - 1n).length;
   return storage === 'int' || storage === 'float' ? 4 : 8;
-}
-
-/** In two's complement, with as few bytes as possible but at least `widthMin`. */
-export function toBigEndian(value: bigint, widthMin = 1): Uint8Array {
-  let width = widthMin;
-  while (BigInt.asIntN(width * 8, value) !== value) width++;
-  return Buffer.from(
-    BigInt.asUintN(width * 8, value)
-      .toString(16)
-      .padStart(width * 2, '0'),
-    'hex',
-  );
-}
-
-export function fromBigEndian(bytes: Uint8Array): bigint {
-  return BigInt.asIntN(bytes.length * 8, BigInt(`0x0${Buffer.from(bytes).toString('hex')}`));
 }

@@ -56,6 +56,7 @@ export function assemble(context: StartContext, member: Member): Assembly {
     raft: driver,
     time,
     partitions,
+    identify: (request, rules) => front.identify(request, rules),
     isSpaceShort: () => space.refusesProduce,
     fail,
   });

@@ -11,6 +11,7 @@ import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
 import { type HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { LingeringBrokers } from '../broker/handlers/lingering-brokers.ts';
+import { HttpClients, type HttpListenerRules, type Identified } from '../broker/http/http-clients.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
 import { RequestMetrics } from '../broker/metrics/request-metrics.ts';
@@ -24,7 +25,9 @@ import { SaslServers } from '../broker/network/sasl-servers.ts';
 import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
+import type { Denial } from '../broker/security/denial.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
+import type { HttpRequest } from '../std/http.ts';
 import type { BrokerMachine } from './broker-machine.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -58,6 +61,7 @@ export class ClientFront {
   #listener: ClientListener | undefined;
   #gateway: Gateway | undefined;
   #sasl: SaslServers | undefined;
+  #httpClients: HttpClients | undefined;
   /** Undefined: users are as the broker started with them. */
   #reloadedUsers: BrokerConfig | undefined;
 
@@ -88,6 +92,15 @@ export class ClientFront {
     const handlers = this.#createHandlers(core, parts);
     const listener = this.#createListener(core, sasl, handlers);
     this.#listener = listener;
+    this.#httpClients = new HttpClients({
+      config: this.#options.config,
+      environment: this.#options.machine,
+      credentials: sasl,
+      authorizer: core.authorizer,
+      observer: this.logins,
+      isSuspended: () => listener.isSuspended,
+      onDenied: (denial) => this.#denied(denial),
+    });
     const cluster = core.services.controller;
     let { credentials } = cluster.image.security;
     cluster.onImageChanged(({ security }) => {
@@ -95,6 +108,10 @@ export class ClientFront {
       ({ credentials } = security);
     });
     return { listener, handlers };
+  }
+
+  async identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified> {
+    return this.#httpClients?.identify(request, rules) ?? 'unavailable';
   }
 
   /** The configuration was read again: users in it come and go. */
@@ -108,6 +125,11 @@ export class ClientFront {
     await this.#listener?.close(CLOSE_TIMEOUT_MS);
     this.#gateway?.stop();
     this.audit.flush();
+  }
+
+  #denied(denial: Denial): void {
+    this.denials.denied(denial);
+    this.audit.denied(denial);
   }
 
   #createSasl(cluster: Cluster): SaslServers {
@@ -189,10 +211,7 @@ export class ClientFront {
         timers,
         quotas,
         authorizer,
-        onDenied: (denial) => {
-          this.denials.denied(denial);
-          this.audit.denied(denial);
-        },
+        onDenied: (denial) => this.#denied(denial),
         onFailure,
       },
     });

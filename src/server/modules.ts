@@ -1,4 +1,5 @@
 /** The capabilities of a broker, in the order in which they start. */
+
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
 import type { CreateExports } from '../modules/lake/module.ts';
@@ -6,26 +7,30 @@ import { lakeModule } from '../modules/lake/module.ts';
 import { remoteModule } from '../modules/remote/module.ts';
 import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
 import { restoreModule } from '../modules/restore/module.ts';
+import { type CreateRegistry, schemaRegistryModule } from '../modules/schema-registry/module.ts';
 import { transactionsModule } from '../modules/transactions/module.ts';
 import type { OpenStore } from '../std/object-store.ts';
 
-/** The code of the export and of remote storage is loaded only if the configuration turns them on. */
+/** The code of the export, remote storage and the schema registry is loaded only if the configuration turns them on. */
 export interface ModuleOptions {
   readonly openStore: OpenStore;
   readonly createExports?: CreateExports | undefined;
+  readonly createRegistry?: CreateRegistry | undefined;
   readonly createRemoteStorage?: ((core: BrokerCore) => RemoteStorage) | undefined;
 }
 
 export function createModules(
   core: BrokerCore,
-  { openStore, createExports, createRemoteStorage }: ModuleOptions,
+  { openStore, createExports, createRegistry, createRemoteStorage }: ModuleOptions,
 ): BrokerModule[] {
   const groups = groupsModule(core);
   const remote = createRemoteStorage?.(core);
+  const registry = schemaRegistryModule(core, createRegistry);
   return [
     groups,
     transactionsModule(core, groups.coordinator),
     restoreModule(core, openStore, remote),
+    registry,
     lakeModule(core, createExports, () => remote?.ownership.refusal),
     remoteModule(core, openStore, remote),
   ];

@@ -139,10 +139,10 @@ function countersOf(
   };
 }
 
-function listenerSources({ listener, http }: Observed, openCount: number, clock: Clock): ListenerSources {
+function listenerSources({ listener, http, parts }: Observed, openCount: number, clock: Clock): ListenerSources {
   return {
     get certificates() {
-      const ofClients = [...listener.certificates()];
+      const ofClients = [listener, ...parts].flatMap((each) => [...(each.certificates?.() ?? [])]);
       const { certificate } = http;
       return certificate === undefined ? ofClients : [...ofClients, { listener: HTTP_LISTENER, certificate }];
     },

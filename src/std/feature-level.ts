@@ -40,6 +40,8 @@ export const LEVEL = {
   consumerGroups: 13,
   /** A codec in compression.type takes effect. */
   recompression: 13,
+  /** The schema registry, and tables with the columns of a schema. */
+  schemas: 14,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

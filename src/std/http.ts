@@ -3,9 +3,12 @@ import type { Listener, ListenerAddress } from './network.ts';
 
 export interface HttpRequest {
   /** HEAD counts as GET. */
-  readonly method: 'GET' | 'POST';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Without its query. */
   readonly path: string;
+  readonly query: string;
+  /** Address without the port. */
+  readonly clientHost: string;
   /** Arrived over loopback, possibly from a web page that is open on this machine. */
   readonly isLocal: boolean;
   /** Headers that identify the caller; undefined if absent. */
@@ -18,12 +21,18 @@ export interface HttpRequest {
   readonly lastEventId?: string | undefined;
   /** The client presented a trusted TLS certificate. */
   readonly hasCertificate: boolean;
+  /** That certificate's subject, as Java prints it. */
+  readonly certificateSubject?: string | undefined;
+  /** Undefined if the body is larger, or does not arrive. A body that is not read is discarded. */
+  readBody(bytesMax: number): Promise<Uint8Array | undefined>;
 }
 
 export interface HttpReply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
+  /** The WWW-Authenticate header of status 401. Default: `Bearer`. */
+  readonly challenge?: string;
   /** Follows the body for as long as the client stays, and is read only as fast as the client reads. */
   readonly stream?: (closed: AbortSignal) => AsyncIterable<string>;
 }

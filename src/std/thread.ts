@@ -6,6 +6,11 @@ export interface ThreadMessage {
   readonly bytes: readonly Uint8Array[];
 }
 
+/** A call took more time or memory than its thread allows. */
+export class ThreadLimitError extends Error {
+  override name = 'ThreadLimitError';
+}
+
 export interface Thread {
   /**
    * Calls run one at a time, and the bytes must not change until theirs settles. If the thread exits first, the call

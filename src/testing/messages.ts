@@ -3,7 +3,9 @@
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import type { Cluster } from './testing.d.cts';
 
-export type Method = Exclude<keyof Cluster, 'brokers' | 'bootstrapServers' | symbol> | 'endFault';
+export type Method =
+  | Exclude<keyof Cluster, 'brokers' | 'bootstrapServers' | 'schemaRegistry' | 'schemaRegistries' | symbol>
+  | 'endFault';
 
 export interface Call {
   readonly cluster: number;
@@ -20,6 +22,11 @@ export type ToCaller =
   | { readonly kind: 'log'; readonly cluster: number; readonly line: string }
   /** No cluster has run for a while. */
   | { readonly kind: 'idle' };
+
+export interface Addresses {
+  readonly brokers: readonly string[];
+  readonly registries: readonly string[];
+}
 
 export interface FaultHandle {
   readonly fault: number;

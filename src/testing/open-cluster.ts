@@ -1,5 +1,5 @@
 import type { BrokerThread } from './broker-thread.ts';
-import type { FaultHandle, Method, PartitionRecord } from './messages.ts';
+import type { Addresses, FaultHandle, Method, PartitionRecord } from './messages.ts';
 import type { Cluster, ClusterOptions, Fault, Read, StoredRecord, Wait } from './testing.d.cts';
 
 /** Node 20 defines the symbol only outside of sandboxes. */
@@ -16,15 +16,19 @@ export async function openCluster(
   }
   const cluster = thread.addCluster(log);
   try {
-    const brokers = await thread.call({ cluster, method, input: { options: { ...options, log: log !== undefined } } });
-    return clusterIn(thread, cluster, [...(brokers as string[])]);
+    const addresses = await thread.call({
+      cluster,
+      method,
+      input: { options: { ...options, log: log !== undefined } },
+    });
+    return clusterIn(thread, cluster, addresses as Addresses);
   } catch (error) {
     thread.removeCluster(cluster);
     throw error;
   }
 }
 
-function clusterIn(thread: BrokerThread, cluster: number, brokers: string[]): Cluster {
+function clusterIn(thread: BrokerThread, cluster: number, { brokers, registries }: Addresses): Cluster {
   let stopped: Promise<void> | undefined;
 
   async function call<T>(method: Method, input: object, signal?: AbortSignal): Promise<T> {
@@ -60,8 +64,10 @@ function clusterIn(thread: BrokerThread, cluster: number, brokers: string[]): Cl
   }
 
   return {
-    brokers,
+    brokers: [...brokers],
     bootstrapServers: brokers.join(','),
+    schemaRegistry: registries[0] ?? '',
+    schemaRegistries: [...registries],
     createTopic: (name, topic) => call('createTopic', { name, topic }),
     produce: (topic, records) => call('produce', { topic, records }),
     records: (topic, options) => read('records', { topic }, options),

@@ -103,6 +103,10 @@ export interface Cluster extends AsyncDisposable {
   readonly brokers: string[];
   /** The addresses, separated by commas. */
   readonly bootstrapServers: string;
+  /** The URL of the schema registry at broker 1: `new SchemaRegistry({ host })`. Empty with `schema.registry.url`. */
+  readonly schemaRegistry: string;
+  /** Its URLs at all brokers, in the order of their ids. */
+  readonly schemaRegistries: string[];
 
   /** Resolves when all partitions have leaders. */
   createTopic(name: string, topic?: Topic): Promise<void>;

@@ -31,6 +31,34 @@ const CREDENTIAL = {
 const STORED: {
   readonly [Kind in MetadataCommand['kind']]: readonly [Extract<MetadataCommand, { kind: Kind }>, string];
 } = {
+  editSchemas: [
+    {
+      kind: 'editSchemas',
+      revision: 2,
+      edits: [
+        {
+          op: 'schema',
+          schema: {
+            id: 7,
+            type: 'AVRO',
+            guid: 'g',
+            exact: 'e',
+            loose: 'l',
+            metadata: '{}',
+            ruleSet: '',
+            references: [{ name: 'n', subject: 'r', version: 1 }],
+            text: Uint8Array.of(1, 2),
+          },
+        },
+        { op: 'retire', id: 6, exact: 'x' },
+        { op: 'version', version: { subject: 's', version: 3, id: 7, isDeleted: true } },
+        { op: 'removeVersion', subject: 's', version: 2 },
+        { op: 'settings', subject: '', settings: { compatibility: 'FULL', normalize: false, mode: 'IMPORT' } },
+        { op: 'nextId', nextId: 9 },
+      ],
+    },
+    '01460000000000000002060000000007054156524f02670265026c037b7d0101026e027200000001000000020102010000000602780202730000000300000007010302730000000204010546554c4c0666616c736507494d504f5254050000000000000009',
+  ],
   registerBroker: [
     {
       kind: 'registerBroker',

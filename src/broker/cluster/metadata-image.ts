@@ -1,9 +1,11 @@
 /** A read-only view of the applied cluster metadata. It does not include leadership: see RaftGroups.leaderOf. */
+
 import type { BrokerId, GroupId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import type { OwnershipState } from './ownership-state.ts';
 import type { RestoredFrom } from './restored-from.ts';
 import type { RestoredTopic } from './restored-topic.ts';
+import type { SchemaState } from './schemas/schema-state.ts';
 import type { SecurityState } from './security-state.ts';
 
 export interface BrokerRegistration extends BrokerEndpoints {
@@ -70,6 +72,7 @@ export interface MetadataImage {
   /** Data directories that were replaced or declared lost. They are fenced, and nothing waits for them. */
   readonly retiredStores: ReadonlySet<string>;
   readonly security: SecurityState;
+  readonly schemas: SchemaState;
   readonly ownership: OwnershipState;
   /** Deletion markers. A broker deletes a replica only if it is listed here. */
   readonly deletionMarkers: ReadonlyMap<ReplicaId, DeletionMarker>;

@@ -2,6 +2,7 @@
  * Format of the metadata state in checkpoints and snapshot transfers: feature level (1 byte), fields, CRC-32C (4
  * bytes). Collections are sorted, so that equal states have equal bytes and digests.
  */
+
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
@@ -20,6 +21,7 @@ import { PersistentMap } from './persistent-map.ts';
 import { readDeletionMarker, readReplica, writeDeletionMarker, writeReplica } from './replica-codec.ts';
 import { readRestoredFrom, writeRestoredFrom } from './restored-from.ts';
 import { type RestoredTopic, readRestoredTopic, writeRestoredTopic } from './restored-topic.ts';
+import { SchemaState } from './schemas/schema-state.ts';
 import { NO_SECURITY, readSecurity, writeSecurity } from './security-state.ts';
 
 const CHECKSUM_BYTES = 4;
@@ -78,10 +80,13 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
       [...state.drained].sort((a, b) => a - b),
     );
   if (state.featureLevel >= LEVEL.consumerGroups) writeNamedConfigs(writer, state.groupConfigs);
-  const body = Buffer.concat(writer.finish());
-  const bytes = Buffer.allocUnsafe(body.length + CHECKSUM_BYTES);
-  bytes.set(body);
-  bytes.writeUInt32LE(crc32c(body), body.length);
+  if (state.featureLevel >= LEVEL.schemas) {
+    writer.int32(state.schemas.encode().length);
+    writer.raw(state.schemas.encode());
+  }
+  writer.uint32(0);
+  const bytes = Buffer.concat(writer.finish());
+  bytes.writeUInt32LE(crc32c(bytes.subarray(0, -CHECKSUM_BYTES)), bytes.length - CHECKSUM_BYTES);
   return bytes;
 }
 
@@ -147,6 +152,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   const ownership = featureLevel >= LEVEL.takeOver ? readOwnership(reader) : NO_OWNERSHIP;
   const drained = featureLevel >= LEVEL.reassignment ? readBrokerIds(reader) : [];
   const groupConfigs = featureLevel >= LEVEL.consumerGroups ? readNamedConfigs(reader) : [];
+  const schemas = featureLevel >= LEVEL.schemas ? SchemaState.decode(reader.view(reader.int32())) : SchemaState.EMPTY;
   assert(reader.remaining === 0, `Metadata state has ${reader.remaining} trailing bytes`);
   return new MetadataState({
     clusterId,
@@ -170,6 +176,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     security,
     ownership,
     drained: new Set(drained),
+    schemas,
   });
 }
 

@@ -2,12 +2,14 @@
  * The metadata image plus the id counters. Immutable with structural sharing, so that readers and checkpoints can keep
  * a state while apply continues.
  */
+
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerRegistration, DeletionMarker, MetadataImage, TopicImage } from './metadata-image.ts';
 import { NO_OWNERSHIP, type OwnershipState } from './ownership-state.ts';
 import { PersistentMap } from './persistent-map.ts';
 import type { RestoredFrom } from './restored-from.ts';
 import type { RestoredTopic } from './restored-topic.ts';
+import { SchemaState } from './schemas/schema-state.ts';
 import { NO_SECURITY, type SecurityState } from './security-state.ts';
 
 /** Lower ids are reserved for the initial metadata voters: 1 … n, in broker id order. */
@@ -41,6 +43,7 @@ export interface StateFields {
   readonly security: SecurityState;
   readonly ownership: OwnershipState;
   readonly drained: ReadonlySet<BrokerId>;
+  readonly schemas: SchemaState;
 }
 
 export class MetadataState implements MetadataImage {
@@ -73,6 +76,7 @@ export class MetadataState implements MetadataImage {
   readonly security: SecurityState;
   readonly ownership: OwnershipState;
   readonly drained: ReadonlySet<BrokerId>;
+  readonly schemas: SchemaState;
 
   /** Reuses `previous.brokers` if the registrations are unchanged. */
   constructor(fields: StateFields, previous?: MetadataState) {
@@ -99,6 +103,7 @@ export class MetadataState implements MetadataImage {
     this.security = fields.security;
     this.ownership = fields.ownership;
     this.drained = fields.drained;
+    this.schemas = fields.schemas;
   }
 
   /** The state before the first entry. */
@@ -125,6 +130,7 @@ export class MetadataState implements MetadataImage {
       security: NO_SECURITY,
       ownership: NO_OWNERSHIP,
       drained: new Set(),
+      schemas: SchemaState.EMPTY,
     });
   }
 

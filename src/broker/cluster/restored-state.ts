@@ -1,4 +1,5 @@
 /** Merges a backup's metadata into the cluster that it is restored to. */
+
 import { assert } from '../../std/assert.ts';
 import { groupId as toGroupId } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -12,7 +13,11 @@ import { restoredOwnership } from './ownership-state.ts';
 import { PRODUCER_IDS_SKIPPED } from './producer-ids-skipped.ts';
 import type { BackupOrigin, RestoredFrom } from './restored-from.ts';
 import { restoredAgain } from './restored-topic.ts';
+import { SCHEMA_IDS_SKIPPED, type SchemaState } from './schemas/schema-state.ts';
 import { restoredSecurity } from './security-state.ts';
+
+/** Three years. A wrong clock must not use up the schema ids. */
+const AGE_SECONDS_MAX = 100_000_000;
 
 interface Restoring {
   /** The target cluster's state. */
@@ -66,6 +71,7 @@ const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Rest
   security: ({ own, captured }) => restoredSecurity(own.security, captured.security),
   ownership: ({ own, captured }) => restoredOwnership(own.ownership, captured.ownership),
   drained: ({ own }) => own.drained,
+  schemas: restoredSchemas,
 };
 
 /** Sorted in placement order. */
@@ -100,6 +106,22 @@ export function restoredState(
   const restoring: Restoring = { own, captured, restored, topics, replaced, placed };
   const fields = Object.entries(RESTORED_FIELDS).map(([field, become]) => [field, become(restoring)]);
   return own.with(Object.fromEntries(fields) as StateFields);
+}
+
+/**
+ * The lost cluster gave out ids after its backup, and so may a cluster that was restored from the same point before.
+ * Hence one more id is skipped for each second of the point's age.
+ */
+function restoredSchemas({ own, captured, restored }: Restoring): SchemaState {
+  if (own.featureLevel < LEVEL.schemas) return own.schemas;
+  const ageSeconds = Math.min(Math.max(0, Math.floor((restored.timeMs - restored.pointMs) / 1000)), AGE_SECONDS_MAX);
+  const kept = captured.schemas.sizeBytes > 0 && own.schemas.schemas.size === 0 ? captured.schemas : own.schemas;
+  const settings = Array.from(
+    own.schemas.settings,
+    ([subject, settings]) => ({ op: 'settings', subject, settings }) as const,
+  );
+  const nextId = Math.max(own.schemas.nextId, captured.schemas.nextId + SCHEMA_IDS_SKIPPED + ageSeconds);
+  return kept.withEdits([...settings, { op: 'nextId', nextId }], own.schemas.revision + 1);
 }
 
 /** The target cluster's configs override the backup's. Per-broker configs are restored only for existing brokers. */

@@ -22,6 +22,7 @@ import { PLACEMENT_PROPERTIES } from './placement-properties.ts';
 import { QUOTA_PROPERTIES } from './quota-properties.ts';
 import { RAFT_TLS_PROPERTIES } from './raft-tls-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
+import { REGISTRY_PROPERTIES } from './registry-properties.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
 import { CLEANUP_POLICY, type CleanupPolicy, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
@@ -128,7 +129,7 @@ export const BROKER_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: 'comma-separated host names',
     documentation:
-      "Extra Host names that http.listener accepts from this machine, such as a proxy's. IP addresses, unqualified names and advertised names are always accepted.",
+      "Extra Host names that http.listener and schema.registry.listener accept from this machine, such as a proxy's. IP addresses, unqualified names and advertised names are always accepted.",
     parse: (value) => value.split(',').map((name) => name.trim().toLowerCase()),
   }),
   'controller.quorum.voters': text({
@@ -450,6 +451,7 @@ export const BROKER_PROPERTIES = {
   ...CLEANER_PROPERTIES,
   ...GATEWAY_PROPERTIES,
   ...TIER_PROPERTIES,
+  ...REGISTRY_PROPERTIES,
   ...LAKE_PROPERTIES,
   ...BUCKET_PROPERTIES,
   ...AUTHORIZER_PROPERTIES,

@@ -31,6 +31,7 @@ export function hostProblem(first: BrokerConfig): HostProblem | undefined {
     ...ranges('listeners', ...first.listeners),
     ...ranges('raft.listener', first['raft.listener']),
     ...ranges('http.listener', first['http.listener']),
+    ...ranges('schema.registry.listener', ...[first['schema.registry.listener'] ?? []].flat()),
   ];
   const advertised = [
     ...ranges(first['advertised.listeners'] ? 'advertised.listeners' : 'listeners', ...first.advertised),

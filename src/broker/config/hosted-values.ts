@@ -16,6 +16,7 @@ export function hostedValues(
     list.map((listener) => `${listener.name}://${address(listener)}`).join(',');
   const folder = (path: string): string => `${path.replace(/\/+$/, '')}/${hostedFolder(id)}`;
   const { 'advertised.listeners': advertised, 'wal.dir': wal, 'audit.log.file': audit } = first;
+  const registry = first['schema.registry.listener'];
   return {
     'node.id': `${id}`,
     listeners: listeners(first.listeners),
@@ -24,6 +25,7 @@ export function hostedValues(
     // Always set, because the first broker may have taken its host from the list of voters.
     'raft.advertised.listener': address(first.raftAdvertised),
     'http.listener': address(first['http.listener']),
+    'schema.registry.listener': registry && address(registry),
     'log.dirs': folder(first['log.dirs']),
     'wal.dir': wal && folder(wal),
     'audit.log.file': audit && auditFile(audit, id),

@@ -1,7 +1,9 @@
 /** Properties of the Iceberg export, named as in Iceberg's own clients. */
+
 import { BUCKET_URLS, isValidBucketUrl } from '../../std/parse-bucket-url.ts';
 import { boolean, long, type ParsedConfig, secret, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
+import { parseServerUrl } from './server-url.ts';
 
 const GIB = 2 ** 30;
 
@@ -22,7 +24,7 @@ export const LAKE_PROPERTIES = {
   'iceberg.catalog.uri': text({
     allowed: 'http(s)://HOST:PORT/PATH, without the trailing /v1',
     documentation: 'REST catalog that manages the exported tables, instead of iceberg.warehouse.',
-    parse: (value) => parseAddress(value),
+    parse: parseServerUrl,
   }),
   'iceberg.catalog.warehouse': text({
     allowed: 'a name, URL or ARN, depending on the catalog',
@@ -59,7 +61,7 @@ export const LAKE_PROPERTIES = {
   'iceberg.catalog.oauth2-server-uri': text({
     allowed: 'http(s)://HOST:PORT/PATH',
     documentation: "OAuth2 token endpoint. Defaults to the catalog's /v1/oauth/tokens.",
-    parse: (value) => parseAddress(value),
+    parse: parseServerUrl,
   }),
   'iceberg.catalog.rest.sigv4-enabled': boolean({
     default: false,
@@ -135,13 +137,5 @@ export function parseCatalogHeaders(value: string): Record<string, string> {
       if (name === undefined) throw new RefusedConfigError(`Header ${index + 1} is not NAME=VALUE in printable ASCII`);
       return [name.toLowerCase(), content!];
     }),
-  );
-}
-
-function parseAddress(value: string): string {
-  const trimmed = value.trim().replace(/\/+$/, '');
-  if (/^https?:\/\/[^/\s@?#]+(\/[^\s?#]*)?$/.test(trimmed) && URL.canParse(trimmed)) return trimmed;
-  throw new RefusedConfigError(
-    trimmed.includes('@') ? 'It must not contain a user name or password' : 'It is not a valid server URL',
   );
 }

@@ -34,6 +34,8 @@ export interface ConfigProblem {
 
 /** The listener name of `http.listener`, as in `listener.name.http.*`. */
 export const HTTP_LISTENER = 'HTTP';
+/** The listener name of `schema.registry.listener`. */
+export const REGISTRY_LISTENER = 'SCHEMA_REGISTRY';
 /** The listener name of `raft.listener`. */
 export const RAFT_LISTENER = 'RAFT';
 /** The most that a broker announces to its peers. */

@@ -5,7 +5,8 @@
 
 import { isLoopback } from '../../std/is-loopback.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { HTTP_LISTENER, securityOf } from './listener.ts';
+import { isWildcard } from './endpoint.ts';
+import { HTTP_LISTENER, REGISTRY_LISTENER, securityOf } from './listener.ts';
 import { listenerProperty } from './listener-properties.ts';
 import { clientAuthOf } from './listener-tls.ts';
 
@@ -30,7 +31,7 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
     const warning = `Listener ${name} on ${host}:${port} (${protocol}) ${what}. Use ${wayOut}, or ${trusted}`;
     return [{ name, isAnonymous: !isProven, warning }];
   });
-  return [...open, ...openHttp(config)];
+  return [...open, ...openHttp(config), ...openRegistry(config)];
 }
 
 function problemOf(has: { isTls: boolean; isProven: boolean; hasAcls: boolean }): [string, string] | undefined {
@@ -51,6 +52,29 @@ function openHttp(config: BrokerConfig): OpenListener[] {
     return [];
   const warning = `http.listener on ${host}:${port} exposes topic and group names to anyone who can reach it. Use a loopback address or http.token, or set listener.name.http.network.trusted=true if this is intended`;
   return [{ name: HTTP_LISTENER, isAnonymous: true, warning }];
+}
+
+/** An anonymous client of the registry is already reported with the Kafka listener that admits it. */
+function openRegistry(config: BrokerConfig): OpenListener[] {
+  const address = config['schema.registry.listener'];
+  if (address === undefined || isLoopback(address.host) || registryAdmitsAnonymous(config)) return [];
+  const isTrusted = listenerProperty(config, 'network.trusted', { listener: REGISTRY_LISTENER });
+  if (isTrusted || config['schema.registry.security.protocol'] === 'SSL') return [];
+  const warning = `schema.registry.listener on ${address.host}:${address.port} is not encrypted, so passwords can be intercepted. Use schema.registry.security.protocol=SSL, or set listener.name.schema_registry.network.trusted=true if this is intended`;
+  return [{ name: REGISTRY_LISTENER, isAnonymous: false, warning }];
+}
+
+/** Only if every client that can reach the registry can also reach a Kafka listener without authentication. */
+export function registryAdmitsAnonymous(config: BrokerConfig): boolean {
+  const own = config['schema.registry.listener']!.host;
+  return (
+    !config['schema.registry.authentication.required'] &&
+    config.listeners.some(({ name, host }) => {
+      const { isSasl, isTls } = securityOf(config, name);
+      const isOpen = !isSasl && !(isTls && clientAuthOf(config, name) === 'required');
+      return isOpen && (isLoopback(own) || isWildcard(host) || host === own);
+    })
+  );
 }
 
 export function httpClientAuth(config: BrokerConfig): ReturnType<typeof clientAuthOf> {

@@ -11,7 +11,14 @@ import { hostedId } from './host-layout.ts';
 import { hostProblem } from './host-problem.ts';
 import { hostedValues } from './hosted-values.ts';
 import { lakeProblem } from './lake-properties.ts';
-import { HTTP_LISTENER, type NamedEndpoint, RAFT_LISTENER, refuseProtocol, securityOf } from './listener.ts';
+import {
+  HTTP_LISTENER,
+  type NamedEndpoint,
+  RAFT_LISTENER,
+  REGISTRY_LISTENER,
+  refuseProtocol,
+  securityOf,
+} from './listener.ts';
 import { parseListenerPropertyName } from './listener-properties.ts';
 import { saslProblem } from './listener-sasl.ts';
 import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
@@ -168,7 +175,8 @@ function valuesThatAreCapped(config: BrokerConfig): string[] {
 
 /** A misspelled listener name could leave a listener unprotected, so it is fatal unless all are PLAINTEXT. */
 function propertiesOfNoListener(config: BrokerConfig): string[] {
-  const names = [HTTP_LISTENER, RAFT_LISTENER, ...config.listeners.map(({ name }) => name)];
+  const registry = config['schema.registry.listener'] === undefined ? [] : [REGISTRY_LISTENER];
+  const names = [HTTP_LISTENER, RAFT_LISTENER, ...registry, ...config.listeners.map(({ name }) => name)];
   const isOpen = config.listeners.every(({ name }) => securityOf(config, name).protocol === 'PLAINTEXT');
   return [...config.listenerValues.keys()]
     .filter((name) => !names.includes(parseListenerPropertyName(name)!.listener))
@@ -181,10 +189,20 @@ function propertiesOfNoListener(config: BrokerConfig): string[] {
 
 /** Checks constraints between properties. */
 function checkTogether(config: BrokerConfig): void {
+  const registry = config['schema.registry.listener'];
+  if (registry !== undefined && config['schema.registry.url'] !== undefined) {
+    throw refusal(
+      'schema.registry.url',
+      textOf(config, 'schema.registry.url'),
+      'With schema.registry.listener set too, a schema id would have two meanings',
+      'only one of the two',
+    );
+  }
   const taken = new Map<string, string>();
   const addresses = [
     ...config.listeners.map((listener) => ['listeners', listener] as const),
     ...(['raft.listener', 'http.listener'] as const).map((name) => [name, config[name]] as const),
+    ...(registry === undefined ? [] : [['schema.registry.listener', registry] as const]),
   ];
   for (const [name, { host, port }] of addresses) {
     if (port === 0) continue;
@@ -201,6 +219,7 @@ function checkTogether(config: BrokerConfig): void {
     taken.set(address, name);
   }
   const spoken = config['http.security.protocol'] === 'SSL' ? [HTTP_LISTENER] : [];
+  if (registry !== undefined && config['schema.registry.security.protocol'] === 'SSL') spoken.push(REGISTRY_LISTENER);
   for (const { name } of config.listeners) {
     const reason = refuseProtocol(name, config['listener.security.protocol.map']);
     if (reason !== undefined)

@@ -23,6 +23,9 @@ const SCRIPT: HttpRequest = {
   userAgent: 'curl/8.14.1',
   authorization: undefined,
   hasCertificate: false,
+  query: '',
+  clientHost: '127.0.0.1',
+  readBody: async () => undefined,
 };
 const statusOf = (request: Partial<HttpRequest>) =>
   refuseHttpRequest({ ...SCRIPT, ...request }, ownNamesOf(config))?.status ?? 200;

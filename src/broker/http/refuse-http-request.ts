@@ -13,23 +13,34 @@ const STARTS_WORK: ReadonlySet<string> = new Set(['/scrub/now']);
 
 /** Returns undefined if the request is allowed. */
 export function refuseHttpRequest(request: HttpRequest, ownNames: ReadonlySet<string>): HttpReply | undefined {
-  const { method, path, isLocal, host, origin, fetchSite } = request;
-  if (fetchSite === 'cross-site' || (origin !== undefined && siteOf(origin)?.host !== siteOf(`http://${host}`)?.host)) {
-    return refusal(403, 'Cross-site requests are not allowed');
-  }
-  if (host !== undefined && (isLocal || origin !== undefined) && !isOwnName(host, ownNames)) {
-    return refusal(
-      403,
-      `Host "${host}" is not allowed: use the broker's IP address, or add the name to http.allowed.hosts`,
-    );
-  }
+  const { method, path } = request;
+  const problem = foreignSiteProblem(request, ownNames);
+  if (problem !== undefined) return refusal(403, problem);
+  if (method === 'PUT' || method === 'DELETE') return refusal(405, 'Only GET, HEAD and POST are supported');
   if (!STARTS_WORK.has(path)) return method === 'GET' ? undefined : refusal(405, `${path} supports only GET`);
   if (method === 'GET' && isPartOfPage(request)) return refusal(403, `Browsers must use POST for ${path}`);
   return undefined;
 }
 
+export function foreignSiteProblem(
+  { isLocal, host, origin, fetchSite }: HttpRequest,
+  ownNames: ReadonlySet<string>,
+): string | undefined {
+  if (fetchSite === 'cross-site' || (origin !== undefined && siteOf(origin)?.host !== siteOf(`http://${host}`)?.host)) {
+    return 'Cross-site requests are not allowed';
+  }
+  if (host === undefined || !(isLocal || origin !== undefined) || isOwnName(host, ownNames)) return undefined;
+  return `Host "${host}" is not allowed: use the broker's IP address, or add the name to http.allowed.hosts`;
+}
+
 export function ownNamesOf(config: BrokerConfig): ReadonlySet<string> {
-  const addresses = [config['http.listener'], ...config.listeners, ...config.advertised, config.raftAdvertised];
+  const addresses = [
+    config['http.listener'],
+    ...config.listeners,
+    ...config.advertised,
+    config.raftAdvertised,
+    config['schema.registry.listener'] ?? [],
+  ].flat();
   return new Set([...addresses.map(({ host }) => host.toLowerCase()), ...config['http.allowed.hosts']]);
 }
 

@@ -116,6 +116,10 @@ export class ClientListener {
     });
   }
 
+  get isSuspended(): boolean {
+    return this.#isSuspended;
+  }
+
   /** While suspended, all client connections are closed. */
   suspend(isSuspended: boolean): void {
     this.#isSuspended = isSuspended;

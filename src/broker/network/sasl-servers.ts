@@ -1,4 +1,5 @@
 /** Builds each listener's SASL server from the configuration and the users in the metadata. */
+
 import { SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { assert } from '../../std/assert.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
@@ -8,15 +9,16 @@ import { securityOf } from '../config/listener.ts';
 import { listenerProperty } from '../config/listener-properties.ts';
 import { providerSslOptions, tokenRulesOf } from '../config/listener-sasl.ts';
 import { type BootstrapUser, parseBootstrapUsers } from '../security/sasl/bootstrap-users.ts';
-import type { Exchange } from '../security/sasl/exchange.ts';
+import { checkScramPassword } from '../security/sasl/check-scram-password.ts';
+import type { Exchange, Proof } from '../security/sasl/exchange.ts';
 import type { LoginObserver } from '../security/sasl/login-observer.ts';
 import type { MechanismName } from '../security/sasl/mechanisms.ts';
 import { oauthExchange } from '../security/sasl/oauth-exchange.ts';
-import { plainExchange } from '../security/sasl/plain-exchange.ts';
+import { isPassword, plainExchange } from '../security/sasl/plain-exchange.ts';
 import { parsePlainUsers } from '../security/sasl/plain-users.ts';
 import { RefusalDelays } from '../security/sasl/refusal-delays.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
-import { scramExchange } from '../security/sasl/scram-exchange.ts';
+import { type ScramServer, scramExchange } from '../security/sasl/scram-exchange.ts';
 import { type KnownUsers, ScramUsers } from '../security/sasl/scram-users.ts';
 import { TokenVerifier } from '../security/sasl/token-verifier.ts';
 
@@ -42,11 +44,15 @@ export interface SaslServersOptions {
 }
 
 export class SaslServers {
+  readonly refusals: RefusalDelays;
   readonly #options: SaslServersOptions;
   readonly #scramUsers: ScramUsers;
   /** A random per-process key for {@link plainExchange}. */
   readonly #key: Uint8Array;
   readonly #servers: ReadonlyMap<string, SaslServer>;
+  /** The mechanisms of all listeners. */
+  readonly #scramServers = new Map<string, ScramServer>();
+  readonly #verifiers: TokenVerifier[] = [];
   /** Listener → user → password. */
   #plainUsers: ReadonlyMap<string, ReadonlyMap<string, string>>;
 
@@ -55,13 +61,13 @@ export class SaslServers {
     this.#options = options;
     this.#scramUsers = new ScramUsers({ known: options.users, random });
     this.#key = random.bytes(32);
-    const refusals = new RefusalDelays({ clock, timers, firstMs: config['connection.failed.authentication.delay.ms'] });
+    this.refusals = new RefusalDelays({ clock, timers, firstMs: config['connection.failed.authentication.delay.ms'] });
     const listeners = config.listeners.filter(({ name }) => securityOf(config, name).isSasl);
     const withPlain = listeners.filter(({ name: listener }) =>
       listenerProperty(config, 'sasl.enabled.mechanisms', { listener })!.includes('PLAIN'),
     );
     this.#plainUsers = new Map(withPlain.map(({ name }) => [name, plainUsersOf(config, name)!]));
-    this.#servers = new Map(listeners.map(({ name }) => [name, this.#create(name, refusals)]));
+    this.#servers = new Map(listeners.map(({ name }) => [name, this.#create(name)]));
   }
 
   /** Undefined if the listener does not use SASL. */
@@ -76,7 +82,27 @@ export class SaslServers {
     );
   }
 
-  #create(listener: string, refusals: RefusalDelays): SaslServer {
+  /** For clients of HTTP, who count as the users of any listener. */
+  get checkPassword(): ((user: string, password: string) => Promise<Proof | undefined>) | undefined {
+    if (this.#plainUsers.size + this.#scramServers.size === 0) return undefined;
+    return async (user, password) => {
+      const isValid = (): boolean =>
+        [...this.#plainUsers.values()].some((users) => isPassword(this.#key, password, users.get(user)));
+      let proof: Proof | undefined = isValid() ? { user, isValid } : undefined;
+      for (const server of this.#scramServers.values()) proof ??= await checkScramPassword(server, user, password);
+      return proof;
+    };
+  }
+
+  get checkToken(): ((token: string) => Promise<Proof | undefined>) | undefined {
+    if (this.#verifiers.length === 0) return undefined;
+    return async (token) => {
+      const results = await Promise.all(this.#verifiers.map((verifier) => verifier.verify(token)));
+      return results.find((result) => 'expiresAtMs' in result);
+    };
+  }
+
+  #create(listener: string): SaslServer {
     const { config, clock, observer } = this.#options;
     const mechanisms = listenerProperty(config, 'sasl.enabled.mechanisms', { listener })!;
     return {
@@ -85,7 +111,7 @@ export class SaslServers {
       sessionMsMax: listenerProperty(config, 'connections.max.reauth.ms', { listener }),
       requestBytesMax: listenerProperty(config, 'sasl.server.max.receive.size', { listener }),
       clock,
-      refusals,
+      refusals: this.refusals,
       observer,
     };
   }
@@ -97,9 +123,11 @@ export class SaslServers {
     }
     if (mechanism === 'OAUTHBEARER') {
       const verifier = tokenVerifierOf(this.#options, listener);
+      this.#verifiers.push(verifier);
       return () => oauthExchange((token) => verifier.verify(token));
     }
     const server = this.#scramUsers.server(SCRAM_MECHANISMS.find(({ name }) => name === mechanism)!);
+    this.#scramServers.set(mechanism, server);
     return () => scramExchange(server);
   }
 }

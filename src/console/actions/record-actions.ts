@@ -1,11 +1,14 @@
+import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
+import { registryPath, type VersionJson } from '../../admin-api/registry-client.ts';
 import { type OutgoingRecord, Producer } from '../../client/producer.ts';
-import { readPartitions } from '../../client/read-partitions.ts';
+import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
+import { registryOf } from '../../client/schemas/registry-of.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
-import type { LogRecord } from '../../kafka-protocol/records.ts';
 import type { Context } from '../context.ts';
 import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
 import { countByTime } from '../records/count-by-time.ts';
+import { readDecoded } from '../records/read-decoded.ts';
 import { excerptOf, type RecordRow } from '../records/record-row.ts';
 import { POLL_MS } from '../watch/poll.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
@@ -17,6 +20,8 @@ const NEW_RECORD = v.object({
   ...DESTINATION,
   key: v.string(),
   value: v.nullable(v.string()),
+  /** The versions of TOPIC-key and TOPIC-value that encode them. */
+  versions: v.optional(v.object({ key: v.optional(INDEX), value: v.optional(INDEX) })),
   headers: v.optional(v.array(v.object({ name: NAME, value: v.string() }))),
 });
 const FIRST_BYTES = 24_000;
@@ -26,11 +31,15 @@ const KEY_BYTES = 2000;
 /** In hex, it still fits into a search. */
 const KEY_FILTER_BYTES = 499;
 const HEADERS_MAX = 100;
+const ENCODE_MS_MAX = 2_000;
 
 export const RECORD_ACTIONS = {
   record: question(v.object({ ...PLACE.entries, isWhole: v.boolean() }), async (input, context) => {
-    const { key, value, headers } = await readRecord(input, context);
+    const { key, value, headers, decoding } = await readRecord(input, context);
     return {
+      keySchema: decoding?.key,
+      valueSchema: decoding?.value,
+      storedBytes: decoding?.stored.value?.length,
       key: excerptOf(key, KEY_BYTES),
       keyFilter: keyFilterOf(key),
       value: excerptOf(value, input.isWhole ? SHOWN_BYTES_MAX : FIRST_BYTES),
@@ -53,9 +62,25 @@ export const RECORD_ACTIONS = {
     return newest;
   }),
 
-  valueAsBase64: question(PLACE, async (input, context) =>
-    Buffer.from((await readRecord(input, context)).value ?? []).toString('base64'),
+  valueAsBase64: question(
+    v.object({ ...PLACE.entries, isDecoded: v.optional(v.boolean()) }),
+    async (input, context) => {
+      const record = await readRecord(input, context);
+      return Buffer.from((input.isDecoded ? record : storedOf(record)).value ?? []).toString('base64');
+    },
   ),
+
+  /** The latest versions of the subjects that the topic's key and value have by convention. */
+  topicSchemas: question(v.object({ topic: NAME }), async ({ topic }, { client }) => {
+    const latest = (part: string): Promise<number | undefined> =>
+      registryOf(client)
+        .find<VersionJson>(registryPath`/subjects/${`${topic}-${part}`}/versions/latest`)
+        .then(
+          (found) => found?.version,
+          () => undefined,
+        );
+    return { key: await latest('key'), value: await latest('value') };
+  }),
 
   histogram: question(v.object({ topic: NAME }), async ({ topic }, context) => {
     const period = { untilMs: context.client.clock.wallMs(), spanMs: DAY_MS, steps: [96, 48, 24, 12] };
@@ -81,19 +106,21 @@ export const RECORD_ACTIONS = {
   ),
 
   /** An empty key means no key, and a null value is a tombstone. */
-  writeRecord: change(NEW_RECORD, async ({ topic, partition, key, value, headers = [] }, context) => {
+  writeRecord: change(NEW_RECORD, async ({ topic, partition, key, value, headers = [], versions }, context) => {
+    const encode = (part: 'key' | 'value', text: string): Promise<Uint8Array> =>
+      encoded(text, topic, part, versions?.[part], context);
     if (value === null && key === '') throw new Error('key: A tombstone needs the key that it deletes');
     const record = {
       partition,
-      key: key === '' ? null : Buffer.from(key),
-      value: value === null ? null : Buffer.from(value),
+      key: key === '' ? null : await encode('key', key),
+      value: value === null ? null : await encode('value', value),
       headers: headers.map((header) => ({ key: header.name, value: Buffer.from(header.value) })),
     };
     return `${value === null ? 'Tombstone written' : 'Written'} to ${await write(topic, record, context)}`;
   }),
 
   resendRecord: change(v.object({ source: PLACE, ...DESTINATION }), async ({ source, topic, partition }, context) => {
-    const { key, value, headers } = await readRecord(source, context);
+    const { key, value, headers } = storedOf(await readRecord(source, context));
     const place = await write(topic, { key, value, headers, partition }, context);
     return `Offset ${whole(source.offset)} of \`${nameOf(source)}\` sent to ${place}`;
   }),
@@ -103,6 +130,28 @@ export const RECORD_ACTIONS = {
 async function write(topic: string, record: Omit<OutgoingRecord, 'timestamp'>, { client }: Context): Promise<string> {
   const [written] = await (await Producer.open(client, topic)).send([{ ...record, timestamp: client.clock.wallMs() }]);
   return `\`${topic}\`, partition ${written!.partition}, offset ${whole(written!.offset)}`;
+}
+
+async function encoded(
+  text: string,
+  topic: string,
+  part: string,
+  version: number | undefined,
+  { client }: Context,
+): Promise<Uint8Array> {
+  if (version === undefined) return Buffer.from(text);
+  const { recordEncoder } = await import('../../client/schemas/record-encoder.ts');
+  const { encode } = await recordEncoder(registryOf(client), `${topic}-${part}`, version);
+  try {
+    // A pattern in a JSON Schema can take exponential time, and all users share this process.
+    return runInNewContext('encode(text)', { encode, text }, { timeout: ENCODE_MS_MAX });
+  } catch (error) {
+    throw new Error(`${part}: ${(error as Error).message}`);
+  }
+}
+
+function storedOf(record: DecodedRecord): DecodedRecord {
+  return record.decoding?.stored ?? record;
 }
 
 /** The text that selects this key in a search. */
@@ -115,9 +164,9 @@ function keyFilterOf(key: Uint8Array | null): string | undefined {
 async function readRecord(
   { topic, partition, offset }: v.InferOutput<typeof PLACE>,
   { client, signal }: Context,
-): Promise<LogRecord> {
+): Promise<DecodedRecord> {
   const range = { topic, partition, from: offset, to: offset + 1 };
-  for await (const { records, problem } of readPartitions(client, [range], { signal, partitionBytes: 1 })) {
+  for await (const { records, problem } of readDecoded(client, [range], { signal, partitionBytes: 1 })) {
     if (problem !== undefined) throw new Error(problem);
     if (records[0] !== undefined) return records[0];
   }

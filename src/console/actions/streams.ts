@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { listOffsets, requireOffsets } from '../../client/list-offsets.ts';
-import { readPartitions } from '../../client/read-partitions.ts';
 import { partitionsOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Context } from '../context.ts';
 import { listed } from '../format.ts';
 import { exportRecords } from '../records/export-records.ts';
 import { followRecords } from '../records/follow-records.ts';
+import { readDecoded } from '../records/read-decoded.ts';
 import { RecordFilter } from '../records/record-filter.ts';
 import { type SearchReport, type Span, searchRecords } from '../records/search-records.ts';
 import { frames } from '../views/frame.ts';
@@ -55,7 +55,7 @@ export const STREAMS = {
     }
     const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text, input), limit };
     yield* searchRecords(search, (windows) =>
-      readPartitions(
+      readDecoded(
         client,
         windows.map((each) => ({ ...each, topic })),
         { signal, mayMatch: search.filter.mayMatch },
@@ -74,7 +74,7 @@ export const STREAMS = {
     const partitions = await selected(input, context);
     const ends = await requireOffsets(client, partitions, 'latest');
     const ranges = partitions.map((each, i) => ({ ...each, from: input.next?.[each.partition] ?? ends[i]! }));
-    yield* followRecords(readPartitions(client, ranges, { signal }), {
+    yield* followRecords(readDecoded(client, ranges, { signal }), {
       ...context,
       ranges,
       filter: new RecordFilter(input.text, input),

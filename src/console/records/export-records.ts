@@ -1,11 +1,11 @@
 /** Streams matches as JSON lines, in offset order within each partition. It throws rather than skip an offset. */
 import type { Piece, ReadRecord } from '../../client/fetched-pieces.ts';
-import { readPartitions } from '../../client/read-partitions.ts';
 import { recordToJson } from '../../client/record-to-json.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { transactionOutcomes } from '../../client/transaction-outcomes.ts';
 import type { Context } from '../context.ts';
 import { sum } from '../sum.ts';
+import { readDecoded } from './read-decoded.ts';
 import type { RecordFilter } from './record-filter.ts';
 import type { Span } from './search-records.ts';
 
@@ -37,9 +37,9 @@ export async function* exportRecords(
   const left = (): number => sum(unread.values(), ({ from, to }) => Math.max(0, to - from));
   const total = left();
   let [records, uncommitted] = [0, 0];
-  for await (const piece of readPartitions(client, [...unread.values()], { signal, mayMatch: filter.mayMatch })) {
+  for await (const piece of readDecoded(client, [...unread.values()], { signal, mayMatch: filter.mayMatch })) {
     if (piece.problem !== undefined) throw new Error(piece.problem);
-    const found = piece.records.filter(filter.accepts);
+    const found = piece.records.filter(filter.accepts).map((record) => record.decoding?.stored ?? record);
     const kept = withUncommitted ? found : await committedIn({ ...piece, records: found }, context);
     unread.get(piece.partition)!.from = piece.next;
     records += kept.length;

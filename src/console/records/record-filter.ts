@@ -1,5 +1,6 @@
 import { bufferOf } from '../../client/bytes-as-text.ts';
 import type { BatchFilter } from '../../client/fetched-pieces.ts';
+import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import { fieldFilter } from './field-filter.ts';
 import { searchTerms, termPattern } from './search-terms.ts';
@@ -28,10 +29,15 @@ export class RecordFilter {
     this.#hasFields = field.trim() === '' ? undefined : fieldFilter(field);
   }
 
-  readonly accepts = (record: LogRecord): boolean =>
-    (this.#keys?.some((key) => record.key !== null && key.equals(record.key)) ?? true) &&
-    this.#hasTerms(record) &&
-    (this.#hasFields?.(record.value) ?? true);
+  /** The key and the text may also match the stored bytes of a decoded record. */
+  readonly accepts = (record: DecodedRecord): boolean => {
+    const stored = record.decoding?.stored;
+    return (
+      (this.#hasKey(record) || (stored !== undefined && this.#hasKey(stored))) &&
+      (this.#hasTerms(record) || (stored !== undefined && this.#hasTerms(stored))) &&
+      (this.#hasFields?.(record.value) ?? true)
+    );
+  };
 
   /** Tests a whole batch at once, which is much faster than decoding its records. */
   get mayMatch(): BatchFilter | undefined {
@@ -46,6 +52,10 @@ export class RecordFilter {
   /** The position of the first term that the bytes have, or -1. */
   indexIn(bytes: Uint8Array): number {
     return this.#terms.map((term) => latin1(bytes).search(term)).find((index) => index >= 0) ?? -1;
+  }
+
+  #hasKey(record: LogRecord): boolean {
+    return this.#keys?.some((key) => record.key !== null && key.equals(record.key)) ?? true;
   }
 
   #hasTerms({ key, value, headers }: LogRecord): boolean {

@@ -1,6 +1,6 @@
 /** Records as text for a browser. JSON is never parsed, so 64-bit numbers and the order of keys stay as written. */
 import { isUtf8 } from 'node:buffer';
-import type { ReadRecord } from '../../client/fetched-pieces.ts';
+import type { DecodedRecord, SchemaNote } from '../../client/schemas/record-decoder.ts';
 import type { RecordFilter } from './record-filter.ts';
 
 export interface RecordRow {
@@ -11,6 +11,8 @@ export interface RecordRow {
   /** One-line excerpts around the match. */
   readonly key: string | null;
   readonly value: string | null;
+  /** That of the value. */
+  readonly schema?: SchemaNote | undefined;
 }
 
 export interface Excerpt {
@@ -26,7 +28,7 @@ const DUMP_WIDTH = 8;
 
 export function recordRow(
   partition: number,
-  { offset, timestamp, key, value, isTransactional }: ReadRecord,
+  { offset, timestamp, key, value, isTransactional, decoding }: DecodedRecord,
   filter: RecordFilter,
 ): RecordRow {
   return {
@@ -36,6 +38,7 @@ export function recordRow(
     isTransactional,
     key: key && lineOf(key, filter),
     value: value && lineOf(value, filter),
+    schema: decoding?.value,
   };
 }
 

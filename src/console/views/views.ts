@@ -7,6 +7,8 @@ import { lakeView } from './lake-view.ts';
 import { messagesView } from './messages-view.ts';
 import { overviewView } from './overview-view.ts';
 import { problemsView } from './problems-view.ts';
+import { schemasView } from './schemas-view.ts';
+import { subjectView } from './subject-view.ts';
 import { topicView } from './topic-view.ts';
 import { topicsView } from './topics-view.ts';
 import { transactionsView } from './transactions-view.ts';
@@ -19,6 +21,8 @@ export const VIEWS = {
   topics: { data: topicsView },
   topic: { data: topicView },
   messages: { data: messagesView },
+  schemas: { data: schemasView },
+  subject: { data: subjectView },
   groups: { data: groupsView },
   group: { data: groupView },
   transactions: { data: transactionsView },

@@ -5,6 +5,7 @@ import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
@@ -142,7 +143,10 @@ function takenOverFolders({ cluster, openStore }: ClusterBackupOptions): TakenOv
     });
 }
 
-function capture(state: MetadataState): MetadataCapture {
+function capture(image: MetadataState): MetadataCapture {
+  const { schemas } = image;
+  const counters = SchemaState.EMPTY.withEdits([{ op: 'nextId', nextId: schemas.nextId }], schemas.revision);
+  const state = image.with({ schemas: counters });
   return {
     featureLevel: state.featureLevel,
     // Internal topics are always included: consumers need their committed offsets to resume.
@@ -161,6 +165,7 @@ function capture(state: MetadataState): MetadataCapture {
       ),
     hasTopic: (topicId) => state.topicNames.has(topicId),
     encode: () => encodeMetadataState(state),
+    schemas: schemas.sizeBytes === 0 ? undefined : schemas.encode(),
     fingerprint() {
       const bytes = encodeMetadataState(state.with({ appliedIndex: 0, appliedTerm: 0, clusterTimeMs: undefined }));
       // Skip the trailing checksum, with which every state would have the same CRC.

@@ -22,6 +22,7 @@ import { clusterHold } from './hold-names.ts';
 import { findLostSources } from './lost-sources.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
+import { withSchemas } from './with-schemas.ts';
 
 const ANSWER_MS = 5_000;
 
@@ -63,11 +64,8 @@ export class ClusterRestore {
     );
     refuseNewerPoint(found.point, controller.image);
     if (request.takesOver === true) await this.#checkOwner(found, address, isCheck);
-    const { captured, holes: sourceless } = await findLostSources(
-      openStore,
-      found.point,
-      decodeMetadataState(found.point.metadata),
-    );
+    const whole = await withSchemas(found, decodeMetadataState(found.point.metadata), request.skipDamaged === true);
+    const { captured, holes: sourceless } = await findLostSources(openStore, found.point, whole.captured);
     const [lost] = sourceless;
     if (lost !== undefined && request.skipDamaged !== true) {
       throw new Error(
@@ -101,7 +99,7 @@ export class ClusterRestore {
       bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
       incomplete: rows.filter(isIncomplete).length,
       passedOver: passedOver && describePartial(passedOver),
-      holes: describeHoles([...holes, ...sourceless], captured),
+      holes: describeHoles([...whole.holes, ...holes, ...sourceless], captured),
       ownUsers: ownUsers(controller.image.security, captured.security),
     };
     if (isCheck) return description;

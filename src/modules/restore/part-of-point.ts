@@ -6,6 +6,7 @@ export function partOfPoint(point: Point, topicId: string | undefined): Point {
   const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map(({ key }) => key)]));
   return {
     ...point,
+    schemas: undefined,
     rows,
     gaps: point.gaps.filter((gap) => gap.topicId === topicId),
     objects: new Map([...point.objects].filter(([key]) => named.has(key))),

@@ -73,7 +73,7 @@ export async function repairPoint(
   });
   const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map((extent) => extent.key)]));
   const objects = new Map([...sizes].filter(([name]) => named.has(name)));
-  return { point: { ...point, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
+  return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
 async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRules): Promise<Examined> {

@@ -18,7 +18,10 @@ export class HttpStreams {
     return this.#free > 0;
   }
 
-  async send(response: ServerResponse, { status, contentType, body, stream }: Required<HttpReply>): Promise<void> {
+  async send(
+    response: ServerResponse,
+    { status, contentType, body, stream }: Required<Omit<HttpReply, 'challenge'>>,
+  ): Promise<void> {
     const { socket } = response.req;
     if (socket.destroyed) return;
     const closing = new AbortController();

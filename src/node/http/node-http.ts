@@ -1,4 +1,5 @@
-/** An {@link HttpServer} for GET, HEAD and POST, with header and time limits. Request bodies are discarded. */
+/** An {@link HttpServer} with header and time limits. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
@@ -7,6 +8,7 @@ import { type Log, SILENT_LOG } from '../../std/log.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { Listener, ListenerAddress } from '../../std/network.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';
+import { subjectOf } from '../tls/distinguished-name.ts';
 import { serverOptions } from '../tls/server-options.ts';
 import { TlsFiles } from '../tls/tls-files.ts';
 import { HttpStreams } from './http-streams.ts';
@@ -14,6 +16,7 @@ import { HttpStreams } from './http-streams.ts';
 type Answer = (request: HttpRequest) => Promise<HttpReply>;
 
 const LIMITS = { requestTimeout: 10_000, headersTimeout: 5_000, keepAliveTimeout: 5_000, maxHeaderSize: 8192 };
+const METHODS = ['GET', 'POST', 'PUT', 'DELETE'] as const;
 const HANDSHAKE_MS_MAX = 5_000;
 const CONNECTIONS_MAX = 256;
 
@@ -93,11 +96,10 @@ async function serve(
   answer: Answer,
   streams: HttpStreams,
 ): Promise<void> {
-  request.resume();
-  const method = request.method === 'HEAD' ? 'GET' : request.method;
+  const method = METHODS.find((each) => each === (request.method === 'HEAD' ? 'GET' : request.method));
   let reply: HttpReply;
-  if (method !== 'GET' && method !== 'POST') {
-    reply = { status: 405, contentType: 'text/plain', body: 'Only GET, HEAD and POST are supported\n' };
+  if (method === undefined) {
+    reply = { status: 405, contentType: 'text/plain', body: 'Only GET, HEAD, POST, PUT and DELETE are supported\n' };
   } else {
     try {
       reply = await answer(toHttpRequest(request, method));
@@ -105,6 +107,7 @@ async function serve(
       reply = { status: 500, contentType: 'text/plain', body: `${messageOf(error)}\n` };
     }
   }
+  request.resume();
   if (reply.stream !== undefined && request.method !== 'HEAD') {
     if (streams.hasRoom) return streams.send(response, { ...reply, stream: reply.stream });
     reply = { status: 503, contentType: 'text/plain', body: 'Too many streams are open: close one\n' };
@@ -112,15 +115,21 @@ async function serve(
   response.writeHead(reply.status, {
     'content-type': reply.contentType,
     'content-length': Buffer.byteLength(reply.body),
-    ...(reply.status === 401 ? { 'www-authenticate': 'Bearer' } : {}),
+    ...(reply.status === 401 ? { 'www-authenticate': reply.challenge ?? 'Bearer' } : {}),
   });
   response.end(request.method === 'HEAD' ? undefined : reply.body);
 }
 
-function toHttpRequest({ url = '/', headers, socket }: IncomingMessage, method: 'GET' | 'POST'): HttpRequest {
+function toHttpRequest(request: IncomingMessage, method: HttpRequest['method']): HttpRequest {
+  const { url = '/', headers, socket } = request;
+  const [path = '', query = ''] = url.split(/\?(.*)/s);
+  const certificate =
+    (socket as TLSSocket).authorized === true ? (socket as TLSSocket).getPeerX509Certificate() : undefined;
   return {
     method,
-    path: url.split('?', 1)[0]!,
+    path,
+    query,
+    clientHost: socket.remoteAddress ?? '',
     isLocal: /^(::ffff:)?127\.|^::1$/.test(socket.localAddress ?? ''),
     host: headers.host,
     origin: headers.origin,
@@ -129,5 +138,22 @@ function toHttpRequest({ url = '/', headers, socket }: IncomingMessage, method: 
     authorization: headers.authorization,
     lastEventId: headers['last-event-id']?.toString(),
     hasCertificate: (socket as TLSSocket).authorized === true,
+    certificateSubject: certificate && subjectOf(certificate),
+    readBody: (bytesMax) => readBody(request, bytesMax),
   };
+}
+
+/** Reads a body that is too large to its end, because many clients read no response before they have sent all. */
+async function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array | undefined> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  try {
+    for await (const chunk of request as AsyncIterable<Buffer>) {
+      sizeBytes += chunk.length;
+      if (sizeBytes <= bytesMax) chunks.push(chunk);
+    }
+  } catch {
+    return undefined;
+  }
+  return sizeBytes <= bytesMax ? Buffer.concat(chunks) : undefined;
 }

@@ -1,7 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { createSecureContext } from 'node:tls';
-import { clientTlsOf } from '../tls/client-tls-properties.ts';
-import { NodeHttpClient } from './node-http-client.ts';
+import { httpClientWith } from './http-client-with.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -12,8 +10,7 @@ export async function readKeySet(
 ): Promise<Uint8Array> {
   const url = new URL(address);
   if (url.protocol === 'file:') return readFile(url);
-  const hasOptions = Object.keys(sslOptions).length > 0;
-  const client = new NodeHttpClient(hasOptions ? { secureContext: createSecureContext(clientTlsOf(sslOptions)) } : {});
+  const client = httpClientWith(sslOptions);
   try {
     const headers = { accept: 'application/jwk-set+json, application/json' };
     const { status, body } = await client.send({ method: 'GET', url: address, headers, timeoutMs: TIMEOUT_MS });

@@ -36,6 +36,8 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
   const network = new NodeNetwork(log);
   const http = new NodeHttpServer(descriptors?.httpConnections, log);
   const recompressionThread = workerThread('recompression-thread');
+  const registryHttp = new NodeHttpServer(descriptors?.registryConnections, log);
+  const modules = await openModules(config, registryHttp);
   return {
     clock: nodeClock,
     random: nodeRandom,
@@ -47,14 +49,30 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
     http,
     readKeySet,
     recompressionThread,
-    createModules: await openModules(config),
+    createModules: modules.createModules,
     processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
     ...overrides,
     async checkCertificates() {
-      await Promise.all([network.checkCertificates(), http.checkCertificate(), files?.check()]);
+      await Promise.all([
+        network.checkCertificates(),
+        http.checkCertificate(),
+        registryHttp.checkCertificate(),
+        files?.check(),
+      ]);
     },
     async close() {
-      const parts = [timers, disk, walDirectory?.disk, peers, files, network, http, recompressionThread];
+      const parts = [
+        timers,
+        disk,
+        walDirectory?.disk,
+        peers,
+        files,
+        network,
+        http,
+        registryHttp,
+        modules,
+        recompressionThread,
+      ];
       await Promise.all(parts.map((part) => part?.close()));
     },
   };

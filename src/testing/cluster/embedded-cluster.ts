@@ -27,6 +27,8 @@ export interface EmbeddedClusterOptions {
   readonly port?: number | undefined;
   /** Whether the machines open a Raft port and an HTTP port. */
   readonly hasServicePorts: boolean;
+  /** Whether each broker serves the schema registry. */
+  readonly hasRegistry?: boolean;
   readonly directory: string;
   readonly properties: Configs;
   openMachine(config: BrokerConfig): Promise<ClosableMachine>;
@@ -54,20 +56,31 @@ export class EmbeddedCluster {
 
   /** Call once, before any broker starts. */
   async reservePorts(): Promise<void> {
-    const { listeners, hasServicePorts, port } = this.#options;
-    const names = [...Object.keys(listeners), ...(hasServicePorts ? ['raft', 'http'] : [])];
+    const { listeners, hasServicePorts, hasRegistry, port } = this.#options;
+    const names = [
+      ...Object.keys(listeners),
+      ...(hasServicePorts ? ['raft', 'http'] : []),
+      ...(hasRegistry ? ['registry'] : []),
+    ];
     for (const key of this.ids.flatMap((id) => names.map((name) => `${id} ${name}`))) {
       this.#ports.set(key, await reservePort(this.#ports.size === 0 ? port : undefined));
     }
   }
 
-  /** `name` is that of a listener, `raft` or `http`. */
+  /** `name` is that of a listener, `raft`, `http` or `registry`. */
   port(id: number, name: string): number {
     return this.#ports.get(`${id} ${name}`)!.port;
   }
 
   addresses(listener: string): string[] {
     return this.ids.map((id) => `${this.#options.listeners[listener]}:${this.port(id, listener)}`);
+  }
+
+  /** Empty without a registry. */
+  registryUrls(): string[] {
+    const { hasRegistry, properties } = this.#options;
+    const scheme = properties['schema.registry.security.protocol'] === 'SSL' ? 'https' : 'http';
+    return hasRegistry ? this.ids.map((id) => `${scheme}://${LOOPBACK}:${this.port(id, 'registry')}`) : [];
   }
 
   dataDirectory(id: number): string {
@@ -83,7 +96,15 @@ export class EmbeddedCluster {
   /** `changes` are properties for this start alone. */
   async startBroker(id: number, changes: Configs = {}): Promise<void> {
     assert(!this.#isClosed && this.broker(id) === undefined, `Broker ${id} is running, or its cluster is closed`);
-    const properties = Object.entries({ ...this.#ownProperties(id), ...this.#options.properties, ...changes });
+    const registry = this.#options.hasRegistry && {
+      'schema.registry.listener': `${LOOPBACK}:${this.port(id, 'registry')}`,
+    };
+    const properties = Object.entries({
+      ...this.#ownProperties(id),
+      ...registry,
+      ...this.#options.properties,
+      ...changes,
+    });
     const lines = properties.map(([name, value]) => [name, `${value}`]);
     const { config } = parseBrokerConfig(stringify(lines, { lineWidth: null }));
     const machine = this.killBroker(id).then(() => this.#options.openMachine(config));

@@ -42,6 +42,7 @@ export class TestBrokers {
       listeners: { [CLIENT_LISTENER]: LOOPBACK, [CONTROL_LISTENER]: LOOPBACK },
       port,
       hasServicePorts: false,
+      hasRegistry: properties['schema.registry.url'] === undefined,
       directory: directory === undefined ? 'memory' : resolve(directory),
       properties: testProperties(properties, users),
       openMachine: (config) => this.host(config['node.id']).openMachine(config),

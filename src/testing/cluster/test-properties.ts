@@ -35,7 +35,7 @@ export const TEST_DEFAULTS: Configs = {
 export function testProperties(given: Configs, users: Readonly<Record<string, string>>): Configs {
   const [unknown] = unknownProperties(Object.keys(given));
   if (unknown !== undefined) throw new Error(unknown);
-  const own = OWN_PROPERTIES.find((name) => name in given);
+  const own = [...OWN_PROPERTIES, 'schema.registry.listener'].find((name) => name in given);
   if (own !== undefined) {
     throw new Error(`Property ${own} is set by the test cluster. Remove it, and see the options port and directory`);
   }
@@ -47,6 +47,8 @@ export function testProperties(given: Configs, users: Readonly<Record<string, st
     // Request faults and the wait for a member's first fetch need every Fetch to name its partitions.
     'max.incremental.fetch.session.cache.slots': 0,
     ...(hasUsers ? logins(Object.entries(users)) : {}),
+    // The control listener would let anonymous clients into the registry.
+    'schema.registry.authentication.required': hasLogins(given, `${protocol}`),
     ...given,
     ...(given['authorizer.class.name'] ? superUsers(given, `${protocol}`) : {}),
     'listener.security.protocol.map': `${protocol},${CONTROL_LISTENER}:PLAINTEXT`,
@@ -68,11 +70,14 @@ function logins(users: readonly (readonly [string, string])[]): Configs {
 /** Makes the control listener's anonymous user a super user, without granting that to anonymous clients. */
 function superUsers(given: Configs, protocol: string): Configs {
   const named = `${given['super.users'] ?? ''}`;
-  const hasLogins = protocol.includes('SASL') || given['ssl.client.auth'] === 'required';
   return {
     'super.users': named === '' ? ANONYMOUS : `${named};${ANONYMOUS}`,
-    ...(hasLogins || named.includes(ANONYMOUS) ? {} : { 'super.users.listeners': CONTROL_LISTENER }),
+    ...(hasLogins(given, protocol) || named.includes(ANONYMOUS) ? {} : { 'super.users.listeners': CONTROL_LISTENER }),
   };
+}
+
+function hasLogins(given: Configs, protocol: string): boolean {
+  return protocol.includes('SASL') || given['ssl.client.auth'] === 'required';
 }
 
 function quoted(text: string): string {

@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { NodeHttpServer } from '../../node/http/node-http.ts';
 import { readKeySet } from '../../node/http/read-key-set.ts';
 import { NodeNetwork } from '../../node/net/node-network.ts';
 import { descriptorsMax, nodeProcessFacts } from '../../node/node-process.ts';
@@ -35,7 +36,14 @@ export class TestHost {
     const { log, wrapHandler, isInMemory } = this.#options;
     const gate = new EventGate();
     this.gate = gate;
-    const createModules = await openModules(config);
+    const registryHttp = new NodeHttpServer(undefined, log);
+    const modules = await openModules(config, {
+      listen: (address, answer) =>
+        registryHttp.listen(
+          address,
+          (request) => new Promise((resolve) => gate.passRequest(() => resolve(answer(request)))),
+        ),
+    });
     const directory = isInMemory ? undefined : await (await import('./open-directory.ts')).openDirectory(config);
     const peers = this.#options.peers.open(config['node.id'], gate);
     const network = new NodeNetwork(log);
@@ -54,14 +62,14 @@ export class TestHost {
       raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
-      createModules,
+      createModules: modules.createModules,
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
       async close() {
         gate.close();
         peers.close();
         network.close();
-        await Promise.all([directory?.close(), recompressionThread.close()]);
+        await Promise.all([directory?.close(), recompressionThread.close(), registryHttp.close(), modules.close()]);
       },
     };
   }

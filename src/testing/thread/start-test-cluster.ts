@@ -12,11 +12,12 @@ import { CLIENT_LISTENER } from '../cluster/test-properties.ts';
 import { TestTopics } from '../cluster/test-topics.ts';
 import type { Obstacle } from '../cluster/wait-until.ts';
 import { LOOPBACK } from '../machine/reserve-port.ts';
+import type { Addresses } from '../messages.ts';
 import { faultMethods } from './fault-methods.ts';
 import type { Input, Methods } from './inputs.ts';
 
 export interface StartedCluster {
-  readonly addresses: readonly string[];
+  readonly addresses: Addresses;
   readonly methods: Methods;
 }
 
@@ -37,7 +38,7 @@ export async function startTestCluster(
     const topics = new TestTopics(brokers, control.client);
     await topics.createFirst(options.topics);
     return {
-      addresses: brokers.cluster.addresses(CLIENT_LISTENER),
+      addresses: { brokers: brokers.cluster.addresses(CLIENT_LISTENER), registries: brokers.cluster.registryUrls() },
       methods: methodsOf(brokers, control, topics, requests),
     };
   } catch (error) {

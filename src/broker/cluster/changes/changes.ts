@@ -11,6 +11,7 @@ import { createTopics } from './create-topics.ts';
 import { deleteTopics } from './delete-topics.ts';
 import { drainBroker } from './drain-broker.ts';
 import { drainHost } from './drain-host.ts';
+import { changeSchemas, editSchemas } from './edit-schemas.ts';
 import { featureLevel, raiseFeatureLevel } from './feature-level.ts';
 import { foundSecurity } from './found-security.ts';
 import { movePartitions } from './move-partitions.ts';
@@ -64,4 +65,6 @@ export const CHANGES = [
   ownerFound,
   backupTakenOver,
   retireStores,
+  editSchemas,
+  changeSchemas,
 ] as const;

@@ -9,6 +9,7 @@ import { readList, writeList } from '../list-codec.ts';
 import type { TopicImage } from '../metadata-image.ts';
 import { loadOf } from '../placement.ts';
 import type { ItemOutcome } from './applied.ts';
+import { awaitsRestore, RESTORE_AWAITED } from './awaits-restore.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { newPlacements } from './new-placements.ts';
 import { readPartitionBrokers, writePartitionBrokers } from './partition-brokers.ts';
@@ -167,10 +168,6 @@ function refusedTopic(topic: NewTopic, outcome: Outcome): NewTopicOutcome {
   return { ...outcome, name: topic.name, topicId: ZERO_UUID, partitionCount: -1, replicationFactor: -1 };
 }
 
-/** A topic created by a client would block the expected restore. */
-function restoreRefusal({ isRestoreExpected, state }: PlanContext): Outcome | undefined {
-  const isAwaited = isRestoreExpected && state.restored === undefined;
-  if (!isAwaited || [...state.topics.values()].some(({ isInternal }) => !isInternal)) return undefined;
-  const message = 'This cluster is waiting for a restore (restore.expected): run flotilla restore';
-  return refuse(ErrorCode.POLICY_VIOLATION, message);
+function restoreRefusal(context: PlanContext): Outcome | undefined {
+  return awaitsRestore(context) ? refuse(ErrorCode.POLICY_VIOLATION, RESTORE_AWAITED) : undefined;
 }

@@ -59,9 +59,9 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
     const done = (outcome: Outcome) => ({ command: undefined, finish: () => outcome });
     const { restored } = context.state;
     if (restored?.clusterId === origin.clusterId && restored.point === origin.point) return done(OK);
-    const refusal = restoreRefusal(context.state);
-    if (refusal !== undefined) return done(refusal);
     const captured = decodeMetadataState(Buffer.from(text, 'base64'));
+    const refusal = restoreRefusal(context.state, captured);
+    if (refusal !== undefined) return done(refusal);
     const placed = place(context, captured, replicationFactor);
     if ('errorCode' in placed) return done(placed);
     if (validateOnly) return done(OK);
@@ -74,19 +74,28 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
   },
   apply(state, { origin, metadata, partitions }) {
     const refused = (outcome: ItemOutcome): Applied => ({ state, result: { kind: 'items', outcomes: [outcome] } });
-    if (restoreRefusal(state) !== undefined) return refused('conflict');
-    const next = restoredState(state, decodeMetadataState(metadata), origin, partitions);
+    const captured = decodeMetadataState(metadata);
+    if (restoreRefusal(state, captured) !== undefined) return refused('conflict');
+    const next = restoredState(state, captured, origin, partitions);
     return next === undefined ? refused('unknownBroker') : { state: next, result: DONE };
   },
 };
 
-function restoreRefusal({ featureLevel, restored, topics }: MetadataState): Outcome | undefined {
+function restoreRefusal(
+  { featureLevel, restored, topics, schemas }: MetadataState,
+  captured: MetadataState,
+): Outcome | undefined {
   const no = (message: string): Outcome => refuse(ErrorCode.INVALID_REQUEST, message);
   if (featureLevel < LEVEL.restore) {
     return no(needsLevel('Restoring', LEVEL.restore, featureLevel));
   }
   if (restored !== undefined) {
     return no(`This cluster was already restored from point ${restored.point} of cluster ${restored.clusterId}`);
+  }
+  if (schemas.schemas.size + schemas.retired.size > 0 && captured.schemas.nextId > 1) {
+    return no(
+      "This cluster has given out schema ids, which mean other schemas in the backup's records: restore into a new one",
+    );
   }
   const names = [...topics.values()].filter(({ isInternal }) => !isInternal).map(({ name }) => name);
   if (names.length === 0) return undefined;

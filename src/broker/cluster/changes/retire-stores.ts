@@ -3,6 +3,7 @@ import type { Outcome } from '../change-outcomes.ts';
 import { OK } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import { PRODUCER_IDS_SKIPPED } from '../producer-ids-skipped.ts';
+import { SCHEMA_IDS_SKIPPED } from '../schemas/schema-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -33,6 +34,7 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
   apply(state, { storeIds, skipsIds }) {
     const unanswerable = [...state.deletionMarkers.values()].filter(({ storeId }) => storeIds.includes(storeId));
     const skip = Number(skipsIds);
+    const { schemas } = state;
     return {
       state: state.with({
         featureLevel: Math.max(state.featureLevel, LEVEL.recovery),
@@ -44,6 +46,10 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
         nextGroupId: state.nextGroupId + skip * IDS_SKIPPED,
         nextReplicaId: state.nextReplicaId + skip * IDS_SKIPPED,
         nextProducerId: state.nextProducerId + skip * PRODUCER_IDS_SKIPPED,
+        schemas:
+          skipsIds && state.featureLevel >= LEVEL.schemas
+            ? schemas.withNextId(schemas.nextId + SCHEMA_IDS_SKIPPED)
+            : schemas,
       }),
       result: DONE,
     };

@@ -18,13 +18,17 @@ export function plainExchange(users: PlainUsers): Exchange {
     if (message === undefined) return refused(undefined, 'It sent no PLAIN message');
     const { authorizationId, user, password } = message;
     const expected = users.passwordOf(user);
-    // An unknown user is compared against the secret key, so that it takes the same time.
-    const isRight = timingSafeEqual(digest(key, password), digest(key, expected ?? key));
+    const isRight = isPassword(key, password, expected);
     if (expected === undefined) return refused(user, 'Unknown user');
     if (!isRight) return refused(user, 'Wrong password');
     if (authorizationId !== '' && authorizationId !== user) return refused(user, 'It wants to act as another user');
     return { kind: 'proven', answer: EMPTY, proof: { user, isValid: () => users.passwordOf(user) !== undefined } };
   };
+}
+
+/** An unknown user is compared against the secret key, so that it takes the same time. */
+export function isPassword(key: Uint8Array, password: string, expected: string | undefined): boolean {
+  return timingSafeEqual(digest(key, password), digest(key, expected ?? key));
 }
 
 function digest(key: Uint8Array, password: string | Uint8Array): Uint8Array {

@@ -10,6 +10,8 @@ import { Messages } from './messages.tsx';
 import { Overview } from './overview.tsx';
 import type { PageProps } from './page-props.ts';
 import { Problems } from './problems.tsx';
+import { Schemas } from './schemas.tsx';
+import { Subject } from './subject.tsx';
 import { Topic } from './topic.tsx';
 import { Topics } from './topics.tsx';
 import { Transactions } from './transactions.tsx';
@@ -31,6 +33,8 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   topics: { title: 'Topics', View: Topics, rail: { section: 2, letter: 't' } },
   topic: { title: 'Topic', View: Topic, under: 'topics', hasColumns: true },
   messages: { title: 'Messages', View: Messages, rail: { section: 2, letter: 'm' } },
+  schemas: { title: 'Schemas', View: Schemas, rail: { section: 2, letter: 's' } },
+  subject: { title: 'Subject', View: Subject, under: 'schemas' },
   groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
   transactions: { title: 'Transactions', View: Transactions, rail: { section: 2, letter: 'x' } },

@@ -37,7 +37,19 @@ export function recordColumns(sought: string) {
     value: {
       title: 'Value',
       class: 'v',
-      cell: ({ value }) => (value === null ? <i class="calm">tombstone</i> : line(value)),
+      cell: ({ value, schema }) =>
+        value === null ? (
+          <i class="calm">tombstone</i>
+        ) : (
+          <>
+            {schema?.version !== undefined && schema.problem === undefined && (
+              <span class="version" title={`${schema.subject}, version ${schema.version}`}>
+                v{schema.version}
+              </span>
+            )}
+            {line(value)}
+          </>
+        ),
     },
   } satisfies Record<string, Column<RecordRow>>;
 }

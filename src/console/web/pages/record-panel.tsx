@@ -1,3 +1,4 @@
+import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { sizeText } from '../../../std/size-text.ts';
 import { counted, whole } from '../../format.ts';
@@ -14,6 +15,7 @@ import { useShell } from '../shell/use-frame.ts';
 import { clockTime, day, isTime } from '../time.ts';
 import { marked } from './record-columns.tsx';
 import { ResendRecord } from './resend-record.tsx';
+import { SchemaOfRecord } from './schema-note.tsx';
 import type { Outcome } from './use-outcomes.tsx';
 
 interface Props {
@@ -39,11 +41,14 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
   const { isReadOnly } = useShell();
   const warning = outcome && WARNINGS[outcome];
   const value = record?.value;
+  const isDecoded = record?.valueSchema !== undefined && record.valueSchema.problem === undefined;
   const json = useMemo(() => (value?.isText ? indentJson(value.text, value.isCut) : undefined), [value]);
   const content = useMemo(() => value && pieces(json ?? value.text, json !== undefined, sought), [value]);
 
   const load = async () =>
-    new Blob([Uint8Array.from(atob(await call('valueAsBase64', place)), (char) => char.charCodeAt(0))]);
+    new Blob([
+      Uint8Array.from(atob(await call('valueAsBase64', { ...place, isDecoded: true })), (char) => char.charCodeAt(0)),
+    ]);
   const asText = async () =>
     value?.isText ? (value.isCut ? (await load()).text() : value.text) : call('valueAsBase64', place);
   const save = async () => saveFile(`${topic}-${partition}-${offset}.${json ? 'json' : 'bin'}`, await load());
@@ -111,8 +116,30 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
             ))}
             {record.moreHeaders > 0 && `and ${whole(record.moreHeaders)} more`}
           </dd>
+          {(
+            [
+              ['Key schema', record.keySchema],
+              ['Schema', record.valueSchema],
+            ] as const
+          ).map(
+            ([title, note]) =>
+              note && (
+                <Fragment key={title}>
+                  <dt>{title}</dt>
+                  <dd>
+                    <SchemaOfRecord note={note} />
+                  </dd>
+                </Fragment>
+              ),
+          )}
           <dt>Size</dt>
-          <dd>{value ? `${sizeText(value.bytes)}${json ? ' of JSON' : kindOf(value)}` : 'no value: a tombstone'}</dd>
+          <dd>
+            {isDecoded
+              ? `${sizeText(record.storedBytes!)}, shown as JSON`
+              : value
+                ? `${sizeText(value.bytes)}${json ? ' of JSON' : kindOf(value)}`
+                : 'no value: a tombstone'}
+          </dd>
         </dl>
       )}
       {value?.isCut && (

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { counted } from '../../format.ts';
-import { call } from '../api.ts';
+import { call, useAnswer } from '../api.ts';
 import { Dialog } from '../parts/dialog.tsx';
 import { Check, type Submit } from '../parts/form.tsx';
 import { toast } from '../parts/toast.tsx';
@@ -12,9 +12,13 @@ export function WriteRecord({ topic, partitions, readers }: { topic: string; par
   const [partition, setPartition] = useState<number>();
   const [isTombstone, setTombstone] = useState(false);
   const [headerIds, setHeaderIds] = useState<readonly number[]>([]);
+  const { answer: schemas } = useAnswer('topicSchemas', { topic });
+  const [isEncoded, setEncoded] = useState(true);
+  const subjects = Object.entries(schemas ?? {}).map(([part, version]) => `version ${version} of ${topic}-${part}`);
   const submit: Submit = async ({ key = '', value = '', ...fields }) => {
     const headers = headerIds.map((id) => ({ name: fields[`name${id}`]!, value: fields[`value${id}`]! }));
-    toast(await call('writeRecord', { topic, partition, key, value: isTombstone ? null : value, headers }));
+    const versions = isEncoded ? (schemas ?? (await call('topicSchemas', { topic }))) : undefined;
+    toast(await call('writeRecord', { topic, partition, key, value: isTombstone ? null : value, headers, versions }));
   };
   return (
     <Dialog
@@ -36,6 +40,9 @@ export function WriteRecord({ topic, partitions, readers }: { topic: string; par
           Value
           <textarea name="value" rows={5} required disabled={isTombstone} spellcheck={false} />
         </label>
+        {subjects.length > 0 && (
+          <Check label={`Encode the JSON with ${subjects.join(' and ')}`} isOn={isEncoded} set={setEncoded} />
+        )}
         <Check label="Tombstone, which deletes the key from a compacted topic" isOn={isTombstone} set={setTombstone} />
         <PartitionChoice count={partitions} value={partition} set={setPartition} />
         {headerIds.map((id, i) => (

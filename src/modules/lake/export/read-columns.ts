@@ -5,7 +5,7 @@ import type { LoadedTable } from '../../../iceberg/catalog.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
 import type { Value } from '../../../parquet/column-reader.ts';
 import { ParquetReader } from '../../../parquet/parquet-reader.ts';
-import { fromBigEndian } from '../../../parquet/storage.ts';
+import { fromBigEndian } from '../../../std/big-endian.ts';
 import type { Environment } from '../../../std/environment.ts';
 import { decompressPage } from './encoding/page-codec.ts';
 import { isOwnFile } from './own-file.ts';

@@ -4,6 +4,7 @@
  *     CLUSTER/points/000000004711                           a recovery point, numbered consecutively (`point.ts`)
  *     CLUSTER/data/000000004711/pack-BROKER-RANDOM          states and small extents from one broker
  *     CLUSTER/data/000000004711/log-TOPIC-PARTITION-RANDOM  one large extent
+ *     CLUSTER/data/000000004711/schemas-RANDOM              the schema registry's state
  *     CLUSTER/deleted/NAME/000000004711-TOPIC               the last point with a deleted topic (`deleted-topics.ts`)
  *     CLUSTER/superseded/000000004711                       the last point with records lost in a recovery or rollback
  *     CLUSTER/holds/NAME                                    keeps a point or its data from expiring (`holds.ts`)
@@ -48,6 +49,10 @@ export function packKey(number: number, broker: number, nonce: Uint8Array): stri
 
 export function logKey(number: number, { topicId, partition }: PartitionId, nonce: Uint8Array): string {
   return `${dataFolder(number)}/log-${topicId}-${partition}-${toHex(nonce)}`;
+}
+
+export function schemasKey(number: number, nonce: Uint8Array): string {
+  return `${dataFolder(number)}/schemas-${toHex(nonce)}`;
 }
 
 export function isPack(key: string): boolean {

@@ -332,7 +332,17 @@ export class BackupLeader {
     // Records that are settled from now on belong to the next round.
     const settled = new Map(kept.settled);
     const settledObjects = new Map(kept.settledObjects);
-    const options = { cluster, environment, rules, ...kept, settled, settledObjects, isWanted, damaged: this.#damaged };
+    const options = {
+      cluster,
+      folder,
+      environment,
+      rules,
+      ...kept,
+      settled,
+      settledObjects,
+      isWanted,
+      damaged: this.#damaged,
+    };
     const result = await new BackupRound(options).run();
     if (result.point !== undefined) {
       await this.#checkSamples(result);

@@ -12,6 +12,7 @@ import { LEVEL } from '../../../std/feature-level.ts';
 import { toHex } from '../../../std/hex.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { eraOf } from '../../../std/term-era.ts';
+import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-requests.ts';
 import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
@@ -19,6 +20,7 @@ import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-
 import type { ExtentRules } from './extent-rules.ts';
 import type { Extent, Gap, ObjectRange, Point, PointRow } from './point.ts';
 import { extentsOf, newestTiered } from './tiered-extents.ts';
+import { uploadSchemas } from './upload-schemas.ts';
 
 /** How long to keep retrying a partition that was reachable in the last round. */
 const SEARCH_MS = 5_000;
@@ -35,6 +37,7 @@ const WENT_BACK = 'It went back';
 
 export interface RoundOptions {
   readonly cluster: ClusterSource;
+  readonly folder: BackupFolder;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly rules: ExtentRules;
   readonly last: Point;
@@ -130,7 +133,10 @@ export class BackupRound {
       deletedTopicIds,
       supersedesLast,
     };
-    if (uploaded.size === 0 && settled.size === 0 && fingerprint === previous && !isWanted) {
+    const schemas = await uploadSchemas(this.#options, metadata.schemas);
+    const isUnchanged =
+      uploaded.size === 0 && settled.size === 0 && fingerprint === previous && schemas === last.schemas;
+    if (isUnchanged && !isWanted) {
       return { ...result, point: undefined };
     }
     const rows = [...new Map([...this.#rows, ...uploaded])]
@@ -143,7 +149,8 @@ export class BackupRound {
       startedMs,
       metadata: metadata.encode(),
       gaps: [...this.#gaps.values()],
-      objects: this.#named(rows),
+      ...(schemas && { schemas }),
+      objects: this.#named(rows, schemas),
       rows,
     };
     return { ...result, point };
@@ -400,8 +407,8 @@ export class BackupRound {
     });
   }
 
-  #named(rows: readonly PointRow[]): Map<string, number> {
-    const named = new Map<string, number>();
+  #named(rows: readonly PointRow[], schemas: ObjectRange | undefined): Map<string, number> {
+    const named = new Map<string, number>(schemas && [[schemas.key, schemas.sizeBytes]]);
     for (const { state, extents } of rows) {
       for (const { key } of [state, ...extents]) named.set(key, this.#objects.get(key)!);
     }

@@ -21,7 +21,10 @@ export interface MetadataCapture {
   readonly partitions: readonly BackupPartition[];
   /** Includes topics that are excluded from the backup. */
   hasTopic(topicId: string): boolean;
+  /** Without the schema registry's content. */
   encode(): Uint8Array;
+  /** The schema registry's state, unless it is empty. */
+  readonly schemas?: Uint8Array | undefined;
   /** Stays the same while only the time changes. */
   fingerprint(): number;
 }

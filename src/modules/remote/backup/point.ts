@@ -3,8 +3,9 @@
  * It is written last, so its data is complete. Every object that it refers to is either in the previous point or was
  * uploaded for this one.
  *
- *     point  = magic "FLVT" | version int16 (1) | number int64 | cluster id | feature level int8 | started int64
- *              | length int32, metadata state | gaps | objects | rows | CRC-32C uint32 of all before it
+ *     point  = magic "FLVT" | version int16 | number int64 | cluster id | feature level int8 | started int64
+ *              | length int32, metadata state | gaps | objects | rows | place of the schemas (version 2 only)
+ *              | CRC-32C uint32 of all before it
  *     gap    = topic id uuid | partition int32 | complete until int64 | reason
  *     object = key | size int64
  *     row    = topic id uuid | partition int32 | index int64 | term int64 | log start int64 | log end int64
@@ -23,7 +24,8 @@ import { assert } from '../../../std/assert.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 
 const MAGIC = 0x464c_5654;
-const VERSION = 1;
+/** A point without schemas has version 1. */
+const VERSION = 2;
 const CHECKSUM_BYTES = 4;
 
 /** A byte range of an object. */
@@ -78,9 +80,11 @@ export interface Point {
   readonly startedMs: number;
   /** See `cluster/metadata-state-codec.ts`. Captured after all rows, so a topic without rows was empty. */
   readonly metadata: Uint8Array;
+  /** The schema registry's state, unless it is empty. `metadata` has only its next id. */
+  readonly schemas?: ObjectRange | undefined;
   /** If there are none, no committed offset is beyond the end of its log. */
   readonly gaps: readonly Gap[];
-  /** The size of every object that the rows refer to, by key. */
+  /** The size of every object that the point refers to, by key. */
   readonly objects: ReadonlyMap<string, number>;
   readonly rows: readonly PointRow[];
 }
@@ -116,7 +120,7 @@ export function isPoint(content: Uint8Array): boolean {
 export function encodePoint(point: Point): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
   writer.uint32(MAGIC);
-  writer.int16(VERSION);
+  writer.int16(point.schemas === undefined ? 1 : VERSION);
   writer.int64(point.number);
   writer.compactString(point.clusterId);
   writer.int8(point.featureLevel);
@@ -139,6 +143,7 @@ export function encodePoint(point: Point): Uint8Array {
   }
   writer.uvarint(point.rows.length);
   for (const row of point.rows) writeRow(writer, row, positions);
+  if (point.schemas !== undefined) writePlace(writer, point.schemas, positions);
   const body = Buffer.concat(writer.finish());
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
   checksum.writeUInt32BE(crc32c(body));
@@ -151,7 +156,7 @@ export function decodePoint(bytes: Uint8Array): Point {
   const reader = new ByteReader(bytes, 0, Math.max(0, bodyBytes));
   if (reader.remaining < 6 || reader.uint32() !== MAGIC) throw new Error('Not a recovery point');
   const version = reader.int16();
-  if (version !== VERSION) {
+  if (version < 1 || version > VERSION) {
     throw new Error(
       `The recovery point has format version ${version} and needs a newer Flotilla. This one supports version ${VERSION}`,
     );
@@ -172,33 +177,39 @@ export function decodePoint(bytes: Uint8Array): Point {
   const objects = list(reader, (): [string, number] => [reader.compactString(), reader.int64()]);
   const keys = objects.map(([key]) => key);
   const rows = list(reader, () => readRow(reader, keys));
+  const schemas = version === 1 ? {} : { schemas: readPlace(reader, keys) };
   assert(reader.remaining === 0, 'The recovery point has trailing bytes');
-  return { number, clusterId, featureLevel, startedMs, metadata, gaps, objects: new Map(objects), rows };
+  return { number, clusterId, featureLevel, startedMs, metadata, gaps, objects: new Map(objects), rows, ...schemas };
+}
+
+function writePlace(
+  writer: ByteWriter,
+  { key, position, sizeBytes, checksum }: ObjectRange,
+  positions: ReadonlyMap<string, number>,
+): void {
+  const object = positions.get(key);
+  assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
+  writer.uvarint(object);
+  writer.uint32(position);
+  writer.uint32(sizeBytes);
+  writer.uint32(checksum);
 }
 
 function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<string, number>): void {
-  const writePlace = ({ key, position, sizeBytes, checksum }: ObjectRange): void => {
-    const object = positions.get(key);
-    assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
-    writer.uvarint(object);
-    writer.uint32(position);
-    writer.uint32(sizeBytes);
-    writer.uint32(checksum);
-  };
   writer.uuid(row.topicId);
   writer.int32(row.partition);
   writer.int64(row.index);
   writer.int64(row.term);
   writer.int64(row.logStartOffset);
   writer.int64(row.logEndOffset);
-  writePlace(row.state);
+  writePlace(writer, row.state, positions);
   const { extents } = row;
   writer.uvarint(extents.length);
   extents.forEach((extent, i) => {
     const end = extents[i + 1]?.base ?? extent.next;
     assert(extent.next === end && extent.base < end, `The extents of a row have a hole or overlap at ${extent.next}`);
     writer.int64(extent.base);
-    writePlace(extent);
+    writePlace(writer, extent, positions);
     writer.int8(extent.level);
   });
   if (extents.length === 0) return;
@@ -209,20 +220,21 @@ function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<stri
   writer.int64(extents.at(-1)!.next);
 }
 
+function readPlace(reader: ByteReader, keys: readonly string[]): ObjectRange {
+  const key = keys[reader.uvarint()];
+  assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
+  return { key, position: reader.uint32(), sizeBytes: reader.uint32(), checksum: reader.uint32() };
+}
+
 function readRow(reader: ByteReader, keys: readonly string[]): PointRow {
-  const readPlace = (): ObjectRange => {
-    const key = keys[reader.uvarint()];
-    assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
-    return { key, position: reader.uint32(), sizeBytes: reader.uint32(), checksum: reader.uint32() };
-  };
   const topicId = reader.uuid();
   const partition = reader.int32();
   const index = reader.int64();
   const term = reader.int64();
   const logStartOffset = reader.int64();
   const logEndOffset = reader.int64();
-  const state = readPlace();
-  const parts = list(reader, () => ({ base: reader.int64(), ...readPlace(), level: reader.int8() }));
+  const state = readPlace(reader, keys);
+  const parts = list(reader, () => ({ base: reader.int64(), ...readPlace(reader, keys), level: reader.int8() }));
   const end = parts.length === 0 ? 0 : reader.int64();
   const extents = parts.map((part, i): Extent => ({ ...part, next: parts[i + 1]?.base ?? end }));
   return { topicId, partition, index, term, logStartOffset, logEndOffset, state, extents };

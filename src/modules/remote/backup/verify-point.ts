@@ -13,6 +13,11 @@ export interface Flaw {
   readonly problem: string;
 }
 
+/** Stands for the schema registry's state among the partitions. */
+export const SCHEMAS_PART = { topicId: 'schema registry', partition: -1 } as const;
+
+type Part = Pick<PointRow, 'topicId' | 'partition' | 'state' | 'extents'>;
+
 /** Returns problems by key. Lists the backup once, then checks each object that the listing lacks. */
 export async function missingObjects(folder: BackupFolder, point: Point): Promise<ReadonlyMap<string, string>> {
   const sizes = new Map<string, number>();
@@ -30,7 +35,7 @@ export async function missingObjects(folder: BackupFolder, point: Point): Promis
 export async function verifyNames(folder: BackupFolder, point: Point): Promise<Flaw[]> {
   const problems = await missingObjects(folder, point);
   if (problems.size === 0) return [];
-  return point.rows.flatMap((row) =>
+  return partsOf(point).flatMap((row) =>
     placesOf(row).flatMap((place) => {
       const problem = problems.get(place.key);
       return problem === undefined ? [] : [flawOf(row, place, problem)];
@@ -48,14 +53,14 @@ export interface ReadPart {
 /** Reads the point's byte ranges, starting at number `first`, while `isTime()` is true. Reads at least one. */
 export async function verifyContent(
   folder: BackupFolder,
-  { rows }: Point,
+  point: Point,
   first: number,
   isTime: () => boolean,
 ): Promise<ReadPart> {
   const flaws: Flaw[] = [];
   let bytes = 0;
   let at = 0;
-  for (const row of rows) {
+  for (const row of partsOf(point)) {
     const places = placesOf(row);
     if (at + places.length <= first) {
       at += places.length;
@@ -75,11 +80,15 @@ export async function verifyContent(
   return { flaws, bytes, next: undefined };
 }
 
-function placesOf(row: PointRow): readonly (ObjectRange | Extent)[] {
+function partsOf({ rows, schemas }: Point): readonly Part[] {
+  return schemas === undefined ? rows : [...rows, { ...SCHEMAS_PART, state: schemas, extents: [] }];
+}
+
+function placesOf(row: Part): readonly (ObjectRange | Extent)[] {
   return [row.state, ...row.extents];
 }
 
-function flawOf({ topicId, partition }: PointRow, place: ObjectRange | Extent, problem: string): Flaw {
+function flawOf({ topicId, partition }: Part, place: ObjectRange | Extent, problem: string): Flaw {
   const offsets = 'base' in place ? { from: place.base, to: place.next } : {};
   return { topicId, partition, ...offsets, key: place.key, problem };
 }

@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import { JsonTable } from '../../../../../test/support/json-table.ts';
 import { COLUMNS } from '../../../../broker/config/table-configs.ts';
 import { ParquetReader } from '../../../../parquet/parquet-reader.ts';
+import { scaledNumber } from '../../../../std/scaled-number.ts';
 import { mergeFiles } from './merge-files.ts';
 import { decompressPage } from './page-codec.ts';
-import { scaledNumber } from './scaled-number.ts';
 
 function declare(columns: string, table = new JsonTable()) {
   table.format = { declared: COLUMNS.parse(columns) };

@@ -2,12 +2,12 @@
 
 import type { ParquetWriter } from '../../../../parquet/parquet-writer.ts';
 import type { Decimal } from '../../../../std/column-types.ts';
+import { DAY_MS, parseDate, parseTime } from '../../../../std/parse-time.ts';
+import { JSON_NUMBER, scaledNumber } from '../../../../std/scaled-number.ts';
 import { EPOCH_SCALES } from '../../../../std/table-settings.ts';
 import type { Target } from './json-layout.ts';
 import { isDouble, isInt64, keepsDigits, parseDecimal, parseInteger, textOf } from './json-number.ts';
 import { JsonKind, type JsonObjectScanner } from './json-object-scanner.ts';
-import { DAY_MS, parseDate, parseTime } from './json-time.ts';
-import { JSON_NUMBER, scaledNumber } from './scaled-number.ts';
 
 /**
  * - `nearest`: the column takes the nearest value that it can hold, such as the text of a number.

@@ -1,6 +1,7 @@
 /** Turns the text of a JSON number into an integer count of small units, without going through a double. */
-import { DIGITS_EXACT } from './json-number.ts';
 
+/** A double keeps every integer of this many digits. */
+const DIGITS_EXACT = 15;
 export const JSON_NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 
 export interface ScaledNumber {

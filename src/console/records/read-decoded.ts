@@ -1,0 +1,19 @@
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { type ReadOptions, type ReadRange, readPartitions } from '../../client/read-partitions.ts';
+import { orNamesSchema } from '../../client/schemas/or-names-schema.ts';
+import { type DecodedPiece, RecordDecoder } from '../../client/schemas/record-decoder.ts';
+import { registryOf } from '../../client/schemas/registry-of.ts';
+import { entryOf } from '../entry-of.ts';
+
+/** Each user has a client, and so a cache with only the schemas that this user may read. */
+const decoders = new WeakMap<KafkaClient, RecordDecoder>();
+
+/** Like {@link readPartitions}, with JSON text in place of each key and value that names a schema. */
+export function readDecoded(
+  client: KafkaClient,
+  ranges: readonly ReadRange[],
+  options: ReadOptions,
+): AsyncGenerator<DecodedPiece> {
+  const decoder = entryOf(decoders, client, () => new RecordDecoder(registryOf(client), client.clock));
+  return decoder.pieces(readPartitions(client, ranges, { ...options, mayMatch: orNamesSchema(options.mayMatch) }));
+}

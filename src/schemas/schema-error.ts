@@ -1,0 +1,4 @@
+/** A schema is invalid, or a value does not fit its schema. The message is for the user. */
+export class SchemaError extends Error {
+  override name = 'SchemaError';
+}
