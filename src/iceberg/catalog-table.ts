@@ -1,4 +1,5 @@
 /** {@link ExportTable} on a catalog. */
+
 import type { Environment } from '../std/environment.ts';
 import { AppendCommit } from './append-commit.ts';
 import { Attempts } from './attempts.ts';
@@ -6,7 +7,15 @@ import { type Catalog, type NewTable, tableName } from './catalog.ts';
 import { type ColumnOrigins, columnOrigins, ORIGINS_PROPERTY, originsProperty } from './column-origins.ts';
 import { dataLocation } from './data-location.ts';
 import { stringifyJson } from './exact-json.ts';
-import type { AppendOutcome, AppendRequest, ExportTable, NewColumn, Watermark } from './export-table.ts';
+import type {
+  AppendOutcome,
+  AppendRequest,
+  ExportTable,
+  NewColumn,
+  PlannedColumns,
+  Watermark,
+} from './export-table.ts';
+import { FIELDS_PROPERTY } from './field-origins.ts';
 import { FIRST_PARTITION_FIELD_ID, partitionFields } from './partition-spec.ts';
 import { withColumns } from './schema-changes.ts';
 import { isUnavailable, TableError } from './table-error.ts';
@@ -123,6 +132,7 @@ export class CatalogTable implements ExportTable {
       schemas.length,
       specs,
       properties?.[ORIGINS_PROPERTY] ?? '',
+      properties?.[FIELDS_PROPERTY] ?? '',
     ]);
     this.#origins = { metadata, source, value: known?.source === source ? known.value : columnOrigins(metadata) };
     return this.#origins.value;
@@ -157,21 +167,56 @@ export class CatalogTable implements ExportTable {
         const added = changed.schema.fields
           .slice(schema.fields.length)
           .map(({ id, name }) => ({ id, name, field: fields.get(name) }));
-        const assertions = [
-          { type: 'assert-current-schema-id', 'current-schema-id': metadata['current-schema-id'] },
-          { type: 'assert-last-assigned-field-id', 'last-assigned-field-id': metadata['last-column-id'] },
-        ] as const;
-        await this.#state.change(attempts, assertions, [
-          {
-            action: 'add-schema',
-            schema: { ...changed.schema, 'schema-id': nextSchemaId(metadata) },
-            'last-column-id': changed.lastColumnId,
-          },
-          { action: 'set-current-schema', 'schema-id': -1 },
-          { action: 'set-properties', updates: originsProperty(metadata, added) },
-        ]);
+        await this.#setColumns(attempts, metadata, changed, originsProperty(metadata, added));
       }
     });
+  }
+
+  replaceColumns(plan: PlannedColumns, basis: Pick<ExportTable, 'schema' | 'origins'>): Promise<void> {
+    return this.#inTurn(async (attempts) => {
+      for (;;) {
+        const { metadata } = await this.#state.reload(attempts);
+        const isCurrent = basis.schema['schema-id'] === metadata['current-schema-id'] && basis.origins === this.origins;
+        if (!isCurrent) return this.#adopt(attempts);
+        // The exporter sees the record's own columns under their first names, which must not undo a user's.
+        const [seen, real] = [basis.schema, currentSchema(metadata)].map(
+          ({ fields }) => new Map(fields.map(({ id, name }) => [id, name])),
+        );
+        const fields = plan.schema.fields.map((field) =>
+          field.name === seen!.get(field.id) ? { ...field, name: real!.get(field.id)! } : field,
+        );
+        const properties = plan.origins && { [FIELDS_PROPERTY]: JSON.stringify(plan.origins) };
+        await this.#setColumns(
+          attempts,
+          metadata,
+          { ...plan, schema: { ...plan.schema, fields } },
+          properties ?? originsProperty(metadata, []),
+        );
+      }
+    });
+  }
+
+  /** Fails quietly if the table's columns are no longer those of `metadata`. */
+  async #setColumns(
+    attempts: Attempts,
+    metadata: TableMetadata,
+    { schema, lastColumnId }: PlannedColumns,
+    updates: Record<string, string>,
+  ): Promise<void> {
+    const assertions = [
+      { type: 'assert-current-schema-id', 'current-schema-id': metadata['current-schema-id'] },
+      { type: 'assert-last-assigned-field-id', 'last-assigned-field-id': metadata['last-column-id'] },
+    ] as const;
+    const added = [
+      {
+        action: 'add-schema',
+        schema: { ...schema, 'schema-id': nextSchemaId(metadata) },
+        'last-column-id': lastColumnId,
+      },
+      { action: 'set-current-schema', 'schema-id': -1 },
+    ] as const;
+    const isSame = stringifyJson(schema.fields) === stringifyJson(currentSchema(metadata).fields);
+    await this.#state.change(attempts, assertions, [...(isSame ? [] : added), { action: 'set-properties', updates }]);
   }
 
   async #append(request: AppendRequest, attempts: Attempts): Promise<AppendOutcome> {

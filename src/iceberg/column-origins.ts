@@ -4,6 +4,7 @@
  */
 
 import { isJson } from '../std/is-json.ts';
+import { type FieldOrigin, fieldOrigins } from './field-origins.ts';
 import { TableError } from './table-error.ts';
 import { currentSchema, type TableMetadata } from './table-metadata.ts';
 
@@ -24,6 +25,10 @@ export interface ColumnOrigins {
   readonly dropped: readonly ColumnOrigin[];
   /** Iceberg's Java library cannot load a table in which a column has one of these names. */
   readonly partitionNames: readonly string[];
+  /** For a table whose columns follow registered schemas. */
+  readonly typed?: readonly FieldOrigin[];
+  /** The highest id that a column has ever had. */
+  readonly lastColumnId?: number;
 }
 
 export const NO_ORIGINS: ColumnOrigins = { fields: new Map(), dropped: [], partitionNames: [] };
@@ -35,6 +40,8 @@ export function columnOrigins(metadata: TableMetadata): ColumnOrigins {
     fields: new Map(all.flatMap(({ id, field }) => (field === undefined ? [] : [[id, field]]))),
     dropped: all.filter(({ id }) => !current.has(id)),
     partitionNames: metadata['partition-specs'].flatMap(({ fields }) => fields.map(({ name }) => name)),
+    typed: fieldOrigins(metadata),
+    lastColumnId: metadata['last-column-id'],
   };
 }
 

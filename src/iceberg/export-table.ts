@@ -9,6 +9,7 @@ import type { ValueType } from '../std/column-types.ts';
 import type { ColumnOrigins } from './column-origins.ts';
 import type { DataFile } from './data-file.ts';
 import type { Long } from './exact-json.ts';
+import type { FieldOrigin } from './field-origins.ts';
 import type { FileRewrite, FinishedRewrite, RewriteLimits } from './rewrite-files.ts';
 import type { TableFiles } from './table-files.ts';
 import type { TableSchema } from './table-schema.ts';
@@ -24,6 +25,14 @@ export interface NewColumn {
   readonly type: ValueType;
   /** The field that it is for, if that has another name. */
   readonly field?: string;
+}
+
+/** The next schema of a table, at any depth. New columns have ids after those that the table has given out. */
+export interface PlannedColumns {
+  readonly schema: TableSchema;
+  readonly lastColumnId: number;
+  /** Undefined leaves the table's as they are. */
+  readonly origins?: readonly FieldOrigin[];
 }
 
 /** A data file from which rows are to be removed. */
@@ -73,6 +82,8 @@ export interface ExportTable {
    * and the schema is another one by now, it only refreshes.
    */
   changeColumns(columns: readonly NewColumn[], basis?: TableSchema): Promise<void>;
+  /** Applies a plan that was made from this table's `schema` and `origins`. If those are outdated, it only refreshes. */
+  replaceColumns(plan: PlannedColumns, basis: Pick<ExportTable, 'schema' | 'origins'>): Promise<void>;
 }
 
 /** Maintenance may run concurrently with exports, on any broker. */

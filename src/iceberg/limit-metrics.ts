@@ -1,7 +1,7 @@
 /** Applies `write.metadata.metrics.*`, with which a table keeps column values out of its manifests. */
 import type { ColumnMetrics, DataFile } from './data-file.ts';
 import { currentSchema, type TableMetadata } from './table-metadata.ts';
-import { type Field, isList, isStruct } from './table-schema.ts';
+import { childrenOf, type Field } from './table-schema.ts';
 
 const PREFIX = 'write.metadata.metrics.';
 
@@ -27,6 +27,5 @@ export function limitMetrics(file: DataFile, metadata: TableMetadata): DataFile 
 function leavesOf(column: Column): Column[] {
   const { name, type } = column;
   if (typeof type === 'string') return [column];
-  if (isStruct(type)) return type.fields.flatMap((field) => leavesOf({ ...field, name: `${name}.${field.name}` }));
-  return isList(type) ? leavesOf({ id: type['element-id'], name: `${name}.element`, type: type.element }) : [];
+  return childrenOf(type).flatMap((child) => leavesOf({ ...child, name: `${name}.${child.name}` }));
 }

@@ -5,6 +5,7 @@ import type { NewColumn } from './export-table.ts';
 import { TableError } from './table-error.ts';
 import { currentSchema, type TableMetadata } from './table-metadata.ts';
 import {
+  allFields,
   type Field,
   type FieldType,
   fieldPaths,
@@ -58,10 +59,10 @@ export function exportedSchema(metadata: TableMetadata, columns: readonly Field[
   return { ...schema, fields: schema.fields.map((field) => ({ ...field, name: names.get(field.id)! })) };
 }
 
-/** Whether `current` has every column of `earlier`, under the same id and name. */
+/** Whether `current` has every column and nested field of `earlier`, under the same id and name. */
 export function keepsColumns(current: TableSchema, earlier: TableSchema): boolean {
-  const names = new Map(current.fields.map(({ id, name }) => [id, name]));
-  return earlier.fields.every(({ id, name }) => names.get(id) === name);
+  const names = new Map(allFields(current.fields).map(({ id, name }) => [id, name]));
+  return allFields(earlier.fields).every(({ id, name }) => names.get(id) === name);
 }
 
 /** Why records with `columns` cannot be written to the table, or undefined if they can. */

@@ -12,10 +12,17 @@ export interface ListType {
   readonly element: FieldType;
 }
 
-/** Types that other engines may add, such as `uuid` or a map. They are preserved but never written. */
-export type OtherType = { readonly type: 'map'; readonly [key: string]: unknown } | (string & {});
+export interface MapType {
+  readonly type: 'map';
+  readonly 'key-id': number;
+  readonly key: FieldType;
+  readonly 'value-id': number;
+  readonly 'value-required': boolean;
+  readonly value: FieldType;
+}
 
-export type FieldType = ValueType | StructType | ListType | OtherType;
+/** Other engines may add further types, such as `uuid`. They are preserved but never written. */
+export type FieldType = ValueType | StructType | ListType | MapType | (string & {});
 
 export interface Field {
   readonly id: number;
@@ -37,6 +44,27 @@ export function isList(type: FieldType): type is ListType {
   return typeof type === 'object' && type.type === 'list';
 }
 
+export function isMap(type: FieldType): type is MapType {
+  return typeof type === 'object' && type.type === 'map';
+}
+
+/** A struct's fields, a list's `element`, or a map's `key` and `value`. */
+export function childrenOf(type: FieldType): readonly Field[] {
+  if (isStruct(type)) return type.fields;
+  if (isList(type))
+    return [{ id: type['element-id'], name: 'element', required: type['element-required'], type: type.element }];
+  if (!isMap(type)) return [];
+  return [
+    { id: type['key-id'], name: 'key', required: true, type: type.key },
+    { id: type['value-id'], name: 'value', required: type['value-required'], type: type.value },
+  ];
+}
+
+/** The fields and everything inside them. */
+export function allFields(fields: readonly Field[]): Field[] {
+  return fields.flatMap((field) => [field, ...allFields(childrenOf(field.type))]);
+}
+
 export function typeName(type: FieldType): string {
   return typeof type === 'string' ? type : type.type;
 }
@@ -47,9 +75,11 @@ export function fieldPaths(fields: readonly Field[], prefix = ''): string[] {
 }
 
 function innerPaths(type: FieldType, prefix: string): string[] {
-  if (isStruct(type)) return fieldPaths(type.fields, prefix);
-  if (!isList(type)) return [];
-  // The fields of a list's struct can also be addressed without `element`.
-  const shortPaths = isStruct(type.element) ? fieldPaths(type.element.fields, prefix) : [];
-  return [`${prefix}element`, ...innerPaths(type.element, `${prefix}element.`), ...shortPaths];
+  const children = childrenOf(type);
+  // The fields of a struct in a list or map can also be addressed without `element` or `value`.
+  const last = isStruct(type) ? undefined : children.at(-1)?.type;
+  return [
+    ...fieldPaths(children, prefix),
+    ...(last !== undefined && isStruct(last) ? fieldPaths(last.fields, prefix) : []),
+  ];
 }

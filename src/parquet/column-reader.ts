@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { fromBigEndian } from '../std/big-endian.ts';
 import { isWidening } from '../std/column-types.ts';
 import type { ColumnWriter } from './column-writer.ts';
-import type { Leaf } from './columns.ts';
+import type { Inside, Leaf } from './columns.ts';
 import type { ChunkPlace } from './decode-footer.ts';
 import { DATA_PAGE, Encoding, type PageDecompress, ParquetError } from './format.ts';
 import { decodeLevels } from './levels.ts';
@@ -95,31 +95,41 @@ export class ColumnReader {
   }
 
   skipRows(rows: number): void {
-    for (let left = rows; left > 0; left--) {
-      if (!this.next()) throw new ParquetError(`Column ${this.leaf.path.join('.')} has too few rows`);
-      while (this.#repetitions?.[this.#entry + 1] === 1) this.next();
-    }
+    this.#eachEntry(rows, () => {});
+  }
+
+  /**
+   * Writes nulls for a leaf that this file lacks, in the structs, lists and maps that the next rows have. `shared` is
+   * the innermost column that is around both leaves.
+   */
+  copyStructure(writer: ColumnWriter, rows: number, shared: Inside): void {
+    this.#eachEntry(rows, () => {
+      if (this.repetition <= shared.repetition)
+        writer.absent(Math.min(this.definition, shared.definition), this.repetition);
+    });
   }
 
   /** Copies the next rows to `writer`, whose type may be wider. Throws {@link ParquetError} on a mismatch. */
   copyRows(writer: ColumnWriter, rows: number): void {
-    const { type, definitionMax, repetitionMax } = this.leaf;
+    const { type, definitionMax, repetitionMax, parents } = this.leaf;
     const target = writer.leaf;
     if (type !== target.type && !isWidening(type, target.type)) {
       throw new ParquetError(
         `Column ${target.path.join('.')} has type ${type} in the file, but ${target.type} in the table`,
       );
     }
-    if (repetitionMax !== target.repetitionMax || (repetitionMax > 0 && definitionMax !== target.definitionMax)) {
+    if (repetitionMax !== target.repetitionMax || (parents.length > 0 && definitionMax !== target.definitionMax)) {
       throw new ParquetError(`Column ${target.path.join('.')} has a different structure in the file`);
     }
+    this.#eachEntry(rows, () => this.#copyEntry(writer));
+  }
+
+  /** A page never ends inside a row. */
+  #eachEntry(rows: number, visit: () => void): void {
     for (let left = rows; left > 0; left--) {
-      if (!this.next()) throw new ParquetError(`Column ${target.path.join('.')} has too few rows`);
-      this.#copyEntry(writer);
-      while (this.#repetitions?.[this.#entry + 1] === 1) {
-        this.next();
-        this.#copyEntry(writer);
-      }
+      if (!this.next()) throw new ParquetError(`Column ${this.leaf.path.join('.')} has too few rows`);
+      visit();
+      while ((this.#repetitions?.[this.#entry + 1] ?? 0) > 0 && this.next()) visit();
     }
   }
 

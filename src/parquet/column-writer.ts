@@ -20,6 +20,7 @@ const PAGE_BYTES = 1 << 20;
 /** Below this size, a loop copies faster than `set`. */
 const CALL_BYTES_MIN = 48;
 const BYTES_FIRST = 64;
+const UTF8 = new TextEncoder();
 
 /** The values of one leaf in one row group. */
 export interface ColumnChunk {
@@ -173,6 +174,20 @@ export class ColumnWriter {
     this.#text?.add(source, start, end);
   }
 
+  text(value: string, repetition = 0): void {
+    this.#begin(repetition);
+    const isShort = value.length < CALL_BYTES_MIN;
+    const start = this.#room(4 + (isShort ? 3 * value.length : Buffer.byteLength(value))) + 4;
+    const bytes = this.#bytes;
+    let length = 0;
+    for (; isShort && length < value.length && value.charCodeAt(length) < 0x80; length++)
+      bytes[start + length] = value.charCodeAt(length);
+    if (length < value.length) length = UTF8.encodeInto(value, bytes.subarray(start)).written;
+    this.#length = start + length;
+    this.#view.setInt32(start - 4, length, true);
+    this.#text?.add(bytes, start, start + length);
+  }
+
   /** Compresses the buffered values and frees their memory. Call it only between rows. */
   flush(): void {
     if (this.#pageEntries > 0) this.#endPage();
@@ -273,7 +288,7 @@ export class ColumnWriter {
     this.#booleans = 0;
   }
 
-  /** Strings in lists get no bounds, because readers do not use them. */
+  /** Strings in lists and maps get no bounds, because readers do not use them. */
   #newTextBounds(): TextBounds | undefined {
     return this.leaf.type === 'string' && this.leaf.repetitionMax === 0 ? new TextBounds() : undefined;
   }

@@ -1,9 +1,12 @@
 /** Decodes the footer of a file from this writer: its columns, and the positions of their chunks. */
 
 import { type ValueType, valueTypeOf } from '../std/column-types.ts';
-import { type Column, LIST_LEVELS, type ValueColumn } from './columns.ts';
+import { type Column, REPEATED_GROUPS } from './columns.ts';
 import { CODEC_NUMBER, type CodecName, LogicalType, MAGIC, ParquetError, PHYSICAL_TYPE, Repetition } from './format.ts';
 import { ThriftReader, type ThriftStruct } from './thrift-reader.ts';
+
+/** Levels must fit a byte. */
+const DEPTH_MAX = 120;
 
 export interface ChunkPlace {
   readonly start: number;
@@ -51,25 +54,19 @@ export function decodeFooter(file: Uint8Array): DecodedFooter {
 }
 
 /** Consumes one column's elements from the front of the list. */
-function readColumn(elements: ThriftStruct[]): Column {
-  const element = elements.shift()!;
-  if (!element.has(5)) return readValueColumn(element);
-  const [list, item] = elements.splice(0, 2);
-  if (list?.string(4) !== LIST_LEVELS[0] || item === undefined)
-    throw new ParquetError('A nested column is not a list of structs');
-  return {
-    id: element.number(9),
-    name: element.string(4),
-    required: isRequired(element),
-    type: 'list',
-    elementId: item.number(9),
-    elementRequired: isRequired(item),
-    fields: elements.splice(0, item.number(5)).map(readValueColumn),
-  };
-}
-
-function readValueColumn(element: ThriftStruct): ValueColumn {
-  return { id: element.number(9), name: element.string(4), required: isRequired(element), type: typeOf(element) };
+function readColumn(elements: ThriftStruct[], depth = 0): Column {
+  const element = elements.shift();
+  if (element === undefined || depth > DEPTH_MAX) throw new ParquetError("The file's schema is truncated");
+  const common = { id: element.number(9), name: element.string(4), required: isRequired(element) };
+  if (!element.has(5)) return { ...common, type: typeOf(element) };
+  const type = !element.has(10) ? 'struct' : element.struct(10).has(LogicalType.map) ? 'map' : 'list';
+  const group = type === 'struct' ? element : elements.shift();
+  const count = group?.has(5) ? group.number(5) : 0;
+  const isGroup =
+    type === 'struct' || (group?.string(4) === REPEATED_GROUPS[type] && count === (type === 'map' ? 2 : 1));
+  if (!isGroup || count < 1 || count > elements.length)
+    throw new ParquetError('A nested column has an unknown structure');
+  return { ...common, type, children: Array.from({ length: count }, () => readColumn(elements, depth + 1)) };
 }
 
 function isRequired(element: ThriftStruct): boolean {

@@ -4,7 +4,7 @@ import type { Decimal } from '../std/column-types.ts';
 import { decimalOf } from '../std/column-types.ts';
 import { VERSION } from '../std/version.ts';
 import type { ColumnChunk } from './column-writer.ts';
-import { type Column, type Leaf, LIST_LEVELS, type ValueColumn } from './columns.ts';
+import { type Column, isNested, type Leaf, REPEATED_GROUPS } from './columns.ts';
 import {
   CODEC_NUMBER,
   type CodecName,
@@ -42,12 +42,13 @@ interface SchemaElement {
   /** Absent for the root. */
   readonly repetition?: number;
   readonly children?: number;
-  readonly type?: ValueColumn['type'] | 'list';
+  readonly type?: Column['type'];
 }
 
 const ANNOTATIONS: Readonly<Record<string, keyof typeof LogicalType>> = {
   string: 'string',
   list: 'list',
+  map: 'map',
   date: 'date',
   timestamp: 'timestamp',
   timestamptz: 'timestamp',
@@ -80,18 +81,16 @@ export function encodeFooter(footer: Footer): Uint8Array {
 function elementsOf(column: Column): SchemaElement[] {
   const { id, name, type } = column;
   const repetition = repetitionOf(column.required);
-  if (column.type !== 'list') return [{ id, name, type, repetition }];
-  const [list, element] = LIST_LEVELS;
+  if (!isNested(column)) return [{ id, name, type, repetition }];
+  const { children } = column;
+  const group =
+    column.type === 'struct'
+      ? []
+      : [{ name: REPEATED_GROUPS[column.type], repetition: Repetition.repeated, children: children.length }];
   return [
-    { id, name, type, repetition, children: 1 },
-    { name: list, repetition: Repetition.repeated, children: 1 },
-    {
-      id: column.elementId,
-      name: element,
-      repetition: repetitionOf(column.elementRequired),
-      children: column.fields.length,
-    },
-    ...column.fields.flatMap(elementsOf),
+    { id, name, type, repetition, children: group.length || children.length },
+    ...group,
+    ...children.flatMap(elementsOf),
   ];
 }
 
@@ -100,7 +99,7 @@ function repetitionOf(required: boolean): number {
 }
 
 function writeElement(writer: ThriftWriter, { name, id, repetition, children, type }: SchemaElement): void {
-  if (type !== undefined && type !== 'list') {
+  if (type !== undefined && type !== 'struct' && type !== 'list' && type !== 'map') {
     writer.i32(1, PHYSICAL_TYPE[storageOf(type)]);
     if (storageOf(type) === 'fixed') writer.i32(2, widthOf(type));
   }

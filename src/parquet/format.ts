@@ -16,9 +16,9 @@ export const PHYSICAL_TYPE: Readonly<Record<Storage, number>> = {
 
 export const Repetition = { required: 0, optional: 1, repeated: 2 } as const;
 /** The older form of {@link LogicalType}. `timestamp` is TIMESTAMP_MICROS. */
-export const ConvertedType = { string: 0, list: 3, decimal: 5, date: 6, timestamp: 10 } as const;
+export const ConvertedType = { string: 0, map: 1, list: 3, decimal: 5, date: 6, timestamp: 10 } as const;
 /** Field ids of the union LogicalType. */
-export const LogicalType = { string: 1, list: 3, decimal: 5, date: 6, timestamp: 8 } as const;
+export const LogicalType = { string: 1, map: 2, list: 3, decimal: 5, date: 6, timestamp: 8 } as const;
 /** Field id of microseconds in the union TimeUnit. */
 export const MICROS = 2;
 export const Encoding = { plain: 0, rle: 3 } as const;

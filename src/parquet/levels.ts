@@ -21,12 +21,13 @@ export class LevelEncoder {
   /** The level and length of the current run. */
   #level = 0;
   #run = 0;
-  /** Levels of the group that is being packed, and how many there are. */
-  #group = 0;
+  /** The packed levels of the open group, and how many there are. The last byte takes what a level spills. */
+  readonly #group = new Uint8Array(GROUP + 1);
   #grouped = 0;
   /** The position of the open packed run's header, or −1. */
   #header = -1;
 
+  /** `max` is at most 255. */
   constructor(max: number) {
     this.#width = levelWidth(max);
   }
@@ -54,7 +55,10 @@ export class LevelEncoder {
     let run = this.#run;
     this.#run = 0;
     while (run > 0 && (this.#grouped > 0 || run < GROUP)) {
-      this.#group |= this.#level << (this.#width * this.#grouped);
+      const bit = this.#width * this.#grouped;
+      const shifted = this.#level << (bit & 7);
+      this.#group[bit >>> 3]! |= shifted;
+      this.#group[(bit >>> 3) + 1]! |= shifted >>> 8;
       if (++this.#grouped === GROUP) this.#endGroup();
       run--;
     }
@@ -73,11 +77,13 @@ export class LevelEncoder {
       this.#header = this.#length++;
       this.#bytes[this.#header] = 1;
     }
-    for (let at = 0; at < this.#width; at++) this.#bytes[this.#length++] = this.#group >>> (8 * at);
+    for (let at = 0; at < this.#width; at++) {
+      this.#bytes[this.#length++] = this.#group[at]!;
+      this.#group[at] = 0;
+    }
     const header = this.#bytes[this.#header]! + 2;
     this.#bytes[this.#header] = header;
     if (header >>> 1 === GROUPS_MAX) this.#header = -1;
-    this.#group = 0;
     this.#grouped = 0;
   }
 
@@ -113,10 +119,13 @@ export function decodeLevels(bytes: Uint8Array, max: number, count: number): Uin
       continue;
     }
     for (let groups = (header - 1) / 2; groups > 0 && filled < count; groups--) {
-      let group = 0;
-      for (let at = 0; at < width; at++) group |= next() << (8 * at);
-      const end = Math.min(count, filled + GROUP);
-      for (; filled < end; group >>>= width) levels[filled++] = group & ((1 << width) - 1);
+      for (let left = GROUP, bits = 0, held = 0; left > 0; left--, bits >>>= width, held -= width) {
+        if (held < width) {
+          bits |= next() << held;
+          held += 8;
+        }
+        if (filled < count) levels[filled++] = bits & ((1 << width) - 1);
+      }
     }
   }
   if (levels.some((level) => level > max)) throw new ParquetError('A level is too high');

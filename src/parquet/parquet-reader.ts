@@ -1,11 +1,15 @@
 /** Reads files from `ParquetWriter`, and rejects all others. */
 import { ColumnReader, type Value } from './column-reader.ts';
-import { type Column, type Leaf, leavesOf } from './columns.ts';
+import { type Column, isNested, type Leaf, leavesOf } from './columns.ts';
 import { type DecodedFooter, decodeFooter } from './decode-footer.ts';
 import { type PageDecompress, ParquetError } from './format.ts';
 
-/** Lists are arrays of objects. */
-export type Row = Record<string, Value | null | readonly Record<string, Value | null>[]>;
+/** Structs are objects, lists are arrays, and maps are arrays of `{ key, value }`. */
+export type Cell = Value | null | readonly Cell[] | Row;
+
+export interface Row {
+  [name: string]: Cell;
+}
 
 export class ParquetReader {
   readonly leaves: readonly Leaf[];
@@ -63,44 +67,42 @@ export class ParquetReader {
   /** All rows as objects, for tests and tools. */
   rows(): Row[] {
     const rows = Array.from({ length: this.rowCount }, (): Row => ({}));
-    for (const column of this.columns) {
-      if (column.type !== 'list') this.#readValues(column.id, column.name, rows);
-      else this.#readList(column, rows);
-    }
+    const read = (path: readonly Column[]): void => {
+      const column = path.at(-1)!;
+      if (isNested(column)) for (const child of column.children) read([...path, child]);
+      else fill(rows, path, this.leaf(column.id)!);
+    };
+    for (const column of this.columns) read([column]);
     return rows;
   }
+}
 
-  #readValues(id: number, name: string, rows: readonly Row[]): void {
-    const reader = this.leaf(id)!;
-    for (const row of rows) {
-      reader.next();
-      row[name] = reader.hasValue ? reader.value : null;
-    }
-  }
-
-  #readList(column: Extract<Column, { type: 'list' }>, rows: readonly Row[]): void {
-    const emptyList = column.required ? 0 : 1;
-    for (const field of column.fields) {
-      const reader = this.leaf(field.id)!;
-      let index = -1;
-      let at = 0;
-      while (reader.next()) {
-        if (reader.repetition === 0) {
-          index++;
-          at = 0;
-        }
-        const row = rows[index];
-        if (row === undefined) throw new ParquetError(`Column ${column.name} has too many rows`);
-        if (reader.definition < emptyList) {
-          row[column.name] = null;
-          continue;
-        }
-        row[column.name] ??= [];
-        if (reader.definition === emptyList) continue;
-        const list = row[column.name] as Record<string, Value | null>[];
-        list[at] ??= {};
-        list[at++]![field.name] = reader.hasValue ? reader.value : null;
+/** Adds the values of the leaf at the end of `path`, with the structs, lists and maps around them. */
+function fill(rows: readonly Row[], path: readonly Column[], reader: ColumnReader): void {
+  /** By repetition level: the current row, and the current item of each list or map. */
+  const indexes = [-1];
+  while (reader.next()) {
+    indexes[reader.repetition]!++;
+    indexes.length = reader.repetition + 1;
+    let holder = rows[indexes[0]!] as Record<string | number, unknown> | undefined;
+    if (holder === undefined) throw new ParquetError(`Column ${path[0]!.name} has too many rows`);
+    let item: number | undefined;
+    for (const [at, column] of path.entries()) {
+      const key = item ?? column.name;
+      const inside = reader.leaf.parents[at];
+      const isRepeated = column.type === 'list' || column.type === 'map';
+      if (inside === undefined || reader.definition < inside.definition - Number(isRepeated)) {
+        holder[key] = reader.hasValue ? reader.value : null;
+        break;
       }
+      holder[key] ??= isRepeated ? [] : {};
+      holder = holder[key] as Record<string | number, unknown>;
+      if (reader.definition < inside.definition) break;
+      if (isRepeated) indexes[inside.repetition] ??= 0;
+      item = column.type === 'list' ? indexes[inside.repetition] : undefined;
+      if (column.type !== 'map') continue;
+      holder[indexes[inside.repetition]!] ??= {};
+      holder = holder[indexes[inside.repetition]!] as Record<string, unknown>;
     }
   }
 }

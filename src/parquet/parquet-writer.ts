@@ -70,7 +70,7 @@ export class ParquetWriter {
     const used = this.#leaves.map((_, index) => this.#writers[index] !== undefined);
     let next = 0;
     const columns = this.#columns.filter((column) => {
-      const count = column.type === 'list' ? column.fields.length : 1;
+      const count = leavesOf([column]).length;
       const isUsed = used.slice(next, next + count).includes(true);
       used.fill(isUsed, next, next + count);
       next += count;

@@ -17,11 +17,17 @@ const headers: Column = {
   name: 'headers',
   required: false,
   type: 'list',
-  elementId: 8,
-  elementRequired: false,
-  fields: [
-    { id: 9, name: 'key', required: false, type: 'string' },
-    { id: 10, name: 'value', required: false, type: 'binary' },
+  children: [
+    {
+      id: 8,
+      name: 'element',
+      required: false,
+      type: 'struct',
+      children: [
+        { id: 9, name: 'key', required: false, type: 'string' },
+        { id: 10, name: 'value', required: false, type: 'binary' },
+      ],
+    },
   ],
 };
 const column = (id: number, type: ValueType, required = false): Column => ({ id, name: type, required, type });

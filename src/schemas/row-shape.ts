@@ -3,7 +3,7 @@ import type { ValueType } from '../std/column-types.ts';
 
 export interface ShapeField {
   readonly name: string;
-  /** What identifies the field across versions: its name and then its aliases, or its number in Protobuf. */
+  /** What identifies the field across versions: its name and then its aliases, or `#MESSAGE:NUMBER` in Protobuf. */
   readonly keys: readonly string[];
   readonly shape: Shape;
 }

@@ -31,7 +31,7 @@ export function createModules(
     transactionsModule(core, groups.coordinator),
     restoreModule(core, openStore, remote),
     registry,
-    lakeModule(core, createExports, () => remote?.ownership.refusal),
+    lakeModule(core, createExports, { recordRefusal: () => remote?.ownership.refusal, registry: registry.client }),
     remoteModule(core, openStore, remote),
   ];
 }

@@ -1,7 +1,7 @@
 /** A topic's `iceberg.*` configs, as the export uses them. */
 import type { ValueType } from './column-types.ts';
 
-export type TableMode = 'raw' | 'json';
+export type TableMode = 'raw' | 'json' | 'schema';
 
 /** The unit of time by which files are partitioned. */
 export type PartitionSpec = 'none' | 'year' | 'month' | 'day' | 'hour';
@@ -20,6 +20,8 @@ export interface TableSettings {
   /** The levels of the namespace, if given, and then the name. */
   readonly table?: readonly string[] | undefined;
   readonly mode: TableMode;
+  /** In schema mode, its latest version reads the values that name no schema. */
+  readonly schemaSubject?: string | undefined;
   /** Includes {@link partitionField}. */
   readonly declared?: readonly DeclaredColumn[] | undefined;
   readonly partitionSpec: PartitionSpec;

@@ -2,7 +2,7 @@
 import { PRECISION_MAX, valueTypeOf } from '../../std/column-types.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { type DeclaredColumn, EPOCH_SCALES, type PartitionSpec, type TableSettings } from '../../std/table-settings.ts';
-import { type ConfigDefinition, text } from './config-definition.ts';
+import { type ConfigDefinition, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 type Partitioning = Pick<TableSettings, 'partitionSpec' | 'partitionField'>;
@@ -12,6 +12,27 @@ const DECLARED_MAX = 500;
 const NAME = '(?:"(?<quoted>[^"]{1,255})"|(?<bare>[^\\s,.()"`\']{1,255}))';
 const DECLARATION = new RegExp(`^${NAME}\\s+(?<type>\\w+(?:\\([^)]*\\))?)(?:\\s+(?<unit>\\w+))?\\s*(?:,\\s*|$)`);
 const SPEC = new RegExp(`^(?<unit>year|month|day|hour)\\(${NAME}\\)$`);
+
+export const MODE: ConfigDefinition<TableSettings['mode']> = {
+  ...oneOf({
+    words: ['raw', 'json', 'schema'],
+    default: 'raw',
+    documentation:
+      "Row layout: the raw key, value and headers; the fields of a JSON value as columns; or the fields of the value's registered schema. Takes effect when the table is created.",
+  }),
+  levelOf: (mode) => (mode === 'schema' ? LEVEL.schemas : LEVEL.lake),
+};
+
+export const SCHEMA_SUBJECT: ConfigDefinition<string | undefined> = {
+  ...text({
+    default: '',
+    allowed: 'the name of a subject',
+    documentation:
+      "With iceberg.mode=schema, this subject's latest version reads the values that do not name a schema.",
+    parse: (value) => value.trim() || undefined,
+  }),
+  levelOf: () => LEVEL.schemas,
+};
 
 export const COLUMNS: ConfigDefinition<readonly DeclaredColumn[]> = {
   ...text({
@@ -28,9 +49,9 @@ export const PARTITION_SPEC: ConfigDefinition<Partitioning> = {
   ...text({
     default: 'day(timestamp)',
     allowed:
-      'none, or hour, month, year or day of timestamp or of a top-level JSON field, as in day(timestamp) and hour(created_at)',
+      'none, or hour, month, year or day of timestamp or of a top-level field of the value, as in day(timestamp) and hour(created_at)',
     documentation:
-      'Partitioning of new files. `timestamp` is the timestamp of the record, and `"timestamp"` a JSON field of that name.',
+      'Partitioning of new files. `timestamp` is the timestamp of the record, and `"timestamp"` a field of that name.',
     parse: parsePartitioning,
   }),
   levelOf: ({ partitionField }) => (partitionField === undefined ? LEVEL.lake : LEVEL.typedTables),
@@ -63,8 +84,11 @@ export function tableLayoutFlaw({
   partitionSpec,
   partitionField,
 }: TableSettings): string | undefined {
-  if (mode !== 'json' && declared.length > 0) {
-    return `Config ${partitionField === undefined ? 'iceberg.columns' : 'iceberg.partition.spec'} names a JSON field: set iceberg.mode=json`;
+  if (mode === 'schema' && declared.some(({ field }) => field !== partitionField)) {
+    return 'With iceberg.mode=schema the schemas give the types, so iceberg.columns can declare only the field of iceberg.partition.spec';
+  }
+  if (mode === 'raw' && declared.length > 0) {
+    return `Config ${partitionField === undefined ? 'iceberg.columns' : 'iceberg.partition.spec'} names a field of the value: set iceberg.mode=json or schema`;
   }
   const type = declared.find(({ field }) => field === partitionField)?.type ?? 'timestamptz';
   if (type.startsWith('timestamp') || (type === 'date' && partitionSpec !== 'hour')) return undefined;

@@ -11,7 +11,7 @@ import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './confi
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
 import { throttledReplicas } from './per-broker-configs.ts';
 import { CLEANUP_POLICY, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
-import { COLUMNS, PARTITION_SPEC, TABLE, tableLayout } from './table-configs.ts';
+import { COLUMNS, MODE, PARTITION_SPEC, SCHEMA_SUBJECT, TABLE, tableLayout } from './table-configs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
 /** Codes of DescribeConfigs: where a value comes from. */
@@ -77,15 +77,7 @@ export const TOPIC_CONFIGS = {
         'Exports each record exactly once to an Apache Iceberg table. Requires iceberg.warehouse or iceberg.catalog.uri on the brokers. Retention waits for the export, up to iceberg.retention.hold.bytes.',
     }),
   ),
-  'iceberg.mode': since(
-    3,
-    oneOf({
-      words: ['raw', 'json'],
-      default: 'raw',
-      documentation:
-        'Row layout: the raw key, value and headers, or the fields of a JSON value as columns. Takes effect when the table is created.',
-    }),
-  ),
+  'iceberg.mode': topic(MODE),
   'iceberg.partition.spec': topic(PARTITION_SPEC),
   'iceberg.pause': since(
     3,
@@ -94,6 +86,7 @@ export const TOPIC_CONFIGS = {
       documentation: 'Pauses the export. Retention still waits for it.',
     }),
   ),
+  'iceberg.schema.subject': topic(SCHEMA_SUBJECT),
   'iceberg.table': topic(TABLE),
   'index.interval.bytes': topic(
     int({ default: 4096, min: 0, documentation: 'Bytes between two entries of the offset and time indexes.' }),
@@ -322,6 +315,7 @@ export function resolveTopicSettings(
     isExported: value('iceberg.enable'),
     icebergExport: {
       mode: value('iceberg.mode'),
+      schemaSubject: value('iceberg.schema.subject'),
       table: value('iceberg.table'),
       ...tableLayout(value('iceberg.partition.spec'), value('iceberg.columns')),
       commitIntervalMs: value('iceberg.commit.interval.ms'),

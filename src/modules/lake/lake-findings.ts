@@ -26,7 +26,8 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
       code: 'export-rejects',
       severity: 'warning',
       problem: `The export to ${counted(rejecting.length, 'table')} rejected records in the last hour: ${named(rejecting.map(({ table }) => table))}`,
-      cause: 'The records are not valid JSON, cannot be decoded, or do not fit a table without _kafka_rest',
+      cause:
+        'The records are not valid JSON, name no known schema, cannot be decoded, or do not fit a table without _kafka_rest',
       consequence: 'They are kept in the dead-letter table, but queries of the main table do not see them',
       ...advise('See the reasons', flotillaCommand('lake', 'rejects', { operand: rejecting[0]!.status.topic })),
     };

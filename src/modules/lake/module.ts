@@ -20,7 +20,7 @@ export type CreateExports = (options: TopicExportsOptions) => Lake;
 export function lakeModule(
   core: BrokerCore,
   createExports: CreateExports | undefined,
-  recordRefusal: TopicExportsOptions['recordRefusal'],
+  others: Pick<TopicExportsOptions, 'recordRefusal' | 'registry'>,
 ): BrokerModule {
   const { config, environment, log, cluster, raft, isSpaceShort } = core;
   const bytesMax = config['iceberg.retention.hold.bytes'];
@@ -31,7 +31,7 @@ export function lakeModule(
       // Needed even with the export off here: another broker may already export during a rolling restart.
       serveTopicSources(raft, cluster);
       if (createExports === undefined) return { commands: refuseAll(LAKE, OFF) };
-      const lake = createExports({ ...core, recordRefusal });
+      const lake = createExports({ ...core, ...others });
       lake.start();
       const tables = exportedTables(core, lake, hold);
       return {

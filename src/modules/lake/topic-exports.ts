@@ -2,6 +2,7 @@
  * Connects the Iceberg export to a broker. The leader of partition 0 exports a topic, so exports are balanced like
  * leaderships. A brief overlap of two exporters does no harm.
  */
+import type { RegistryClient } from '../../admin-api/registry-client.ts';
 import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
@@ -30,6 +31,7 @@ export type LakeMachine = TablePlace & { readonly encoder: Encoder };
 export interface TopicExportsOptions extends BrokerCore {
   /** Why this cluster rejects writes, if it does. */
   recordRefusal(): string | undefined;
+  readonly registry: RegistryClient | undefined;
 }
 
 const SEES_SERVICE = 'export.sees';
@@ -48,6 +50,7 @@ export function createTopicExports(options: TopicExportsOptions, machine: LakeMa
       ? { catalog: machine.catalog, examineWarehouse: async () => {} }
       : withoutCatalog(options, machine.warehouse)),
     encoder: machine.encoder,
+    registry: options.registry,
     environment,
     log,
     topics: () => [...exportedTopics(options)],

@@ -55,7 +55,11 @@ function rowsOf(root: DescMessage, registry: Registry): (message: ReflectMessage
     return {
       shape: {
         kind: 'struct',
-        fields: fields.map(({ name, number }, at) => ({ name, keys: [`#${number}`], shape: parts[at]!.shape })),
+        fields: fields.map(({ name, number, parent }, at) => ({
+          name,
+          keys: [`#${parent.typeName}:${number}`],
+          shape: parts[at]!.shape,
+        })),
       },
       convert: (message) =>
         fields.map((field, at) =>

@@ -120,6 +120,6 @@ describe('Protobuf values', () => {
       typed.fromJson('{"at":"1969-12-31T23:59:59.000001999Z","w":false,"self":{"b":1}}'),
     );
     expect(fields).toEqual([0, null, -999_999, false, '{"a":0,"b":1}']);
-    expect(shape.fields[2]).toEqual({ name: 'at', keys: ['#3'], shape: { kind: 'value', type: 'timestamptz' } });
+    expect(shape.fields[2]).toEqual({ name: 'at', keys: ['#A:3'], shape: { kind: 'value', type: 'timestamptz' } });
   });
 });

@@ -22,6 +22,7 @@ const PROBLEMS_SHOWN = 3;
 const MODES = [
   ['raw', 'Key, value and headers as they are'],
   ['json', 'A column for each field of a JSON value'],
+  ['schema', 'The columns and types of the registered schema'],
 ] as const;
 
 export function Lake({ data }: PageProps<'lake'>) {

@@ -2,8 +2,10 @@
 
 import type { ColumnOrigins } from '../../../iceberg/column-origins.ts';
 import type { DataFile } from '../../../iceberg/data-file.ts';
-import type { NewColumn } from '../../../iceberg/export-table.ts';
+import type { NewColumn, PlannedColumns } from '../../../iceberg/export-table.ts';
 import type { TableSchema } from '../../../iceberg/table-schema.ts';
+import type { SchemaKey } from '../../../schemas/record-framing.ts';
+import type { SchemaSource } from '../../../std/schema-source.ts';
 import type { PartitionSpec, TableMode, TableSettings } from '../../../std/table-settings.ts';
 
 /** Offsets `from` to `to` (exclusive) of a partition. */
@@ -23,12 +25,17 @@ export interface RecordSlice {
 export type { PartitionSpec, TableMode };
 
 /** How records become the rows and files of one table. */
-export interface RowFormat extends Pick<TableSettings, 'mode' | 'declared' | 'partitionSpec'> {
+export interface RowFormat extends Pick<TableSettings, 'mode' | 'schemaSubject' | 'declared' | 'partitionSpec'> {
   /** Without it, files are partitioned by the record's timestamp. */
   readonly partitionColumn?: string | undefined;
   /** Decimal and timestamp columns stay null, because an older broker would drop their values when it merges files. */
   readonly hasOlderTypesOnly?: boolean;
 }
+
+/** A registered schema, or why it cannot be used. */
+export type RecordSchema =
+  | { readonly id: number | undefined; readonly source: SchemaSource }
+  | { readonly problem: string };
 
 export interface EncodeTask extends RowFormat {
   readonly schema: TableSchema;
@@ -36,6 +43,9 @@ export interface EncodeTask extends RowFormat {
   readonly slices: readonly RecordSlice[];
   /** Fingerprints of records already in the dead-letter table. They are skipped even if they fit the schema now. */
   readonly rejected: ReadonlySet<string>;
+  /** In schema mode: those that are fetched so far, and the latest of `schemaSubject`. */
+  readonly schemas?: ReadonlyMap<SchemaKey, RecordSchema>;
+  readonly latestSchema?: RecordSchema | undefined;
 }
 
 export interface OffsetRange {
@@ -63,6 +73,9 @@ export interface Reject {
 export type EncodeResult =
   /** Nothing was written. Change the schema, then retry the task. */
   | { readonly kind: 'schema'; readonly changes: readonly NewColumn[] }
+  | { readonly kind: 'columns'; readonly plan: PlannedColumns }
+  /** Nothing was written. Retry with these schemas. */
+  | { readonly kind: 'missing'; readonly schemas: readonly SchemaKey[] }
   /**
    * Nothing was written, because the task needs too many files (1,000, fewer with many columns) or has too many
    * rejects. Retry with fewer offsets. A single record is never too large.
@@ -79,7 +92,7 @@ export type EncodeResult =
 export interface PickedRows {
   /** Alternating counts of rows to skip and rows to take. */
   readonly runs: readonly number[];
-  /** Set when copying to another, unpartitioned table. Maps its leaf ids to those of the source file. */
+  /** Set when copying to another, unpartitioned table. Maps its field ids to those of the source file. */
   readonly ids?: readonly (readonly [id: number, source: number])[];
 }
 

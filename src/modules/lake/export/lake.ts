@@ -1,6 +1,7 @@
 /** Starts and stops an exporter for each topic that is assigned to this broker. */
 
 import type { ExportStatus } from '../../../admin-api/lake.ts';
+import type { RegistryClient } from '../../../admin-api/registry-client.ts';
 import type { Catalog, TableIdentifier } from '../../../iceberg/catalog.ts';
 import { CatalogMaintenance } from '../../../iceberg/catalog-maintenance.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
@@ -16,6 +17,7 @@ import { WATERMARK_PREFIX } from './export-watermark.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import type { TableForm } from './open-records-table.ts';
 import { openRecordsTable } from './open-records-table.ts';
+import { schemaFetchingEncoder } from './schema-fetching-encoder.ts';
 import { TableExporter } from './table-exporter.ts';
 import { TaskGate } from './task-gate.ts';
 import type { RecordSource } from './topic-cursor.ts';
@@ -43,6 +45,8 @@ export interface LakeOptions {
   readonly namespace: readonly string[];
   readonly catalog: Catalog;
   readonly encoder: Encoder;
+  /** Undefined if this broker has no schema registry. */
+  readonly registry?: RegistryClient | undefined;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly log: Log;
   /** The topics that this broker should export now. */
@@ -124,7 +128,7 @@ export class Lake {
       readFiles: (kind) => liveFiles(catalog, this.#identifierOf(topic, kind), environment),
       openSuperseded: (kind, columns) => this.#openSuperseded(this.#identifierOf(topic, kind), columns),
       countRows: (kind) => countTableRows(catalog, this.#identifierOf(topic, kind)),
-      encoder,
+      encoder: schemaFetchingEncoder(encoder, this.#options.registry),
       gate: this.#gate,
       log,
     });
@@ -141,14 +145,22 @@ export class Lake {
   }
 
   #openSuperseded({ namespace, name }: TableIdentifier, columns: readonly Field[]): Promise<ExportTable> {
-    return this.#openUnpartitioned({ namespace, name: `${name}${SUPERSEDED_SUFFIX}` }, columns);
+    return this.#openUnpartitioned(
+      { namespace, name: `${name}${SUPERSEDED_SUFFIX}` },
+      columns.filter(({ required }) => required),
+      columns,
+    );
   }
 
-  #openUnpartitioned(identifier: TableIdentifier, columns: readonly Field[]): Promise<ExportTable> {
+  #openUnpartitioned(
+    identifier: TableIdentifier,
+    columns: readonly Field[],
+    firstColumns = columns,
+  ): Promise<ExportTable> {
     const { catalog, environment } = this.#options;
     return openExportTable(
       catalog,
-      { ...identifier, ...ACCESS, columns, partitioning: undefined, properties: {} },
+      { ...identifier, ...ACCESS, columns, firstColumns, partitioning: undefined, properties: {} },
       environment,
     );
   }

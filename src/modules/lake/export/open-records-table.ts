@@ -7,16 +7,17 @@ import { openExportTable } from '../../../iceberg/catalog-table.ts';
 import type { ColumnOrigin } from '../../../iceberg/column-origins.ts';
 import { columnOrigins, NO_ORIGINS, ORIGINS_PROPERTY } from '../../../iceberg/column-origins.ts';
 import type { ExportTable, NewColumn } from '../../../iceberg/export-table.ts';
+import { FIELDS_PROPERTY } from '../../../iceberg/field-origins.ts';
 import { exportedSchema } from '../../../iceberg/schema-changes.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
-import { currentSchema } from '../../../iceberg/table-metadata.ts';
+import { currentSchema, type TableMetadata } from '../../../iceberg/table-metadata.ts';
 import type { TableSchema } from '../../../iceberg/table-schema.ts';
 import type { Environment } from '../../../std/environment.ts';
 import type { TableMode, TableSettings } from '../../../std/table-settings.ts';
 import type { RowFormat } from './encoder.ts';
 import { declaredChanges } from './encoding/declared-changes.ts';
 import { columnPrefix, initialColumns } from './encoding/initial-columns.ts';
-import { JsonLayout, REST, TOMBSTONE } from './encoding/json-layout.ts';
+import { JsonLayout, REST, SCHEMA_ID, TOMBSTONE } from './encoding/json-layout.ts';
 import { unsupported } from './encoding/table-columns.ts';
 
 /** The settings that depend on the table. */
@@ -30,19 +31,19 @@ export async function openRecordsTable(
   machine: Pick<Environment, 'clock' | 'timers' | 'random'>,
 ): Promise<{ readonly table: ExportTable; readonly form: TableForm }> {
   const metadata = (await catalog.load(place, 'refs'))?.metadata;
-  const mode = metadata === undefined ? settings.mode : modeOf(currentSchema(metadata), settings.mode);
+  const mode = metadata === undefined ? settings.mode : modeOf(metadata, settings.mode);
   const columns = initialColumns(mode);
-  const { declared, partitionField }: Partial<TableSettings> = mode === 'json' ? settings : {};
+  const { declared, partitionField }: Partial<TableSettings> = mode === 'raw' ? {} : settings;
   const schema: TableSchema = metadata
     ? exportedSchema(metadata, columns)
     : { type: 'struct', 'schema-id': 0, fields: columns };
   // iceberg.table may name any table of the catalog.
-  if (mode === 'json' && !columns.some(({ name }) => schema.fields.some((field) => field.name === name))) {
+  if (mode !== 'raw' && !columns.some(({ name }) => schema.fields.some((field) => field.name === name))) {
     throw unsupported(`Table ${tableName(place)} has none of the _kafka_* columns: set another iceberg.table`);
   }
   const planned = new JsonLayout({
     schema,
-    origins: metadata && mode === 'json' ? columnOrigins(metadata) : NO_ORIGINS,
+    origins: metadata && mode !== 'raw' ? columnOrigins(metadata) : NO_ORIGINS,
     declared,
   });
   const partitionColumn = partitionColumnOf(planned, partitionField);
@@ -63,8 +64,10 @@ export async function openRecordsTable(
 }
 
 /** A table keeps the mode that it was created with. */
-function modeOf({ fields }: TableSchema, wanted: TableMode): TableMode {
-  const names = new Set(fields.map(({ name }) => name));
+function modeOf(metadata: TableMetadata, given: TableMode): TableMode {
+  if (metadata.properties?.[FIELDS_PROPERTY] !== undefined) return 'schema';
+  const wanted = given === 'schema' ? 'json' : given;
+  const names = new Set(currentSchema(metadata).fields.map(({ name }) => name));
   const fits = (mode: TableMode): boolean => initialColumns(mode).every(({ name }) => names.has(name));
   return ([wanted, 'raw', 'json'] as const).find(fits) ?? wanted;
 }
@@ -82,10 +85,14 @@ function newTableWith(
   mode: TableMode,
   declared: readonly NewColumn[],
 ): Pick<ExportTableOptions, 'firstColumns' | 'properties'> {
-  if (declared.length === 0) return { properties: {} };
-  const firstColumns = initialColumns(mode, [REST, TOMBSTONE, ...declared]);
+  const isTyped = mode === 'schema';
+  if (declared.length === 0 && !isTyped) return { properties: {} };
+  const firstColumns = initialColumns(mode, [...(isTyped ? [SCHEMA_ID] : []), REST, TOMBSTONE, ...declared]);
   const origins = firstColumns.map(
     ({ id, name }): ColumnOrigin => ({ id, name, field: declared.find((each) => each.name === name)?.field }),
   );
-  return { firstColumns, properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins) } };
+  return {
+    firstColumns,
+    properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins), ...(isTyped && { [FIELDS_PROPERTY]: '[]' }) },
+  };
 }

@@ -4,11 +4,10 @@
  * watermark of the `__superseded` table says which rows it already has.
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
-import type { AppendOutcome, ExportTable, NewColumn, ReducedFile } from '../../../iceberg/export-table.ts';
-import type { Field, TableSchema } from '../../../iceberg/table-schema.ts';
-import { type Column, leavesOf } from '../../../parquet/columns.ts';
-import { valueTypeOf } from '../../../std/column-types.ts';
+import type { AppendOutcome, ExportTable, PlannedColumns, ReducedFile } from '../../../iceberg/export-table.ts';
+import { childrenOf, type Field, type FieldType } from '../../../iceberg/table-schema.ts';
 import type { Random } from '../../../std/environment.ts';
+import { coveringColumns } from './covering-columns.ts';
 import type { EncodedFile, Encoder, OffsetRange } from './encoder.ts';
 import { columnOf } from './encoding/table-columns.ts';
 import { ExportError } from './export-error.ts';
@@ -105,7 +104,7 @@ export class SupersededRows {
   /** Writes the copy for `aside` if given, otherwise for the same table. */
   async #copy(content: Uint8Array, { runs }: RowRuns, aside?: ExportTable): Promise<DataFile> {
     const { table, encoder, random } = this.#options;
-    const ids = aside && leafIds(aside.schema, table.schema);
+    const ids = aside && pairedIds(aside.schema, table.schema);
     const target = aside ?? table;
     const picked = await encoder.pick(target.schema, content, { runs, ...(ids && { ids }) });
     const { content: pieces, ...facts }: EncodedFile = picked;
@@ -118,14 +117,12 @@ export class SupersededRows {
     const fields = this.#options.table.schema.fields.filter((field) => columnOf(field) !== undefined);
     const aside = await this.#options.openAside(fields);
     await aside.refresh();
-    const names = new Set(aside.schema.fields.map(({ name }) => name));
-    const missing = fields.filter(({ name }) => !names.has(name));
-    const [other] = missing.filter(({ type }) => valueTypeOf(type) === undefined);
-    if (other !== undefined) {
-      throw new ExportError('unsupported', `${aside.location} has no column ${other.name}: rename that table`);
-    }
-    if (missing.length > 0) await aside.changeColumns(missing as readonly (Field & NewColumn)[]);
-    return aside;
+    const covers = ({ schema, origins }: ExportTable): PlannedColumns | undefined =>
+      coveringColumns(schema, origins.lastColumnId!, fields, aside.location);
+    const plan = covers(aside);
+    if (plan !== undefined) await aside.replaceColumns(plan, { schema: aside.schema, origins: aside.origins });
+    if (covers(aside) === undefined) return aside;
+    throw new ExportError('unavailable', `The columns of ${aside.location} changed while it was being opened`);
   }
 }
 
@@ -196,13 +193,11 @@ async function sortRows(
   return { staying, aside, superseded: count, deleted, found };
 }
 
-/** Pairs each leaf id of `target` with that of the leaf with the same path in `source`. */
-function leafIds(target: TableSchema, source: TableSchema): (readonly [number, number])[] {
-  const leaves = ({ fields }: TableSchema) =>
-    leavesOf(fields.map(columnOf).filter((column): column is Column => column !== undefined));
-  const sources = new Map(leaves(source).map(({ path, id }) => [path.join('\0'), id]));
-  return leaves(target).flatMap(({ path, id }) => {
-    const found = sources.get(path.join('\0'));
-    return found === undefined ? [] : [[id, found] as const];
+/** Pairs the id of each field of `target`, at any depth, with that of the field with the same path in `source`. */
+function pairedIds(target: FieldType, source: FieldType): (readonly [number, number])[] {
+  const sources = new Map(childrenOf(source).map((field) => [field.name, field]));
+  return childrenOf(target).flatMap(({ id, name, type }) => {
+    const found = sources.get(name);
+    return found === undefined ? [] : [[id, found.id] as const, ...pairedIds(type, found.type)];
   });
 }

@@ -1,6 +1,8 @@
 /** Writes records to data files, and adds the columns that they need to the table. */
+
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
+import { assert } from '../../../std/assert.ts';
 import type { Random } from '../../../std/environment.ts';
 import type { EncodedFile, EncodeResult, Encoder, RecordSlice, RowFormat } from './encoder.ts';
 import { ExportError } from './export-error.ts';
@@ -99,7 +101,7 @@ export class TableWriter {
   async encode(
     slices: readonly RecordSlice[],
     rejected: ReadonlySet<string>,
-  ): Promise<Exclude<EncodeResult, { kind: 'schema' }>> {
+  ): Promise<Extract<EncodeResult, { kind: 'files' | 'split' }>> {
     const { encoder, table, format } = this.#options;
     for (let round = 0; round < SCHEMA_ROUNDS_MAX; round++) {
       const { schema, origins } = table;
@@ -107,7 +109,9 @@ export class TableWriter {
       if (result.kind === 'split') return result;
       if (result.kind === 'files')
         return { ...result, files: result.files.map((file) => ({ ...file, writtenFor: schema })) };
-      await table.changeColumns(result.changes, schema);
+      assert(result.kind !== 'missing', 'The encoder must fetch the schemas of records');
+      if (result.kind === 'columns') await table.replaceColumns(result.plan, { schema, origins });
+      else await table.changeColumns(result.changes, schema);
     }
     throw new ExportError('unsupported', `Cannot add the columns that the records need to ${table.location}`);
   }

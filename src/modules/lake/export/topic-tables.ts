@@ -2,7 +2,7 @@
 
 import type { AppendOutcome, ExportTable, TableMaintenance } from '../../../iceberg/export-table.ts';
 import type { RowCount } from '../../../iceberg/row-count.ts';
-import type { Field } from '../../../iceberg/table-schema.ts';
+import { allFields, type Field } from '../../../iceberg/table-schema.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { Clock, Random } from '../../../std/environment.ts';
 import { toHex } from '../../../std/hex.ts';
@@ -109,7 +109,9 @@ export class TopicTables {
   /** Call it inside a cycle, because it throws a `TableError` if the table's properties are invalid. */
   omittedFields(): readonly string[] {
     const table = this.#opened.get('records')?.table;
-    if (table === undefined || this.#options.settings().mode === 'raw') return [];
+    const { mode } = this.#options.settings();
+    if (table === undefined || mode === 'raw') return [];
+    if (mode === 'schema') return omittedTypedFields(table);
     return table.origins.dropped.length === 0 ? [] : new JsonLayout(table).omittedFields;
   }
 
@@ -186,7 +188,7 @@ export class TopicTables {
       cursor,
       completeUntilMs,
     );
-    // In JSON mode, load pending rejects up front: the schema may have changed so that their records now fit.
+    // Except in raw mode, load pending rejects up front: the schema may have changed so that their records now fit.
     return format.mode === 'raw' || (await run.openRejects()) ? run : undefined;
   }
 
@@ -390,6 +392,17 @@ export class TopicTables {
     }
     return watermark;
   }
+}
+
+/** The fields, at any depth, whose columns were all dropped. */
+function omittedTypedFields({ schema, origins: { typed = [] } }: ExportTable): string[] {
+  const ids = new Set([0, ...allFields(schema.fields).map(({ id }) => id)]);
+  const kept = new Set(typed.filter(({ id }) => ids.has(id)).map(({ parent, field }) => `${parent} ${field}`));
+  return [
+    ...new Set(
+      typed.filter(({ parent, field }) => ids.has(parent) && !kept.has(`${parent} ${field}`)).map(({ field }) => field),
+    ),
+  ];
 }
 
 function leaderless(): ExportError {

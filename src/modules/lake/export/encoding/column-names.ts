@@ -1,8 +1,9 @@
 /** Chooses names for new columns that every engine accepts and can tell apart. */
 
-import { fieldPaths } from '../../../../iceberg/table-schema.ts';
+import { type ColumnOrigins, NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
+import { fieldPaths, type TableSchema } from '../../../../iceberg/table-schema.ts';
 import { columnPrefix } from './initial-columns.ts';
-import { type JsonLayout, OWN_NAMES } from './json-layout.ts';
+import { OWN_NAMES } from './json-layout.ts';
 
 /** Engines based on the Java library reject a table with one of these column names. */
 const ICEBERG_NAMES = [
@@ -23,10 +24,20 @@ const UNFIT = /[.\p{Cc}\p{Cs}]/gu;
 export class ColumnNames {
   readonly #taken: Set<string>;
 
-  constructor({ schema, origins }: JsonLayout) {
-    const dropped = origins.dropped.map(({ name }) => name);
-    const names = [...ICEBERG_NAMES, ...OWN_NAMES, ...origins.partitionNames, ...dropped, ...fieldPaths(schema.fields)];
-    this.#taken = new Set(names.map(withoutCase));
+  constructor(taken: readonly string[]) {
+    this.#taken = new Set(taken.map(withoutCase));
+  }
+
+  /** For the top level of a table. */
+  static of(schema: TableSchema, { dropped, partitionNames }: ColumnOrigins = NO_ORIGINS): ColumnNames {
+    const earlier = dropped.map(({ name }) => name);
+    return new ColumnNames([
+      ...ICEBERG_NAMES,
+      ...OWN_NAMES,
+      ...partitionNames,
+      ...earlier,
+      ...fieldPaths(schema.fields),
+    ]);
   }
 
   isFree(name: string): boolean {

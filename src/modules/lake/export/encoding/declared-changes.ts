@@ -5,7 +5,7 @@ import { type JsonLayout, suffixOf } from './json-layout.ts';
 
 /** The schema changes that give each declared field a column of its type. */
 export function declaredChanges(layout: JsonLayout): readonly NewColumn[] {
-  const names = new ColumnNames(layout);
+  const names = ColumnNames.of(layout.schema, layout.origins);
   return layout.pending.map((declared): NewColumn => {
     const { field, type } = declared;
     const targets = layout.routes.get(field)?.targets ?? [];

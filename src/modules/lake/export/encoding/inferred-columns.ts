@@ -41,7 +41,7 @@ export class InferredColumns {
   }
 
   get changes(): readonly NewColumn[] {
-    const names = new ColumnNames(this.#layout);
+    const names = ColumnNames.of(this.#layout.schema, this.#layout.origins);
     // Fields that can keep their names choose first.
     const kept = new Set<string>();
     for (const field of this.#fields.keys()) if (names.isFree(field)) kept.add(names.take(field));

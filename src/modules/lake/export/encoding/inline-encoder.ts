@@ -1,4 +1,5 @@
 /** Encodes on the calling thread. Used by the simulation and inside the worker. */
+
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { EncodedFile, EncodeResult, Encoder, EncodeTask, PickedRows, Reject } from '../encoder.ts';
 import { encodeJson } from './encode-json.ts';
@@ -6,11 +7,12 @@ import { encodeRaw } from './encode-raw.ts';
 import { encodeRejects } from './encode-rejects.ts';
 import { mergeFiles, pickRows } from './merge-files.ts';
 import { TaskTooLarge } from './task-output.ts';
+import { encodeTyped } from './typed/encode-typed.ts';
 
 export class InlineEncoder implements Encoder {
   async encode(task: EncodeTask): Promise<EncodeResult> {
     try {
-      return task.mode === 'raw' ? encodeRaw(task) : encodeJson(task);
+      return { raw: encodeRaw, json: encodeJson, schema: encodeTyped }[task.mode](task);
     } catch (error) {
       if (error instanceof TaskTooLarge) return { kind: 'split' };
       throw error;

@@ -5,7 +5,7 @@ import { NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
 import type { NewColumn } from '../../../../iceberg/export-table.ts';
 import type { Field, TableSchema } from '../../../../iceberg/table-schema.ts';
 import { typeName } from '../../../../iceberg/table-schema.ts';
-import type { Column } from '../../../../parquet/columns.ts';
+import { type Column, isNested } from '../../../../parquet/columns.ts';
 import type { Decimal } from '../../../../std/column-types.ts';
 import { decimalOf, isWidening } from '../../../../std/column-types.ts';
 import type { DeclaredColumn } from '../../../../std/table-settings.ts';
@@ -16,6 +16,8 @@ import { columnOf } from './table-columns.ts';
 /** Holds, as written, everything that the other columns cannot hold exactly. */
 export const REST = { name: '_kafka_rest', type: 'string' } as const;
 export const TOMBSTONE = { name: '_kafka_tombstone', type: 'boolean' } as const;
+/** Only in schema mode. */
+export const SCHEMA_ID = { name: '_kafka_schema_id', type: 'int' } as const;
 export const OWN_NAMES: readonly string[] = [...recordColumnNames('json'), REST.name, TOMBSTONE.name];
 
 export interface Target {
@@ -109,7 +111,7 @@ export class JsonLayout {
     const column = columnOf(field);
     const decimal = decimalOf(field.type);
     const isTooNew = hasOlderTypesOnly && (decimal !== undefined || field.type === 'timestamp');
-    const isWritable = column !== undefined && !isTooNew && column.type !== 'list' && column.type !== 'binary';
+    const isWritable = column !== undefined && !isTooNew && !isNested(column) && column.type !== 'binary';
     const leaf = isWritable ? firstLeaf + this.columns.push(column) - 1 : -1;
     const target = { name: field.name, type: column?.type ?? typeName(field.type), leaf, decimal, declared: undefined };
     this.targets.set(field.name, target);

@@ -2,10 +2,12 @@
  * Merges files, or copies some rows of one. Rows keep their sort order. Columns are matched by field id and copied one
  * by one, so only one is uncompressed at a time.
  */
+
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import { assembleFile, type RowGroup } from '../../../../parquet/assemble-file.ts';
+import type { ColumnReader } from '../../../../parquet/column-reader.ts';
 import { ColumnWriter } from '../../../../parquet/column-writer.ts';
-import { type Column, leavesOf } from '../../../../parquet/columns.ts';
+import { type Inside, type Leaf, leavesOf } from '../../../../parquet/columns.ts';
 import { ParquetReader } from '../../../../parquet/parquet-reader.ts';
 import { ROW_GROUP_BYTES_DEFAULT } from '../../../../parquet/parquet-writer.ts';
 import type { EncodedFile, PickedRows } from '../encoder.ts';
@@ -45,7 +47,7 @@ export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids }
 interface Target {
   readonly schema: TableSchema;
   readonly partition: string;
-  /** Maps an output leaf id to its id in the input files. */
+  /** Maps an output field id to its id in the input files. */
   readonly sourceOf?: (id: number) => number;
 }
 
@@ -54,16 +56,8 @@ function writeRuns(
   readers: readonly ParquetReader[],
   runs: readonly Run[],
 ): EncodedFile {
-  const inFiles = new Set(readers.flatMap((reader) => reader.leaves.map(({ id }) => id)));
-  const columns = schema.fields
-    .map(columnOf)
-    .filter((column): column is Column => column !== undefined)
-    .map((column) =>
-      column.type === 'list'
-        ? { ...column, fields: column.fields.filter(({ id }) => inFiles.has(sourceOf(id))) }
-        : column,
-    )
-    .filter((column) => (column.type === 'list' ? column.fields.length > 0 : inFiles.has(sourceOf(column.id))));
+  const inFiles = new Set(readers.flatMap((reader) => reader.columns.map(({ id }) => id)));
+  const columns = schema.fields.filter(({ id }) => inFiles.has(sourceOf(id))).flatMap((field) => columnOf(field) ?? []);
   const leaves = leavesOf(columns);
   const sortedBy = (readers[0]?.sortedBy ?? []).flatMap(
     (source) => leaves.find(({ id }) => sourceOf(id) === source)?.id ?? [],
@@ -72,14 +66,15 @@ function writeRuns(
 
   const chunks = leaves.map((leaf) => {
     const writer = new ColumnWriter(leaf, pageCompression);
-    const values = readers.map((reader) => reader.leaf(sourceOf(leaf.id)));
+    const values = readers.map((reader) => sourceIn(reader, leaf, sourceOf));
     return groups.map((runs) => {
       let row = 0;
       for (const { file, skipped, rowCount } of runs) {
         row += rowCount;
-        const reader = values[file];
+        const { reader, shared } = values[file] ?? {};
         reader?.skipRows(skipped);
         if (reader === undefined) writer.fillTo(row);
+        else if (shared !== undefined) reader.copyStructure(writer, rowCount, shared);
         else reader.copyRows(writer, rowCount);
       }
       return writer.finish();
@@ -92,6 +87,21 @@ function writeRuns(
   const metadata = new Map([[PARTITION_KEY, partition]]);
   const merged = assembleFile(columns, rowGroups, { codec: pageCompression.codec, sortedBy, metadata });
   return encodedFile(merged, JSON.parse(partition) as EncodedFile['partition']);
+}
+
+/** The leaf's values in a file. For a nested field that is newer than the file, its nearest relative gives the structure. */
+function sourceIn(
+  file: ParquetReader,
+  { id, parents }: Leaf,
+  sourceOf: (id: number) => number,
+): { reader: ColumnReader; shared?: Inside } | undefined {
+  const reader = file.leaf(sourceOf(id));
+  if (reader !== undefined) return { reader };
+  for (const shared of parents.toReversed()) {
+    const relative = file.leaves.find((leaf) => leaf.parents.some((parent) => parent.id === sourceOf(shared.id)));
+    if (relative !== undefined) return { reader: file.leaf(relative.id)!, shared };
+  }
+  return undefined;
 }
 
 /** Merge-sorts the files if they have the same sort columns, and concatenates them otherwise. */

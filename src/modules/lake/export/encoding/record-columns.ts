@@ -2,7 +2,7 @@
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { RecordCursor } from '../../../../kafka-protocol/record-cursor.ts';
 import type { ColumnWriter } from '../../../../parquet/column-writer.ts';
-import type { Column } from '../../../../parquet/columns.ts';
+import { type Column, leavesOf } from '../../../../parquet/columns.ts';
 import type { ParquetWriter } from '../../../../parquet/parquet-writer.ts';
 import type { TableMode } from '../encoder.ts';
 import { columnPrefix } from './initial-columns.ts';
@@ -19,7 +19,7 @@ const EXPECTED = {
   value: { type: 'binary', nullable: true },
 } as const;
 
-/** In JSON mode the names have a prefix, so that they do not collide with the value's fields. */
+/** Except in raw mode, the names have a prefix, so that they do not collide with the value's fields. */
 export function recordColumnNames(mode: TableMode): readonly string[] {
   return mode === 'raw' ? NAMES : NAMES.filter((name) => name !== 'value').map((name) => columnPrefix(mode) + name);
 }
@@ -54,7 +54,7 @@ export class RecordColumns {
       columns.push(column);
       leaves.set(name, leafCount);
       ids.set(name, field.id);
-      leafCount += column.type === 'list' ? column.fields.length : 1;
+      leafCount += leavesOf([column]).length;
     }
     this.columns = columns;
     this.leafCount = leafCount;

@@ -1,27 +1,20 @@
 /** Maps a table schema to Parquet columns. */
 import { TableError } from '../../../../iceberg/table-error.ts';
-import { type Field, isList, isStruct, typeName } from '../../../../iceberg/table-schema.ts';
-import type { Column, ListColumn, ValueColumn } from '../../../../parquet/columns.ts';
+import { childrenOf, type Field, typeName } from '../../../../iceberg/table-schema.ts';
+import { type Column, isNested, type NestedColumn } from '../../../../parquet/columns.ts';
 import type { ValueType } from '../../../../std/column-types.ts';
 import { valueTypeOf } from '../../../../std/column-types.ts';
 
-/** Undefined for unsupported types such as structs and maps. Files omit these columns, so they read as null. */
-export function columnOf(field: Field): Column | undefined {
-  const { id, name, required, type } = field;
-  const valueType = valueTypeOf(type);
-  if (valueType !== undefined) return { id, name, required, type: valueType };
-  if (!isList(type) || !isStruct(type.element)) return undefined;
-  const fields = type.element.fields.map(columnOf);
-  if (!fields.every((inner): inner is ValueColumn => inner !== undefined && inner.type !== 'list')) return undefined;
-  return {
-    id,
-    name,
-    required,
-    type: 'list',
-    elementId: type['element-id'],
-    elementRequired: type['element-required'],
-    fields,
-  };
+/** Leaves out what has an unsupported type, such as `uuid`. Files omit these columns, so they read as null. */
+export function columnOf({ id, name, required, type }: Field): Column | undefined {
+  if (typeof type === 'string') {
+    const valueType = valueTypeOf(type);
+    return valueType && { id, name, required, type: valueType };
+  }
+  const fields = childrenOf(type);
+  const children = fields.flatMap((field) => columnOf(field) ?? []);
+  const isWhole = children.length > 0 && (type.type === 'struct' || children.length === fields.length);
+  return isWhole ? { id, name, required, type: type.type, children } : undefined;
 }
 
 export interface ExpectedColumn {
@@ -41,14 +34,16 @@ export function expectColumn(field: Field, { type, nullable }: ExpectedColumn): 
 }
 
 /** Headers are a list of structs with a key and a value. Other fields of the struct stay null. */
-export function expectHeaders(field: Field): ListColumn {
-  const column = expectColumn(field, { type: 'list', nullable: false }) as ListColumn;
-  const [key, value] = ['key', 'value'].map((name) => column.fields.find((inner) => inner.name === name));
-  const others = column.fields.filter((inner) => inner !== key && inner !== value);
+export function expectHeaders(field: Field): NestedColumn {
+  const column = expectColumn(field, { type: 'list', nullable: false }) as NestedColumn;
+  const element = column.children[0]!;
+  const fields = isNested(element) && element.type === 'struct' ? element.children : [];
+  const [key, value] = ['key', 'value'].map((name) => fields.find((inner) => inner.name === name));
+  const others = fields.filter((inner) => inner !== key && inner !== value);
   if (key?.type !== 'string' || value?.type !== 'binary' || value.required || others.some(({ required }) => required)) {
     throw unsupported(`Column ${field.name} must be a list of structs with key string and value binary, both optional`);
   }
-  return { ...column, fields: [key, value] };
+  return { ...column, children: [{ ...element, type: 'struct', children: [key, value] }] };
 }
 
 export function unsupported(message: string): TableError {

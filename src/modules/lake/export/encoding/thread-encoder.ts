@@ -6,7 +6,6 @@ import { TableError, type TableErrorKind } from '../../../../iceberg/table-error
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { Thread, ThreadMessage } from '../../../../std/thread.ts';
 import type { EncodedFile, EncodeResult, Encoder, EncodeTask, PickedRows, RecordSlice, Reject } from '../encoder.ts';
-import { InlineEncoder } from './inline-encoder.ts';
 
 type SentFile = Omit<EncodedFile, 'content'> & { readonly pieces: number };
 type SentReject = Omit<Reject, 'key' | 'headers' | 'value'> & {
@@ -94,9 +93,9 @@ export class ThreadEncoder implements Encoder {
 }
 
 /** The worker's message handler. */
-export async function answerEncoder({ body, bytes }: ThreadMessage): Promise<ThreadMessage> {
+export async function answerEncoder(encoder: Encoder, { body, bytes }: ThreadMessage): Promise<ThreadMessage> {
   try {
-    return await work(body as Question, new Pieces(bytes));
+    return await work(encoder, body as Question, new Pieces(bytes));
   } catch (error) {
     if (!(error instanceof TableError)) throw error;
     const answer: Answer = { kind: 'tableError', reason: error.kind, message: error.message };
@@ -105,10 +104,10 @@ export async function answerEncoder({ body, bytes }: ThreadMessage): Promise<Thr
 }
 
 async function work(
+  encoder: Encoder,
   question: Question,
   pieces: Pieces,
 ): Promise<{ readonly body: Answer; readonly bytes: readonly Uint8Array[] }> {
-  const encoder = new InlineEncoder();
   if (question.kind !== 'encode') {
     const file = await makeFile(encoder, question, pieces);
     return { body: { kind: 'file', file: sendFile(file) }, bytes: file.content };

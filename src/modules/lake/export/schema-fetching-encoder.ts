@@ -1,0 +1,89 @@
+/** Gives one topic's encoder the schemas that its records name. While the registry does not answer, the export waits. */
+import {
+  type RegistryClient,
+  registryPath,
+  type SchemaJson,
+  type VersionJson,
+} from '../../../admin-api/registry-client.ts';
+import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
+import type { SchemaKey } from '../../../schemas/record-framing.ts';
+import { messageOf } from '../../../std/message-of.ts';
+import type { EncodeResult, Encoder, EncodeTask, RecordSchema } from './encoder.ts';
+import { ExportError } from './export-error.ts';
+
+/** All that are kept travel to the encoder's thread with each task. */
+const SCHEMAS_KEPT_MAX = 100;
+const CALLS_MAX = 8;
+
+export function schemaFetchingEncoder(inner: Encoder, registry: RegistryClient | undefined): Encoder {
+  const kept = new Map<SchemaKey, RecordSchema>();
+
+  async function ask<Result>(question: (client: RegistryClient) => Promise<Result>): Promise<Result> {
+    if (registry === undefined) {
+      throw new ExportError(
+        'unsupported',
+        'iceberg.mode=schema needs schema.registry.listener or schema.registry.url on every broker',
+      );
+    }
+    try {
+      return await question(registry);
+    } catch (error) {
+      const type = error instanceof RegistryError && [401, 403].includes(error.status) ? 'denied' : 'unavailable';
+      throw new ExportError(type, `The export is waiting for the schema registry: ${messageOf(error)}`, {
+        cause: error,
+      });
+    }
+  }
+
+  async function withSource(client: RegistryClient, json: SchemaJson, id: number | undefined): Promise<RecordSchema> {
+    try {
+      return { id, source: await client.sourceOf(json) };
+    } catch (error) {
+      if (error instanceof RegistryError && error.code === REGISTRY_ERROR.invalidSchema)
+        return { problem: error.message };
+      throw error;
+    }
+  }
+
+  const fetch = (key: SchemaKey): Promise<RecordSchema> =>
+    ask(async (client) => {
+      const json = await client.schemaNamed(key);
+      return json
+        ? withSource(client, json, typeof key === 'number' ? key : json.id)
+        : { problem: 'The registry does not have it' };
+    });
+
+  const latestOf = (subject: string): Promise<RecordSchema> =>
+    ask(async (client) => {
+      const json = await client.call<VersionJson>('GET', registryPath`/subjects/${subject}/versions/latest`);
+      return withSource(client, json, json.id);
+    });
+
+  async function encode(task: EncodeTask): Promise<EncodeResult> {
+    if (kept.size > SCHEMAS_KEPT_MAX) kept.clear();
+    const latestSchema = task.schemaSubject === undefined ? undefined : await latestOf(task.schemaSubject);
+    // A schema that is missing now may be imported before the next task.
+    const schemas = new Map(kept);
+    for (;;) {
+      const result = await inner.encode({ ...task, schemas, latestSchema });
+      if (result.kind !== 'missing') return result;
+      const waiting = [...result.schemas];
+      const work = async (): Promise<void> => {
+        for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
+          const schema = await fetch(key);
+          schemas.set(key, schema);
+          if ('source' in schema) kept.set(key, schema);
+        }
+      };
+      await Promise.all(Array.from({ length: CALLS_MAX }, work)).finally(() => waiting.splice(0));
+    }
+  }
+
+  return {
+    encode: (task) => (task.mode === 'schema' ? encode(task) : inner.encode(task)),
+    encodeRejects: (schema, rejects) => inner.encodeRejects(schema, rejects),
+    merge: (schema, files) => inner.merge(schema, files),
+    pick: (schema, file, picked) => inner.pick(schema, file, picked),
+    close: () => inner.close(),
+  };
+}
