@@ -3,7 +3,7 @@
  * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts).
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite } from 'vite';
 import { builtProgram, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
@@ -33,9 +33,12 @@ const options: BuildOptions = {
   external: [...Object.keys({ ...dependencies, ...peerDependencies }), '@grpc/proto-loader', 'kerberos'],
   plugins: [
     {
-      name: 'separate-aws-sdk',
+      // Node would parse these large libraries at each start of a program that rarely needs them.
+      name: 'separate-bundles',
       setup: ({ onResolve }) =>
-        onResolve({ filter: /^\.\/aws-sdk\.ts$/ }, () => ({ path: './aws-sdk.cjs', external: true })),
+        onResolve({ filter: /\/(aws-sdk|parse-schema)\.ts$/ }, ({ path, kind }) =>
+          kind === 'entry-point' ? undefined : { path: `./${basename(path, '.ts')}.cjs`, external: true },
+        ),
     },
   ],
   // A program that is compiled ahead cannot call import().
@@ -67,6 +70,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'schema-thread.cjs': { source: 'src/server/node/schema-thread.ts' },
   'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
   'aws-sdk.cjs': { source: 'src/node/s3/aws-sdk.ts', kind: { mainFields: ['module', 'main'] } },
+  'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts' },
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },

@@ -25,6 +25,9 @@ import type { Row } from './row-shape.ts';
 import { SchemaError } from './schema-error.ts';
 import type { Sides, Verdict } from './verdict.ts';
 
+/** This file is a bundle of its own, so other bundles must take the class from here to recognize its errors. */
+export { SchemaError };
+
 export interface SchemaTexts {
   /** What the registry stores and returns. */
   readonly stored: string;

@@ -1,6 +1,6 @@
 /** Decodes each record with the schema that it names. */
 import type { RecordCursor } from '../../../../../kafka-protocol/record-cursor.ts';
-import { type ParsedSchema, parseSchema } from '../../../../../schemas/parse-schema.ts';
+import { type ParsedSchema, parseSchema, SchemaError } from '../../../../../schemas/parse-schema.ts';
 import {
   type FramedPayload,
   readFraming,
@@ -8,7 +8,6 @@ import {
   type SchemaKey,
 } from '../../../../../schemas/record-framing.ts';
 import type { Row } from '../../../../../schemas/row-shape.ts';
-import { SchemaError } from '../../../../../schemas/schema-error.ts';
 import type { EncodeTask, RecordSchema } from '../../encoder.ts';
 import { TaskTooLarge } from '../task-output.ts';
 
