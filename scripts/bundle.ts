@@ -36,7 +36,7 @@ const options: BuildOptions = {
       // Node would parse these large libraries at each start of a program that rarely needs them.
       name: 'separate-bundles',
       setup: ({ onResolve }) =>
-        onResolve({ filter: /\/(aws-sdk|parse-schema)\.ts$/ }, ({ path, kind }) =>
+        onResolve({ filter: /\/(aws-sdk|foreign-parquet|parse-schema)\.ts$/ }, ({ path, kind }) =>
           kind === 'entry-point' ? undefined : { path: `./${basename(path, '.ts')}.cjs`, external: true },
         ),
     },
@@ -69,7 +69,11 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'recompression-thread.cjs': { source: 'src/server/node/recompression-thread.ts' },
   'schema-thread.cjs': { source: 'src/server/node/schema-thread.ts' },
   'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
-  'aws-sdk.cjs': { source: 'src/node/s3/aws-sdk.ts', kind: { mainFields: ['module', 'main'] } },
+  'aws-sdk.cjs': {
+    source: 'src/node/s3/aws-sdk.ts',
+    kind: { mainFields: ['module', 'main'], minifyIdentifiers: true },
+  },
+  'foreign-parquet.cjs': { source: 'src/modules/lake/export/foreign-parquet.ts' },
   'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts' },
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },

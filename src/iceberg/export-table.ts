@@ -82,7 +82,7 @@ export interface ExportTable {
    * and the schema is another one by now, it only refreshes.
    */
   changeColumns(columns: readonly NewColumn[], basis?: TableSchema): Promise<void>;
-  /** Applies a plan that was made from this table's `schema` and `origins`. If those are outdated, it only refreshes. */
+  /** Applies a plan made from this table's `schema` and `origins`. If those are outdated, it only refreshes. */
   replaceColumns(plan: PlannedColumns, basis: Pick<ExportTable, 'schema' | 'origins'>): Promise<void>;
 }
 

@@ -122,10 +122,12 @@ describe('ParquetWriter', () => {
           expect(plain(actual.string ?? null)).toEqual(string === null ? null : [...text(string)]);
           expect(plain(actual.binary ?? null)).toEqual(plain(binary));
           expect(
-            (actual.headers as { key: null }[] | null)?.map((header) => Object.values(header).map(plain)) ?? null,
-          ).toEqual(
-            list?.map((header) => [header?.key == null ? null : [...text(header.key)], plain(header?.value ?? null)]) ??
+            (actual.headers as (object | null)[] | null)?.map((header) => header && Object.values(header).map(plain)) ??
               null,
+          ).toEqual(
+            list?.map(
+              (header) => header && [header.key === null ? null : [...text(header.key)], plain(header.value)],
+            ) ?? null,
           );
         });
       }),

@@ -10,6 +10,7 @@ import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { SCHEMA_CANARIES } from './schema-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 import { VOLUME_CANARIES } from './volume-canaries.ts';
 
@@ -28,10 +29,10 @@ export interface Canary extends Edit {
    * - raft: cores, driver and WAL, with a list as the state machine
    * - partition: the same with real partitions
    * - cluster: whole brokers and clients
-   * - lake, backup, kafkajs: the cluster seeds that have an Iceberg export, a backup or kafkajs clients
+   * - lake, backup, kafkajs, schemas: the cluster seeds with an Iceberg export, a backup, kafkajs or a registry
    * - story: a scripted scenario from test/simulation/stories
    */
-  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'story';
+  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'schemas' | 'story';
   readonly story?: StoryName;
   /** Removes other safeguards that would mask the bug. */
   readonly also?: readonly Edit[];
@@ -1572,5 +1573,6 @@ export const CANARIES: readonly Canary[] = [
   ...GROUP_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
+  ...SCHEMA_CANARIES,
   ...VOLUME_CANARIES,
 ];

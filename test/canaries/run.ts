@@ -47,6 +47,7 @@ const COMMANDS: Record<Canary['harness'], readonly [string, ...string[]]> = {
   lake: ['test/canaries/lake-seeds.ts'],
   backup: ['test/canaries/backup-seeds.ts'],
   kafkajs: ['test/canaries/kafkajs-seeds.ts'],
+  schemas: ['test/canaries/schema-seeds.ts'],
 };
 const RANKS: Record<Canary['harness'], number> = {
   cluster: 0,
@@ -56,7 +57,8 @@ const RANKS: Record<Canary['harness'], number> = {
   lake: 4,
   backup: 5,
   kafkajs: 6,
-  story: 7,
+  schemas: 7,
+  story: 8,
 };
 /** Seeds of the core harness are very cheap. */
 const CORE_SEEDS_FACTOR = 10;

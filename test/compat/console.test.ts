@@ -21,6 +21,8 @@ import { nodeTimers } from '../../src/node/node-time.ts';
 import type { Timers } from '../../src/std/environment.ts';
 import { beginTransaction } from '../support/begin-transaction.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { registryHttp } from '../support/registry-http.ts';
+import { avroRecord } from '../support/schema-helpers.ts';
 
 const WAIT = { timeout: 60_000, interval: 10 };
 
@@ -34,6 +36,8 @@ afterAll(async () => {
   client.close();
   await cluster.close();
 });
+
+const registry = () => registryHttp(cluster.registryUrls()[0]!);
 
 /** The test fires the console's timers manually. */
 function openConsole({ isReadOnly = false, needsLogin = false } = {}) {
@@ -111,6 +115,7 @@ it('writes, finds and skips a record, and has data for every page', async () => 
   await post('createTopic', { topic, partitions: 1 });
   for (const group of [topic, odd]) await commitOffsets(client, group, [{ topic, partition: 0, offset: 0 }]);
   await post('writeRecord', { topic, key: '', value });
+  await registry().register(topic, '"int"');
   for (const page of Object.keys(VIEWS)) expect(await frame(`/${page}?name=orders`), page).toHaveProperty('data');
   expect((await frame('/groups')).data.groups).toContainEqual(expect.objectContaining({ name: odd, lag: 1 }));
   expect((await frame('/brokers')).data.brokers).toMatchObject([{ cpuShare: expect.any(Number), leavesTooFew: true }]);
@@ -127,6 +132,18 @@ it('writes, finds and skips a record, and has data for every page', async () => 
   expect(await committedOffsets(client, odd)).toMatchObject([{ offset: 1 }]);
   expect(await (await post('deleteTopic', { topic, ifUnused: true })).text()).toContain('was kept: it now has records');
   expect(logged).toHaveLength(3);
+});
+
+it('writes a record with a schema, and finds it by its decoded value', async () => {
+  const { post } = openConsole();
+  const [topic, value] = ['typed', '{"serial":9007199254740993}'];
+  await post('createTopic', { topic, partitions: 1 });
+  await registry().register('typed-value', avroRecord('Order', { serial: 'long' }));
+  await post('writeRecord', { topic, key: '', value, versions: { value: 1 } });
+  const found = await post('stream/search', { topic, text: '740993', from: 'newest', at: 0, limit: 5 });
+  const text = await found.text();
+  expect(text).toContain(JSON.stringify(value));
+  expect(text).toContain('AVRO');
 });
 
 it('rejects unknown hosts and cross-site requests', async () => {

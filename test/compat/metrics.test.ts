@@ -327,6 +327,9 @@ async function groupLabels(): Promise<string[]> {
 }
 
 const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
+  // test/compat/schema-registry.test.ts
+  'schema_registry_schemas',
+  'schema_registry_bytes',
   // src/broker/metrics/broker-metrics.test.ts, test/compat/hostile-clients.test.ts
   'memory_pool_used_bytes',
   'memory_pool_limit_bytes',

@@ -8,6 +8,7 @@ import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/descr
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
+import { writeSchemas } from './schema-data.ts';
 
 /** The feature level that introduced each kind of data. */
 export const SINCE = {
@@ -22,6 +23,7 @@ export const SINCE = {
   eviction: 10,
   hosts: 12,
   consumerGroups: 13,
+  schemas: 14,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -52,6 +54,7 @@ export async function writeLater(
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
+  if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 
 export async function fill(

@@ -15,6 +15,7 @@ import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
+import { readSchemas } from './schema-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 /** The time allowed for uploads and compaction. */
@@ -58,6 +59,7 @@ async function start(id = 1): Promise<ChildProcess> {
     listeners: `PLAINTEXT://127.0.0.1:${port}`,
     'raft.listener': `127.0.0.1:${port + 100}`,
     'http.listener': `127.0.0.1:${port + 200}`,
+    ...(level >= SINCE.schemas && { 'schema.registry.listener': `127.0.0.1:${port + 250}` }),
     'log.dirs': join(directory, id === 1 ? 'data' : `data-${id}`),
   };
   const lines = Object.entries({ ...own, ...properties }).map(([key, value]) => `${key}=${value}`);
@@ -144,10 +146,11 @@ if (level >= SINCE.transactions) await endTransactions(kafka);
 const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
+const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await end(third, 'SIGKILL');
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, schemas }).replaceAll('],["', '],\n["')}\n`,
 );
 rmSync(directory, { recursive: true });

@@ -16,6 +16,7 @@ import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-dat
 import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
+import { readSchemas, registryAt } from './schema-data.ts';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const levels = readdirSync(HERE)
@@ -60,12 +61,14 @@ describe.each(levels)('version %i', (level) => {
     data,
     security,
     consumers,
+    schemas,
   } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
     digested?: SentBatch[];
     data: KnownData;
     security?: string[];
     consumers?: ConsumerGroupData;
+    schemas?: unknown[];
   };
 
   async function start(prepare?: (dataDirectory: string) => void) {
@@ -90,6 +93,7 @@ describe.each(levels)('version %i', (level) => {
     expect(cluster.failures).toEqual([]);
     // Without its digest, the retry of a kafkajs batch would be stored again.
     for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
+    if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
     const user = new kafkajs.Kafka({ brokers: cluster.externalBootstrap, sasl: USER, logLevel }).admin();
@@ -115,6 +119,9 @@ describe.each(levels)('version %i', (level) => {
     await cluster.startBroker(1);
     await cluster.untilReady(1);
     await expectEverything(cluster);
+    const { id } = await registryAt(port).call<{ id: number }>('POST', '/subjects/new/versions', { schema: '"int"' });
+    // The fixture's highest id belongs to a deleted schema, and its two recoveries skipped ids.
+    expect(id).toBe(schemas ? 200_013 : 1);
   });
 
   if (level < SINCE.bucket) return;

@@ -39,6 +39,7 @@ export class InspectedCluster extends EmbeddedCluster {
       brokers,
       listeners: { PLAINTEXT: '127.0.0.1', EXTERNAL: 'localhost' },
       hasServicePorts: true,
+      hasRegistry: properties['schema.registry.url'] === undefined,
       directory,
       properties: { ...PROPERTIES, ...properties },
       openMachine: (config) => this.#openMachine(config),

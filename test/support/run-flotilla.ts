@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 import { createProgram } from '../../src/cli/program.ts';
 
-/** Runs `flotilla` in this process, and returns its output and exit code. Rejects with the command's error. */
+/** Runs `flotilla` in this process, and returns its output and exit code. The command's error has the output too. */
 export async function runFlotilla(
   { bootstrap }: { readonly bootstrap: readonly string[] },
   ...args: readonly string[]
@@ -15,6 +15,8 @@ export async function runFlotilla(
   try {
     await createProgram(() => {}).parseAsync([...args, '--bootstrap-server', bootstrap.join()], { from: 'user' });
     return { output, code: Number(process.exitCode ?? 0) };
+  } catch (error) {
+    throw Object.assign(error as Error, { output });
   } finally {
     write.mockRestore();
     // The command's exit code must not become that of the test process.

@@ -91,7 +91,7 @@ export class HttpClients {
     };
   }
 
-  /** Undefined without credentials, and for those that no listener could check, as from an earlier registry's clients. */
+  /** Undefined without credentials, or if no listener could check them. They may be for an earlier registry. */
   async #logIn(request: HttpRequest, listener: string): Promise<Proof | Exclude<Identified, Caller> | undefined> {
     const { credentials, environment, observer } = this.#options;
     const { authorization = '', clientHost: host } = request;

@@ -12,7 +12,7 @@ import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { confirmDeletion, type DeletionOptions } from '../confirm-deletion.ts';
 import { type Column, hint, print, printable, printError, show, style } from '../terminal.ts';
-import { type ImportSource, readImportSource } from './import-source.ts';
+import type { ImportSource } from './import-source.ts';
 import { type SchemaFileOptions, schemaFile } from './schema-file.ts';
 
 interface Json {
@@ -28,25 +28,13 @@ const COLUMNS: readonly Column<SubjectSummary>[] = [
   { title: 'ID', align: 'right', text: ({ id }) => `${id}` },
 ];
 
-export const ACTIONS = {
-  list,
-  show: showSchema,
-  register,
-  check,
-  diff,
-  delete: remove,
-  config,
-  import: importFrom,
-  export: exportAll,
-};
-
-async function list(client: KafkaClient, options: Json & { readonly deleted: boolean }): Promise<void> {
+export async function listSchemas(client: KafkaClient, options: Json & { readonly deleted: boolean }): Promise<void> {
   const subjects = await listSubjects(registryOf(client), options.deleted);
   if (subjects.length > 0 || options.json) show(options, subjects, COLUMNS);
   else hint('The registry has no subjects. Register one with flotilla schemas register FILE --topic TOPIC');
 }
 
-async function showSchema(
+export async function showSchema(
   client: KafkaClient,
   { id, json }: Json & { readonly id?: number },
   subject = '',
@@ -62,13 +50,13 @@ async function showSchema(
   print(schemaText(found));
 }
 
-async function register(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
+export async function registerSchema(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
   const [registry, subject, schema] = [registryOf(client), subjectOf(options), schemaFile(file, options)];
   const path = registryPath`/subjects/${subject}/versions`;
   const before = await registry.find<number[]>(path);
   const added = await registry.call<VersionJson>('POST', path, schema).catch(async (error: unknown) => {
     if (!(error instanceof RegistryError && error.code === REGISTRY_ERROR.incompatible)) throw aboutFile(file, error);
-    await check(client, options, file);
+    await checkSchema(client, options, file);
     throw error;
   });
   const { version, id } = added;
@@ -80,7 +68,7 @@ async function register(client: KafkaClient, options: FileOptions, file: string)
     );
 }
 
-async function check(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
+export async function checkSchema(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
   const [registry, subject, schema] = [registryOf(client), subjectOf(options), schemaFile(file, options)];
   const versions = await registry.find<number[]>(registryPath`/subjects/${subject}/versions`);
   const { compatibilityLevel: level } = await registry.call<{ compatibilityLevel: string }>(
@@ -104,7 +92,7 @@ async function check(client: KafkaClient, options: FileOptions, file: string): P
   if (!isCompatible) throw new Error(`${file} is not compatible with ${name}`);
 }
 
-async function diff(client: KafkaClient, _: unknown, subject: string, from?: number, to?: number): Promise<void> {
+export async function diffSchemas(client: KafkaClient, subject: string, from?: number, to?: number): Promise<void> {
   const registry = registryOf(client);
   const after = await registry.call<VersionJson>('GET', versionPath(subject, to));
   const versions = await registry.call<number[]>('GET', registryPath`/subjects/${subject}/versions`);
@@ -118,7 +106,7 @@ async function diff(client: KafkaClient, _: unknown, subject: string, from?: num
   }
 }
 
-async function remove(
+export async function deleteSchemas(
   client: KafkaClient,
   options: DeletionOptions & { readonly permanent: boolean },
   subject: string,
@@ -140,7 +128,7 @@ async function remove(
   print(options.permanent ? `Deleted ${what} permanently` : `Deleted ${what}. Its records stay readable`);
 }
 
-async function config(
+export async function configureSchemas(
   client: KafkaClient,
   options: Json & { readonly compatibility?: string; readonly mode?: string; readonly reset?: boolean },
   subject?: string,
@@ -169,7 +157,8 @@ async function config(
   );
 }
 
-async function importFrom(client: KafkaClient, options: ImportSource & ImportOptions & Json): Promise<void> {
+export async function importSchemas(client: KafkaClient, options: ImportSource & ImportOptions & Json): Promise<void> {
+  const { readImportSource } = await import('./import-source.ts');
   const content = await readImportSource(client, options);
   const { added, warnings } = await importRegistry(registryOf(client), content, options);
   const subjects = new Set(content.versions.map(({ subject }) => subject)).size;
@@ -188,7 +177,7 @@ async function importFrom(client: KafkaClient, options: ImportSource & ImportOpt
   }
 }
 
-async function exportAll(client: KafkaClient): Promise<void> {
+export async function exportSchemas(client: KafkaClient): Promise<void> {
   const { versions, settings } = await readRegistry(registryOf(client), () => {});
   const lines = (items: readonly object[]): string => `[\n${items.map((item) => JSON.stringify(item)).join(',\n')}\n]`;
   print(`{"versions":${lines(versions)},"settings":${lines(settings)}}`);

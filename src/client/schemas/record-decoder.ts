@@ -1,4 +1,4 @@
-/** Replaces keys and values that name a schema with their JSON text. It never fails: it leaves the bytes, and says why. */
+/** Replaces keys and values that name a schema with their JSON text. On failure it keeps the bytes, and says why. */
 import type { RegistryClient } from '../../admin-api/registry-client.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import type { ParsedSchema } from '../../schemas/parse-schema.ts';

@@ -34,7 +34,7 @@ export class Registry {
     return this.local;
   }
 
-  /** For a request that running producers and consumers need. Without a quorum, it succeeds if the local state has it. */
+  /** For what running producers and consumers need. Without a quorum, it succeeds if the local state has it. */
   async evenWithoutQuorum<Result>(
     read: (state: SchemaState, isCurrent: boolean) => Result | Promise<Result>,
   ): Promise<Result> {

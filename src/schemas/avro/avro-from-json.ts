@@ -1,4 +1,4 @@
-/** Turns JSON into a value for the Avro codec. It takes what `avroToJson` writes, and unions and times in Avro's form. */
+/** Turns JSON into a value for the Avro codec. It takes what `avroToJson` writes, and Avro's own JSON encoding. */
 import { toBigEndian } from '../../std/big-endian.ts';
 import { parseDate, parseTime } from '../../std/parse-time.ts';
 import { JSON_NUMBER, scaledNumber } from '../../std/scaled-number.ts';

@@ -1,4 +1,4 @@
-/** The specification's rules of schema resolution, with the verdicts of `SchemaCompatibility` in Avro's Java library. */
+/** The specification's rules of schema resolution, with the verdicts of `SchemaCompatibility` in Avro for Java. */
 import { isList, isNumber, isObject, type Json, shortJson } from '../exact-json.ts';
 import type { Sides, Verdict } from '../verdict.ts';
 import type { AvroField, AvroRecord, AvroType, NamedType } from './avro-type.ts';

@@ -1,4 +1,4 @@
-/** Proves that every value that passes the writer's schema passes the reader's. Without a proof, they are incompatible. */
+/** Proves that the reader's schema admits every value of the writer's. Without a proof, they are incompatible. */
 import {
   isList,
   isNumber,

@@ -328,6 +328,11 @@ export function hasTwoVolumes(seed: number): boolean {
   return seed % 1_000 >= 750;
 }
 
+/** Chosen by number for the same reason. */
+export function hasRegistry(seed: number): boolean {
+  return seed % 1_000 >= 400 && !hasTwoVolumes(seed);
+}
+
 /** Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run. */
 function withRareCommits(lake: LakePlan): LakePlan {
   const intervalMs = 10 * Number(lake.topicConfigs['iceberg.commit.interval.ms']);

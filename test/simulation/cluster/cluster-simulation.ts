@@ -21,7 +21,7 @@ import { AppliedBatches } from './applied-batches.ts';
 import { BackupOracle } from './backup-oracle.ts';
 import { ClusterFaults } from './cluster-faults.ts';
 import { ClusterOracle } from './cluster-oracle.ts';
-import { type ClusterPlan, drawPlan, hasTwoVolumes } from './cluster-plan.ts';
+import { type ClusterPlan, drawPlan, hasRegistry, hasTwoVolumes } from './cluster-plan.ts';
 import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
@@ -37,6 +37,7 @@ import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { checkRestored } from './restored-point.ts';
+import { REGISTRY_PROPERTIES, SchemaWorkload } from './schemas/schema-workload.ts';
 import { SimulatedBackup } from './simulated-backup.ts';
 import { SimulatedClientNetwork } from './simulated-client-network.ts';
 import { type Key, SimulatedHistory } from './simulated-history.ts';
@@ -116,6 +117,7 @@ export class ClusterSimulation {
   readonly #transactional: TransactionalTopic | undefined;
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #fleet: ConsumerFleet | undefined;
+  readonly #schemas: SchemaWorkload | undefined;
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
   readonly #seed: number;
@@ -149,6 +151,9 @@ export class ClusterSimulation {
     this.#backup = this.#createBackup();
     this.#compacted = this.#createCompacted(fail);
     this.#transactional = this.#createTransactional(fail);
+    this.#schemas = hasRegistry(seed)
+      ? new SchemaWorkload({ ...plan, seed, client: this.#clientOptions(), fail })
+      : undefined;
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
@@ -172,7 +177,12 @@ export class ClusterSimulation {
           clients: this.#clients,
           random: random.fork(),
           brokerId: at + 1,
-          properties: { ...plan.properties, ...plan.lake?.properties, ...plan.backup?.properties },
+          properties: {
+            ...plan.properties,
+            ...plan.lake?.properties,
+            ...plan.backup?.properties,
+            ...(this.#schemas && REGISTRY_PROPERTIES),
+          },
           overrides: {
             ...plan.overrides,
             ...plan.backup?.overrides,
@@ -407,6 +417,7 @@ export class ClusterSimulation {
     this.#compacted?.start();
     this.#combined?.start();
     this.#transactional?.start();
+    this.#schemas?.start();
     this.#fleet?.churn();
     await this.#runUntil(this.#time.now + plan.chaosMs / 2);
     const halfway = this.#backup?.backup.snapshot();
@@ -425,7 +436,12 @@ export class ClusterSimulation {
     // Restore the backup as it was in mid-run, or at the end.
     const lost = halfway ?? this.#backup?.backup.snapshot();
     if (lost !== undefined)
-      this.#coverage['backup.restoredReplicas'] = await checkRestored(lost, plan.backup!.seed, this.#combined);
+      this.#coverage['backup.restoredReplicas'] = await checkRestored(
+        lost,
+        plan.backup!.seed,
+        this.#combined,
+        this.#schemas,
+      );
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
     for (const node of this.#nodes) this.#collect(node);
@@ -433,6 +449,7 @@ export class ClusterSimulation {
     this.#fleet?.addCoverage(this.#coverage);
     this.#combined?.addCoverage(this.#coverage);
     this.#kafkajs?.addCoverage(this.#coverage);
+    this.#schemas?.addCoverage(this.#coverage);
     for (const reader of this.#workload.sessionReaders) reader.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
@@ -549,6 +566,7 @@ export class ClusterSimulation {
     if (this.#transactional !== undefined) {
       await this.#settle(this.#transactional.stop(), CONVERGE_MS, 'The last transactions');
     }
+    if (this.#schemas !== undefined) await this.#settle(this.#schemas.stop(), CONVERGE_MS, 'Requests to the registry');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
   }
 
@@ -731,6 +749,7 @@ export class ClusterSimulation {
     // The last records can start another round of compaction, which is as slow as the one before.
     const compactionMs = this.plan.compaction === undefined ? 0 : this.plan.calmMs;
     await this.#settle(this.#compareReplicas(core), CONVERGE_MS + compactionMs, 'Comparing the replicas');
+    this.#schemas?.check(core);
     const verdict = checkHistory(this.#history.events);
     const [worst] = verdict.examples;
     if (worst !== undefined) {

@@ -7,6 +7,7 @@ import { type BucketFaults, HEALTHY_BUCKET } from '../simulated-object-store.ts'
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { LakeOperator } from './lake-operator.ts';
 import { LAKE_FAULTS, type LakeFault } from './lake-plan.ts';
+import { TYPED } from './schemas/typed-records.ts';
 import type { SimulatedLake } from './simulated-lake.ts';
 import { LAYOUTS } from './table-layouts.ts';
 import { TableMaintenance } from './table-maintenance.ts';
@@ -110,8 +111,10 @@ export class LakeFaults {
       case 'replayRejects':
         return this.#care(fault, rejecting(), (topic) => this.#replay(topic));
       case 'changeLayout':
-        return this.#care(fault, tables(), (topic) =>
-          this.#options.operator.configure(topic, lake.random.pick(LAYOUTS)),
+        return this.#care(
+          fault,
+          tables().filter((name) => name !== TYPED),
+          (topic) => this.#options.operator.configure(topic, lake.random.pick(LAYOUTS)),
         );
       case 'deleteUnexported':
         return this.#deleteUnexported(fault);

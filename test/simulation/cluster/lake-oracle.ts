@@ -17,6 +17,7 @@ import { FORMER_MIXED_FIELD } from './lake-operator.ts';
 import type { LakePlan } from './lake-plan.ts';
 import { identifierOf, rejectsOf } from './lake-plan.ts';
 import { fieldsOf, hasChangingField, MIXED_FIELD } from './record-value.ts';
+import { isUnreadable, TYPED } from './schemas/typed-records.ts';
 import type { SimulatedLake } from './simulated-lake.ts';
 import { checkPartition, statedPartitions, undeclaredRows } from './table-layouts.ts';
 import type { FieldOf } from './table-rows.ts';
@@ -148,12 +149,17 @@ export class LakeOracle {
     );
     // Put the current incarnation first, so that a row that matches two counts for it.
     lives.sort((some, other) => Number(other.topicId === topicId) - Number(some.topicId === topicId));
-    const { mode } = this.#lake.plan;
+    const mode = name === TYPED ? 'schema' : this.#lake.plan.mode;
     const fieldOf = await this.#fieldsIn(name);
     for await (const row of this.#rowsOf(name, mode)) find(lives, row, { table: name, mode, fieldOf });
     for await (const row of this.#rowsOf(rejectsOf(name), 'raw')) {
       const record = find(lives, row, { table: rejectsOf(name), mode: 'raw', fieldOf });
-      if (mayBeRejected(record, this.#lake.plan) && !(areReplayed && fieldsOf(record.value) !== undefined)) continue;
+      if (
+        mode === 'schema'
+          ? isUnreadable(record)
+          : mayBeRejected(record, this.#lake.plan) && !(areReplayed && fieldsOf(record.value) !== undefined)
+      )
+        continue;
       throw new Violation(
         `Table ${name} refuses what fits: ${Buffer.from(record.value ?? [])
           .toString()

@@ -17,6 +17,7 @@ import {
 } from '../../../src/modules/remote/backup/point.ts';
 import { topicHold } from '../../../src/modules/restore/hold-names.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from '../stories/story-cluster.ts';
@@ -25,6 +26,8 @@ import type { CombinedTopic } from './combined/combined-topic.ts';
 import type { OffsetRange } from './combined/keyed-history.ts';
 import { damagedBackup } from './damaged-backup.ts';
 import { imageOf } from './node-image.ts';
+import type { SchemaWorkload } from './schemas/schema-workload.ts';
+import { TYPED } from './schemas/typed-records.ts';
 
 const STEP_MS = 120_000;
 const ANSWER_MS = 10_000;
@@ -34,6 +37,7 @@ export async function checkRestored(
   all: ReadonlyMap<string, Uint8Array>,
   seed: number,
   combined?: CombinedTopic,
+  schemas?: SchemaWorkload,
 ): Promise<number> {
   const cluster = new StoryCluster(seed);
   const { nodes, backups, random, client } = cluster;
@@ -62,6 +66,13 @@ export async function checkRestored(
   const point = decodePoint(objects.get(`${folder}points/${number}`)!);
   let compared = 0;
   for (const node of nodes) compared += await compare(cluster, node, point, (key) => objects.get(folder + key));
+  const registry = imageOf(nodes[0]!)!.schemas;
+  if (point.featureLevel >= LEVEL.schemas) schemas?.ledger.checkRestored(registry);
+  const typed = cluster.groupIdOf(TYPED);
+  if (typed !== undefined && !(skipDamaged && registry.schemas.size === 0)) {
+    const { driver } = nodes.find((node) => node.driver!.get(typed) !== undefined)!;
+    schemas?.checkRecords((await cluster.step(contentOf(driver!, typed))).batches, registry);
+  }
   const topic = imageOf(nodes[0]!)!.topics.get(COMBINED);
   if (combined !== undefined && topic !== undefined) {
     // The offsets of every replica were compared with the point.

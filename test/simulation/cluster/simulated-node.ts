@@ -2,7 +2,10 @@
 
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
+import { hasRegistry } from '../../../src/broker/config/registry-properties.ts';
 import { answerRecompression } from '../../../src/broker/partition/recompression/recompression-calls.ts';
+import { createRegistry } from '../../../src/modules/schema-registry/create-registry.ts';
+import { answerSchemaCall } from '../../../src/modules/schema-registry/thread/answer-schema-call.ts';
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../../src/raft/state-machine.ts';
@@ -10,6 +13,7 @@ import { BrokerInstance } from '../../../src/server/broker-instance.ts';
 import { createModules } from '../../../src/server/modules.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { HttpServer } from '../../../src/std/http.ts';
+import type { HttpClient } from '../../../src/std/http-client.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { MemoryPool } from '../../../src/std/memory-pool.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -62,6 +66,8 @@ const PEER_PORT_FIRST = 19_000;
 export const NO_HTTP: HttpServer = {
   listen: () => Promise.resolve({ port: 0, close: () => Promise.resolve() }),
 };
+
+const NO_HTTP_CLIENT: HttpClient = { send: () => Promise.reject(new Error('The simulation has no HTTP')) };
 
 /** The share of reads that `slowReadMs` affects. */
 const SLOW_READS = 0.25;
@@ -158,8 +164,14 @@ export class SimulatedNode {
     // A fork of `random` would change the runs of all recorded seeds.
     const threadRandom = new SeededRandom(Math.floor(Math.abs(this.#wallOffsetMs)) + this.starts);
     this.recompressionThread = new SimulatedThread(answerRecompression, machine, threadRandom);
+    const config = this.config();
+    const registry = {
+      http: NO_HTTP,
+      thread: new SimulatedThread(answerSchemaCall, machine, threadRandom),
+      httpClient: NO_HTTP_CLIENT,
+    };
     const instance = new BrokerInstance(
-      this.config(),
+      config,
       {
         clock: machine,
         timers: machine,
@@ -175,6 +187,7 @@ export class SimulatedNode {
         createModules: (core) =>
           createModules(core, {
             createExports: lake && ((options) => lake.connect(options, machine)),
+            createRegistry: hasRegistry(config) ? () => createRegistry(core, registry) : undefined,
             createRemoteStorage: backup && (() => backup.connect(core, machine)),
             openStore: () => {
               if (backup !== undefined) return backup.open(machine);

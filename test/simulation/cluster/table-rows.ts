@@ -6,6 +6,7 @@ import { columnPrefix } from '../../../src/modules/lake/export/encoding/initial-
 import type { Row } from '../../../src/parquet/parquet-reader.ts';
 import { isRowOf } from '../../support/json-row.ts';
 import { fieldsOf } from './record-value.ts';
+import { isTypedRowOf } from './schemas/typed-records.ts';
 
 export interface RowPlace {
   readonly partition: number;
@@ -26,6 +27,7 @@ export function isSameRecord(record: LogRecord, row: Row, mode: TableMode, field
   if (!areSameBytes(row[`${prefix}key`], record.key)) return false;
   const { value } = record;
   if (mode === 'raw') return areSameBytes(row.value, value);
+  if (mode === 'schema') return isTypedRowOf(record, row);
   return (
     (value === null || fieldsOf(value) !== undefined) && isRowOf(value && Buffer.from(value).toString(), row, fieldOf)
   );

@@ -44,6 +44,15 @@ const EXPECTED: Record<PageName, Expected> = {
     normal: 'Stuck on partition 3',
     huge: ODD_GROUP,
   },
+  // Subjects are in schemas.verify.ts.
+  schemas: { empty: 'Subjects appear', normal: 'Subjects appear', huge: 'Subjects appear' },
+  subject: {
+    query: { name: ORDERS },
+    hugeQuery: { name: ORDERS },
+    empty: 'not found',
+    normal: 'not found',
+    huge: 'not found',
+  },
   // Open transactions are in records.verify.ts.
   transactions: { empty: 'No open transaction', normal: 'No open transaction', huge: 'No open transaction' },
   brokers: { empty: '3 of 3 up', normal: 'Yes, without an outage', huge: '3 of 3 up' },

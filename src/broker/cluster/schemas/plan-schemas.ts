@@ -119,7 +119,7 @@ function planRegistration(state: SchemaState, request: Registration): PlannedEdi
   return { edits: [...added, { op: 'version', version }], version };
 }
 
-/** Otherwise a producer that registers its plain schema would drop the subject's rules, such as those for encryption. */
+/** Otherwise a producer that registers its plain schema would drop the subject's rules, such as encryption. */
 function withInherited(schema: SentSchema, latest: StoredSchema | undefined): SentSchema {
   const metadata = schema.metadata || (latest?.metadata ?? '');
   const ruleSet = schema.ruleSet || (latest?.ruleSet ?? '');

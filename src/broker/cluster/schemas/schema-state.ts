@@ -71,7 +71,7 @@ export class SchemaState {
     return SchemaState.EMPTY.withEdits(edits, revision);
   }
 
-  /** Sorted, so that equal states have equal bytes. Computed once, because checkpoints are more frequent than changes. */
+  /** Sorted, so that equal states have equal bytes. Cached, because checkpoints are more frequent than changes. */
   encode(): Uint8Array {
     if (this.#encoded !== undefined) return this.#encoded;
     const writer = new ByteWriter(64 * 1024);

@@ -54,8 +54,7 @@ async function* readOwn(table: LoadedTable, path: string, columns: Columns): Asy
 
 /** Files of other engines may be large, so only the wanted columns are fetched, one row group at a time. */
 async function* readOther(table: LoadedTable, path: string, columns: Columns): AsyncGenerator<readonly ColumnValues[]> {
-  const { parquetMetadataAsync, parquetScan } = await import('hyparquet');
-  const { compressors } = await import('hyparquet-compressors');
+  const { compressors, parquetMetadataAsync, parquetScan } = await import('./foreign-parquet.ts');
   const sizeBytes = await table.files.sizeOf(path);
   if (sizeBytes === undefined) throw replaced(table);
   const file: AsyncBuffer = {

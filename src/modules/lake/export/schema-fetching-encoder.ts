@@ -1,4 +1,4 @@
-/** Gives one topic's encoder the schemas that its records name. While the registry does not answer, the export waits. */
+/** Gives one topic's encoder the schemas that its records name. While the registry is down, the export waits. */
 import {
   type RegistryClient,
   registryPath,

@@ -33,7 +33,7 @@ export class Call {
     if (/^\d+$/.test(version) && Number(version) >= 1 && Number(version) <= SCHEMA_ID_MAX) return Number(version);
     throw new RegistryError(
       REGISTRY_ERROR.invalidVersion,
-      `A version is a number from 1 to ${SCHEMA_ID_MAX}, or "latest"`,
+      `The specified version '${version.slice(0, 40)}' is not a valid version id. Use a positive integer or "latest"`,
     );
   }
 

@@ -66,11 +66,10 @@ export async function answerSchemaCall({ body, bytes }: ThreadMessage): Promise<
   try {
     reply = { result: CALLS[name](input as never) };
   } catch (error) {
-    if (!(error instanceof RegistryError || error instanceof SchemaError)) throw error;
-    reply = {
-      code: error instanceof RegistryError ? error.code : REGISTRY_ERROR.invalidSchema,
-      message: error.message,
-    };
+    if (error instanceof RegistryError) reply = { code: error.code, message: error.message };
+    else if (error instanceof SchemaError)
+      reply = { code: REGISTRY_ERROR.invalidSchema, message: `Invalid schema: ${error.message}` };
+    else throw error;
   }
   return { body: reply, bytes: [] };
 }

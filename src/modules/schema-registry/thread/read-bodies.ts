@@ -136,7 +136,8 @@ function oneOf<Word extends string>(
   if ((value ?? '') === '' && (code === REGISTRY_ERROR.invalidSchema || value !== '')) return undefined;
   const word = words.find((each) => typeof value === 'string' && each === value.toUpperCase());
   if (word !== undefined) return word;
-  throw new RegistryError(code, `The field "${name}" must be one of ${words.join(', ')}`);
+  const what = name === 'compatibility' ? 'compatibility level' : name;
+  throw new RegistryError(code, `Invalid ${what}. The field "${name}" must be one of ${words.join(', ')}`);
 }
 
 /** Clients send 0 or -1 for a number that the registry should choose. */

@@ -89,7 +89,7 @@ function writeRuns(
   return encodedFile(merged, JSON.parse(partition) as EncodedFile['partition']);
 }
 
-/** The leaf's values in a file. For a nested field that is newer than the file, its nearest relative gives the structure. */
+/** The leaf's values in a file. A nested field that is newer than the file takes its nearest relative's structure. */
 function sourceIn(
   file: ParquetReader,
   { id, parents }: Leaf,
