@@ -204,6 +204,15 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['lake.verify.ts'],
     programs: { versitygw: VERSITYGW, 'iceberg-python': 'test/verify/iceberg/install.sh' },
   },
+  /** Five minutes. Needs what `iceberg` needs. */
+  schemas: {
+    tests: ['clients', 'formats', 'tables', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
+    programs: {
+      'schemas-python': 'test/verify/schemas/install.sh',
+      'avro-verdicts': `${JAVA_PROGRAM} avro-verdicts schemas 1.12 AvroVerdicts`,
+      'iceberg-python': 'test/verify/iceberg/install.sh',
+    },
+  },
   /** Up to ten minutes. Needs Java 17, Maven, Go, Python 3 and micromamba. */
   catalogs: {
     tests: ['catalogs/catalogs.verify.ts'],
