@@ -71,11 +71,11 @@ export class BenchCluster {
   }
 
   async kill(ids: readonly number[]): Promise<void> {
-    await this.#end(ids, 'SIGKILL');
+    await this.end(ids, 'SIGKILL');
   }
 
   async stopAll(): Promise<void> {
-    await this.#end(this.ids, 'SIGTERM');
+    await this.end(this.ids, 'SIGTERM');
   }
 
   /** Resolves when one broker says that it is ready. */
@@ -138,7 +138,7 @@ export class BenchCluster {
     return files.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0) / 1e6;
   }
 
-  async #end(ids: readonly number[], signal: NodeJS.Signals): Promise<void> {
+  async end(ids: readonly number[], signal: NodeJS.Signals): Promise<void> {
     await Promise.all(
       ids.map(async (id) => {
         const child = this.#running.get(id);

@@ -106,7 +106,7 @@ function protobuf(source: SchemaSource): ParsedSchema<ReturnType<typeof parsePro
 function json(source: SchemaSource): ParsedSchema<ReturnType<typeof parseJsonSchema>> {
   const model = parseJsonSchema(source);
   const rows = once(() => jsonRows(model));
-  const validator = once(() => validatorOf(source));
+  const failureOf = validatorOf(source);
   return {
     type: source.type,
     model,
@@ -119,7 +119,7 @@ function json(source: SchemaSource): ParsedSchema<ReturnType<typeof parseJsonSch
     toJson: (payload) => jsonText(parsePayload(payload)),
     fromJson(text) {
       const compact = jsonText(parseExactJson(text, 'The value'));
-      const failure = validator()(JSON.parse(compact));
+      const failure = failureOf(JSON.parse(compact));
       if (failure !== undefined) throw new SchemaError(failure);
       return Buffer.from(compact);
     },
@@ -134,14 +134,17 @@ function parsePayload(payload: Uint8Array): Json {
 
 /** Returns why a value fails the schema. Only the command line and the console call it, because it runs patterns. */
 function validatorOf({ text, imports }: SchemaSource): (value: unknown) => string | undefined {
-  const root = JSON.parse(text) as Schema;
-  const draft = /20\d\d-\d\d|(?<=draft-0)4/.exec(root.$schema ?? '')?.[0] ?? '7';
-  const validator = new Validator(root, draft as SchemaDraft);
-  const base = new URL(root.$id ?? '', initialBaseURI);
-  for (const each of imports) validator.addSchema(JSON.parse(each.text) as Schema, new URL(each.name, base).href);
+  const validator = once(() => {
+    const root = JSON.parse(text) as Schema;
+    const draft = /20\d\d-\d\d|(?<=draft-0)4/.exec(root.$schema ?? '')?.[0] ?? '7';
+    const made = new Validator(root, draft as SchemaDraft);
+    const base = new URL(root.$id ?? '', initialBaseURI);
+    for (const each of imports) made.addSchema(JSON.parse(each.text) as Schema, new URL(each.name, base).href);
+    return made;
+  });
   return (value) => {
     try {
-      const { errors } = validator.validate(value);
+      const { errors } = validator().validate(value);
       // The innermost error says most.
       const error = errors.findLast(({ keyword }) => keyword !== 'false');
       const place = error?.instanceLocation.slice(2).replaceAll('/', '.') || 'The value';

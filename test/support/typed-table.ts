@@ -1,5 +1,6 @@
 import { type ColumnOrigins, NO_ORIGINS } from '../../src/iceberg/column-origins.ts';
 import type { TableSchema } from '../../src/iceberg/table-schema.ts';
+import { RecordBatch } from '../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import type { RecordSchema } from '../../src/modules/lake/export/encoder.ts';
 import { initialColumns } from '../../src/modules/lake/export/encoding/initial-columns.ts';
@@ -34,11 +35,17 @@ export class TypedTable {
 
   /** One commit. Returns the rejects. */
   write(...values: readonly Value[]) {
-    const records = values.map((value) => ({ timestamp: 0, value: this.#bytesOf(value) }));
+    return this.writeBatch(this.batchOf(values));
+  }
+
+  batchOf(values: readonly Value[]): Uint8Array {
+    return encodeRecordBatch(values.map((value) => ({ timestamp: 0, value: this.#bytesOf(value) })));
+  }
+
+  writeBatch(batch: Uint8Array) {
     const from = this.#offset;
-    this.#offset += values.length;
-    const batch = Buffer.from(encodeRecordBatch(records));
-    batch.writeBigInt64BE(BigInt(from));
+    this.#offset += RecordBatch.at(batch)!.lastOffsetDelta + 1;
+    new DataView(batch.buffer, batch.byteOffset).setBigInt64(0, BigInt(from));
     const slices = [{ partition: 0, from, to: this.#offset, batches: [batch] }];
     for (let attempt = 0; attempt < 3; attempt++) {
       const table = { schema: this.#schema, origins: this.#origins, schemas: this.#schemas };

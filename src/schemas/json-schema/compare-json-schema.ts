@@ -60,6 +60,7 @@ class Proof {
   readonly #numbers = new Map<Json, number>();
   /** Claims that are proven or being proven, in order. A recursive schema may rely on the latter. */
   readonly #claims = new Set<string>();
+  readonly #unions = new Map<string, JsonSchema>();
   #steps = 0;
   #depth = 0;
 
@@ -99,6 +100,13 @@ class Proof {
   #claim(verb: string, schemas: readonly Json[]): string {
     for (const schema of schemas) if (!this.#numbers.has(schema)) this.#numbers.set(schema, this.#numbers.size);
     return `${verb} ${schemas.map((schema) => this.#numbers.get(schema))}`;
+  }
+
+  /** The same object for the same branches, so that a recursive schema comes back to the claim that it started with. */
+  #anyOf(branches: JsonSchema[]): JsonSchema {
+    const key = this.#claim('any of', branches);
+    if (!this.#unions.has(key)) this.#unions.set(key, { anyOf: branches });
+    return this.#unions.get(key)!;
   }
 
   #ofPart(part: JsonObject, written: Written): Problems {
@@ -262,7 +270,9 @@ class Proof {
         const same = own.find(([each]) => each === pattern);
         const possible = own.filter(([each]) => pattern !== undefined || !patterns.some(([known]) => known === each));
         const rest = facts.otherPropertiesOf(other);
-        return same?.[1] ?? (possible.length === 0 ? rest : { anyOf: [rest, ...possible.map(([, schema]) => schema)] });
+        return (
+          same?.[1] ?? (possible.length === 0 ? rest : this.#anyOf([rest, ...possible.map(([, schema]) => schema)]))
+        );
       });
     return [
       ...missing.map((name) => `${inner(name)} is required in ${reader}, but not in ${writer}. ${fix}`),

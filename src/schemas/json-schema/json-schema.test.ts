@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { drawJsonSchema, jsonValues, pairsOf } from '../../../test/support/schema-arbitraries.ts';
 import { problemsOf, SIDES, schemaOf } from '../../../test/support/schema-helpers.ts';
+import { SchemaError } from '../schema-error.ts';
 
 const json = (schema: unknown, imports = {}) => schemaOf('JSON', schema, imports);
 const open = (properties: object, more = {}) => ({ type: 'object', properties, ...more });
@@ -121,4 +122,16 @@ describe('the compatibility of JSON Schemas', () => {
     );
     expect(proven).toBeGreaterThan(20);
   });
+});
+
+it('a recursive schema with patterns is compared with one that has other patterns', () => {
+  const tree = (pattern: string) => ({
+    patternProperties: { [pattern]: { anyOf: [{ type: 'integer' }, { $ref: '#' }] } },
+    additionalProperties: { anyOf: [{ type: 'integer' }, { $ref: '#' }] },
+  });
+  expect(problemsOf('JSON', tree('^a'), tree('^b'))).toEqual([]);
+});
+
+it('a schema that the validator cannot load refuses values with a SchemaError', () => {
+  expect(() => schemaOf('JSON', { '\ud800': {} }).fromJson('1')).toThrow(SchemaError);
 });

@@ -1,0 +1,157 @@
+/**
+ * `npx tsx scripts/bench/schemas.ts`: the schema registry with many schemas, under bad input and at a restart, and the
+ * rate at which Avro records become rows of a table.
+ */
+import { Agent, request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { parseSchema } from '../../src/schemas/parse-schema.ts';
+import { SeededRandom } from '../../src/std/seeded-random.ts';
+import { TypedTable } from '../../test/support/typed-table.ts';
+import type { BenchCluster } from './bench-cluster.ts';
+import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
+import { clusterCommand, withCluster } from './with-cluster.ts';
+
+const REGISTRY_PORT_OFFSET = 250;
+const LOOKUPS = 20_000;
+const WRITERS = 16;
+const ROWS_PER_COMMIT = 50_000;
+
+const options = clusterCommand('schemas')
+  .option('--schemas <N>', 'schemas to register', Number, 10_000)
+  .option('--rounds <N>', 'restarts of each kind, and commits of rows', Number, 7)
+  .parse()
+  .opts<{ schemas: number; rounds: number; port: number; main: string }>();
+const random = new SeededRandom(1);
+const agent = new Agent({ keepAlive: true });
+
+const record = (name: string, fields: Record<string, unknown>): object => ({
+  type: 'record',
+  name,
+  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
+});
+
+function orderSchema(name: string): object {
+  return record(name, {
+    id: 'long',
+    customer: 'string',
+    state: { type: 'enum', name: 'State', symbols: ['NEW', 'PAID', 'SENT'] },
+    total: { type: 'bytes', logicalType: 'decimal', precision: 12, scale: 2 },
+    placed: { type: 'long', logicalType: 'timestamp-millis' },
+    note: ['null', 'string'],
+    address: record('Address', { city: 'string', zip: 'string' }),
+    lines: { type: 'array', items: record('Line', { sku: 'string', count: 'int' }) },
+  });
+}
+
+function call(path: string, body?: object): Promise<number> {
+  const target = { agent, host: '127.0.0.1', port: options.port + REGISTRY_PORT_OFFSET, path };
+  return new Promise((resolve, reject) => {
+    request({ ...target, method: body ? 'POST' : 'GET' }, (response) =>
+      text(response).then(() => resolve(response.statusCode!)),
+    )
+      .on('error', reject)
+      .end(body && JSON.stringify(body));
+  });
+}
+
+async function timeMs(path: string, status: number, body?: object): Promise<number> {
+  const startMs = performance.now();
+  if ((await call(path, body)) !== status) throw new Error(`${path} does not respond with status ${status}`);
+  return performance.now() - startMs;
+}
+
+function percentile(values: readonly number[], share: number): number {
+  return values.toSorted((one, other) => one - other)[Math.floor(share * (values.length - 1))]!;
+}
+
+/** One broker restarts while the others run, so that no election is in the time. */
+async function restarts(cluster: BenchCluster, what: string): Promise<void> {
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+    const [times, cpu]: [number[], number[]] = [[], []];
+    for (let round = 0; round < options.rounds; round++) {
+      await cluster.end([3], signal);
+      const startMs = performance.now();
+      cluster.start(3);
+      times.push(await cluster.readyMs(3, startMs));
+      cpu.push(1000 * cluster.cpuSeconds([3]));
+    }
+    const figures = `${percentile(times, 0.5).toFixed(0)} ms until ready (first: ${times[0]!.toFixed(0)}), ${percentile(cpu, 0.5).toFixed(0)} ms of CPU`;
+    console.log(`start after ${signal} with ${what}: ${figures}`);
+  }
+}
+
+async function measureRegistry(cluster: BenchCluster, directory: string): Promise<void> {
+  await restarts(cluster, 'no schemas');
+  const startMs = performance.now();
+  let next = 0;
+  const register = async (): Promise<void> => {
+    for (let number = next++; number < options.schemas; number = next++) {
+      const schema = JSON.stringify(orderSchema(`Order${number}`));
+      await timeMs(`/subjects/topic-${number}-value/versions`, 200, { schema });
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, register));
+  console.log(`${((1000 * options.schemas) / (performance.now() - startMs)).toFixed(0)} registrations per second`);
+
+  const times: number[] = [];
+  while (times.length < LOOKUPS) times.push(await timeMs(`/schemas/ids/${random.between(1, options.schemas)}`, 200));
+  console.log(
+    `look-up by id: p50 ${percentile(times, 0.5).toFixed(2)} ms, p99 ${percentile(times, 0.99).toFixed(2)} ms`,
+  );
+
+  const nested = (open: string, inner: string, close: string): string =>
+    open.repeat(30_000) + inner + close.repeat(30_000);
+  const bad = [
+    { schema: `"${'x'.repeat(3 * 2 ** 20)}"` },
+    { schema: nested('{"type":"array","items":', '"int"', '}') },
+    { schema: nested('{"not":', '{}', '}'), schemaType: 'JSON' },
+    { schema: nested('message M {', '', '}'), schemaType: 'PROTOBUF' },
+  ];
+  const refusals: number[] = [];
+  const turnMs = await longestTurnMs(cluster, directory, 1, async () => {
+    for (const body of bad) refusals.push(await timeMs('/subjects/bad/versions', 422, body));
+  });
+  console.log(
+    `bad input: refused within ${Math.max(...refusals).toFixed(0)} ms, longest turn ${turnMs.toFixed(0)} ms of CPU`,
+  );
+  await restarts(cluster, `${options.schemas} schemas`);
+}
+
+function measureRows(): void {
+  const table = new TypedTable();
+  const schema = orderSchema('Order');
+  const prefix = Buffer.of(0, 0, 0, 0, table.register(schema));
+  const parsed = parseSchema({ type: 'AVRO', text: JSON.stringify(schema), imports: [] });
+  const values = Array.from({ length: ROWS_PER_COMMIT }, (_, id) => {
+    const order = {
+      id,
+      customer: `customer-${random.below(100_000)}`,
+      state: random.pick(['NEW', 'PAID', 'SENT']),
+      total: `${random.below(100_000) / 100}`,
+      placed: 1_800_000_000_000 + id,
+      note: random.chance(0.2) ? 'Please ring twice' : null,
+      address: { city: `City ${random.below(500)}`, zip: `${random.between(10_000, 99_999)}` },
+      lines: Array.from({ length: random.between(1, 3) }, () => ({
+        sku: `SKU-${random.below(5000)}`,
+        count: random.between(1, 9),
+      })),
+    };
+    return Buffer.concat([prefix, parsed.fromJson(JSON.stringify(order))]);
+  });
+  const batch = table.batchOf(values);
+  const rates = Array.from({ length: options.rounds }, () => {
+    const before = process.cpuUsage();
+    if (table.writeBatch(batch).length > 0) throw new Error('Records were rejected');
+    const { user, system } = process.cpuUsage(before);
+    return (1e6 * values.length) / (user + system);
+  });
+  const bytes = (batch.length / values.length).toFixed(0);
+  console.log(`${percentile(rates, 0.5).toFixed(0)} Avro rows per CPU second, from records of ${bytes} bytes`);
+}
+
+measureRows();
+const properties = (id: number): Record<string, string> => ({
+  'schema.registry.listener': `127.0.0.1:${options.port + REGISTRY_PORT_OFFSET + id - 1}`,
+});
+await withCluster({ ...options, properties, nodeArguments: ['--require', TURN_PROBE] }, measureRegistry);
+agent.destroy();
