@@ -154,7 +154,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
   console: {
-    tests: ['states', 'stories', 'records', 'cluster', 'lake', 'access'].map((name) => `console/${name}.verify.ts`),
+    tests: ['states', 'stories', 'records', 'cluster', 'lake', 'access', 'schemas'].map(
+      (name) => `console/${name}.verify.ts`,
+    ),
     programs: { chromium: CHROMIUM },
   },
   /** A minute. Needs what `security` needs. */
