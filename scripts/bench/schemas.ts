@@ -1,47 +1,23 @@
-/**
- * `npx tsx scripts/bench/schemas.ts`: the schema registry with many schemas, under bad input and at a restart, and the
- * rate at which Avro records become rows of a table.
- */
+/** `npx tsx scripts/bench/schemas.ts`: the schema registry with many schemas, under bad input and at a restart. */
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { parseSchema } from '../../src/schemas/parse-schema.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
-import { TypedTable } from '../../test/support/typed-table.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
+import { orderSchema } from './order-schema.ts';
 import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const REGISTRY_PORT_OFFSET = 250;
 const LOOKUPS = 20_000;
 const WRITERS = 16;
-const ROWS_PER_COMMIT = 50_000;
 
 const options = clusterCommand('schemas')
   .option('--schemas <N>', 'schemas to register', Number, 10_000)
-  .option('--rounds <N>', 'restarts of each kind, and commits of rows', Number, 7)
+  .option('--rounds <N>', 'restarts of each kind', Number, 7)
   .parse()
   .opts<{ schemas: number; rounds: number; port: number; main: string }>();
 const random = new SeededRandom(1);
 const agent = new Agent({ keepAlive: true });
-
-const record = (name: string, fields: Record<string, unknown>): object => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-});
-
-function orderSchema(name: string): object {
-  return record(name, {
-    id: 'long',
-    customer: 'string',
-    state: { type: 'enum', name: 'State', symbols: ['NEW', 'PAID', 'SENT'] },
-    total: { type: 'bytes', logicalType: 'decimal', precision: 12, scale: 2 },
-    placed: { type: 'long', logicalType: 'timestamp-millis' },
-    note: ['null', 'string'],
-    address: record('Address', { city: 'string', zip: 'string' }),
-    lines: { type: 'array', items: record('Line', { sku: 'string', count: 'int' }) },
-  });
-}
 
 function call(path: string, body?: object): Promise<number> {
   const target = { agent, host: '127.0.0.1', port: options.port + REGISTRY_PORT_OFFSET, path };
@@ -117,39 +93,6 @@ async function measureRegistry(cluster: BenchCluster, directory: string): Promis
   await restarts(cluster, `${options.schemas} schemas`);
 }
 
-function measureRows(): void {
-  const table = new TypedTable();
-  const schema = orderSchema('Order');
-  const prefix = Buffer.of(0, 0, 0, 0, table.register(schema));
-  const parsed = parseSchema({ type: 'AVRO', text: JSON.stringify(schema), imports: [] });
-  const values = Array.from({ length: ROWS_PER_COMMIT }, (_, id) => {
-    const order = {
-      id,
-      customer: `customer-${random.below(100_000)}`,
-      state: random.pick(['NEW', 'PAID', 'SENT']),
-      total: `${random.below(100_000) / 100}`,
-      placed: 1_800_000_000_000 + id,
-      note: random.chance(0.2) ? 'Please ring twice' : null,
-      address: { city: `City ${random.below(500)}`, zip: `${random.between(10_000, 99_999)}` },
-      lines: Array.from({ length: random.between(1, 3) }, () => ({
-        sku: `SKU-${random.below(5000)}`,
-        count: random.between(1, 9),
-      })),
-    };
-    return Buffer.concat([prefix, parsed.fromJson(JSON.stringify(order))]);
-  });
-  const batch = table.batchOf(values);
-  const rates = Array.from({ length: options.rounds }, () => {
-    const before = process.cpuUsage();
-    if (table.writeBatch(batch).length > 0) throw new Error('Records were rejected');
-    const { user, system } = process.cpuUsage(before);
-    return (1e6 * values.length) / (user + system);
-  });
-  const bytes = (batch.length / values.length).toFixed(0);
-  console.log(`${percentile(rates, 0.5).toFixed(0)} Avro rows per CPU second, from records of ${bytes} bytes`);
-}
-
-measureRows();
 const properties = (id: number): Record<string, string> => ({
   'schema.registry.listener': `127.0.0.1:${options.port + REGISTRY_PORT_OFFSET + id - 1}`,
 });

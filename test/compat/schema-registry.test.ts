@@ -126,6 +126,7 @@ test('bad input gets its error code', async () => {
   const [json, proto] = [{ schemaType: 'JSON' }, { schemaType: 'PROTOBUF' }];
   const refusals = {
     tooLarge: await register('bad', avroRecord('R', {}, { doc: 'x'.repeat(2 ** 21) })),
+    metadata: await register('bad', '"int"', { metadata: { properties: { a: 'x'.repeat(2 ** 15) } } }),
     deepAvro: await register('bad', nested('{"type":"array","items":', '"int"', '}')),
     deepJson: await register('bad', nested('{"not":', '{}', '}'), json),
     deepProto: await register('bad', nested('message M {', '', '}'), proto),
@@ -139,6 +140,7 @@ test('bad input gets its error code', async () => {
   };
   expect(Object.fromEntries(Object.entries(refusals).map(([name, { error }]) => [name, error]))).toEqual({
     tooLarge: 42209,
+    metadata: 42209,
     deepAvro: 42201,
     deepJson: 42201,
     deepProto: 42201,

@@ -35,30 +35,17 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
 
   /** Sets `entries`, then deletes `removed`. Each affected shard is copied once. */
   withChanges(entries: Iterable<readonly [K, V]>, removed: Iterable<K> = []): PersistentMap<K, V> {
-    const shards = [...this.#shards];
-    const copied = new Map<number, Map<K, V>>();
-    const writable = (index: number): Map<K, V> => {
-      let shard = copied.get(index);
-      if (shard === undefined) {
-        shard = new Map(shards[index]);
-        copied.set(index, shard);
-        shards[index] = shard;
-      }
-      return shard;
-    };
-    let size = this.size;
-    for (const [key, value] of entries) {
-      const shard = writable(shardOf(key));
-      if (!shard.has(key)) size++;
-      shard.set(key, value);
-    }
-    for (const key of removed) {
-      const index = shardOf(key);
-      if (shards[index]?.has(key) !== true) continue;
-      writable(index).delete(key);
-      size--;
-    }
-    return copied.size === 0 ? this : new PersistentMap(shards, size);
+    const draft = this.draft();
+    for (const [key, value] of entries) draft.set(key, value);
+    for (const key of removed) draft.delete(key);
+    return draft.finish();
+  }
+
+  /** For changes that depend on each other. */
+  draft(): MapDraft<K, V> {
+    return new MapDraft(this.#shards, this.size, (shards, size) =>
+      shards === this.#shards ? this : new PersistentMap(shards, size),
+    );
   }
 
   /** The keys that were added, removed or changed. */
@@ -94,6 +81,49 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
 
   forEach(callback: (value: V, key: K, map: ReadonlyMap<K, V>) => void): void {
     for (const [key, value] of this.entries()) callback(value, key, this);
+  }
+}
+
+/** Copies each shard when it first changes. It must not be used after `finish`. */
+export class MapDraft<K extends string | number, V> {
+  readonly #base: Shards<K, V>;
+  readonly #build: (shards: Shards<K, V>, size: number) => PersistentMap<K, V>;
+  #shards: Shards<K, V>;
+  #size: number;
+
+  constructor(base: Shards<K, V>, size: number, build: (shards: Shards<K, V>, size: number) => PersistentMap<K, V>) {
+    this.#base = base;
+    this.#shards = base;
+    this.#size = size;
+    this.#build = build;
+  }
+
+  get(key: K): V | undefined {
+    return this.#size === 0 ? undefined : this.#shards[shardOf(key)]?.get(key);
+  }
+
+  set(key: K, value: V): void {
+    const shard = this.#writable(shardOf(key));
+    const { size } = shard;
+    this.#size += shard.set(key, value).size - size;
+  }
+
+  delete(key: K): void {
+    const index = shardOf(key);
+    if (this.#shards[index]?.has(key) !== true) return;
+    this.#writable(index).delete(key);
+    this.#size--;
+  }
+
+  finish(): PersistentMap<K, V> {
+    return this.#build(this.#shards, this.#size);
+  }
+
+  #writable(index: number): Map<K, V> {
+    if (this.#shards === this.#base) this.#shards = [...this.#base];
+    const shards = this.#shards as (Map<K, V> | undefined)[];
+    if (shards[index] === this.#base[index]) shards[index] = new Map(shards[index]);
+    return shards[index]!;
   }
 }
 

@@ -31,9 +31,9 @@ const VALUES_PER_BYTE_MAX = 16;
 const SAFE_VARINT_BYTES = 7;
 const VARINT_BYTES_MAX = 10;
 
-const LONG = avsc.types.LongType.__with(
+const ANY_LONG = avsc.types.LongType.__with(
   {
-    fromBuffer: readLong,
+    fromBuffer: readLargeLong,
     toBuffer: writeLong,
     isValid: (value: unknown) => typeof value === 'bigint' || typeof value === 'number',
     fromJSON: BigInt,
@@ -42,6 +42,10 @@ const LONG = avsc.types.LongType.__with(
   },
   true,
 );
+/** avsc would make a buffer for each long. */
+const LONG: unknown = Object.create(ANY_LONG, {
+  _read: { value: (tap: Tap) => readSafeLong(tap) ?? (ANY_LONG as unknown as Reading)._read(tap) },
+});
 
 export interface AvroCodec {
   /** Throws a {@link SchemaError} unless the bytes are exactly one value. */
@@ -155,12 +159,20 @@ function boundedTypes(budget: { values: number }): avsc.ForSchemaOptions['typeHo
   };
 }
 
-function readLong(varint: Buffer): number | bigint {
-  if (varint.length <= SAFE_VARINT_BYTES) {
-    let zigzag = 0;
-    for (let at = varint.length - 1; at >= 0; at--) zigzag = zigzag * 128 + (varint[at]! & 0x7f);
-    return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
+/** Undefined, without moving the cursor, if the varint is longer or cut off. */
+function readSafeLong(tap: Tap): number | undefined {
+  const { buf, pos } = tap;
+  const end = Math.min(buf.length, pos + SAFE_VARINT_BYTES);
+  for (let at = pos, zigzag = 0, factor = 1; at < end; at++, factor *= 128) {
+    zigzag += (buf[at]! & 0x7f) * factor;
+    if (buf[at]! >= 0x80) continue;
+    tap.pos = at + 1;
+    return (buf[pos]! & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
   }
+  return undefined;
+}
+
+function readLargeLong(varint: Buffer): number | bigint {
   const isTooLong = varint.length > VARINT_BYTES_MAX || (varint[VARINT_BYTES_MAX - 1] ?? 0) > 1;
   if (isTooLong) throw new Error('a long has more than 64 bits');
   const zigzag = varint.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
@@ -176,5 +188,5 @@ function writeLong(value: number | bigint): Buffer {
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -37,7 +37,11 @@ export function avroRows(root: AvroType): (value: unknown) => Row {
         kind: 'struct',
         fields: fields.map(({ name, aliases }, at) => ({ name, keys: [name, ...aliases], shape: parts[at]!.shape })),
       },
-      convert: (record) => parts.map((part, at) => part.convert(record[keys[at]!])),
+      convert(record) {
+        const datums = new Array<Datum>(parts.length);
+        for (let at = 0; at < parts.length; at++) datums[at] = parts[at]!.convert(record[keys[at]!]);
+        return datums;
+      },
     };
   }
 

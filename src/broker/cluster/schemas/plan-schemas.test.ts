@@ -17,7 +17,7 @@ const schemas = fc
       references,
       metadata: '',
       ruleSet: '',
-      guid: exact,
+      guid: `guid-${exact}`,
       exact,
       loose: '',
     };

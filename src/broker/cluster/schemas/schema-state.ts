@@ -2,7 +2,7 @@
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
-import { PersistentMap } from '../persistent-map.ts';
+import { type MapDraft, PersistentMap } from '../persistent-map.ts';
 import type { RegistrySettings, SchemaEdit, StoredSchema, SubjectVersion } from './schema-edit.ts';
 import { readEdits, writeEdits } from './schema-edit.ts';
 
@@ -104,12 +104,12 @@ export class SchemaState {
   }
 
   withGuid(guid: string): StoredSchema | undefined {
-    return this.#found(`guid ${guid}`)[0];
+    return this.#found(guid).find((schema) => schema.guid === guid);
   }
 
   /** They differ in their metadata or rule set, unless an import gave one schema several ids. */
   withExactForm(exact: string): StoredSchema[] {
-    return this.#found(`exact ${exact}`);
+    return this.#found(exact);
   }
 
   referringTo({ subject, version }: Pick<SubjectVersion, 'subject' | 'version'>): StoredSchema[] {
@@ -122,27 +122,33 @@ export class SchemaState {
 
   withEdits(edits: readonly SchemaEdit[], revision = this.revision + 1): SchemaState {
     let { nextId, sizeBytes } = this;
-    const schemas = new Draft(this.#fields.schemas);
-    const retired = new Draft(this.#fields.retired);
-    const settings = new Draft(this.#fields.settings);
+    const schemas = this.#fields.schemas.draft();
+    const retired = this.#fields.retired.draft();
+    const settings = this.#fields.settings.draft();
     const subjects = new ListDraft(this.#fields.subjects);
     const uses = new ListDraft(this.#fields.uses);
     const index = new ListDraft(this.#fields.index);
 
     const forget = (id: number): void => {
       const schema = schemas.get(id);
-      sizeBytes -= schema ? sizeOf(schema) : retired.get(id) === undefined ? 0 : ENTRY_BYTES;
-      if (schema !== undefined) for (const key of keysOf(schema)) remove(index.listOf(key), id);
-      schemas.set(id, undefined);
-      retired.set(id, undefined);
+      if (schema !== undefined) {
+        sizeBytes -= sizeOf(schema);
+        for (const key of keysOf(schema)) index.remove(key, id);
+        schemas.delete(id);
+      } else if (retired.get(id) !== undefined) {
+        sizeBytes -= ENTRY_BYTES;
+        retired.delete(id);
+      }
     };
     /** Returns the position of the version's number among those of its subject. */
     const removeVersion = (subject: string, version: number): number => {
-      const versions = subjects.listOf(subject);
+      const versions = subjects.get(subject);
+      if (versions === undefined) return 0;
       const at = versions.findLastIndex((each) => each.version < version) + 1;
-      if (versions[at]?.version !== version) return at;
-      const [old] = versions.splice(at, 1);
-      remove(uses.listOf(old!.id), old!);
+      const old = versions[at];
+      if (old?.version !== version) return at;
+      subjects.remove(subject, old);
+      uses.remove(old.id, old);
       sizeBytes -= ENTRY_BYTES + Buffer.byteLength(subject);
       return at;
     };
@@ -152,7 +158,7 @@ export class SchemaState {
         case 'schema':
           forget(edit.schema.id);
           schemas.set(edit.schema.id, edit.schema);
-          for (const key of keysOf(edit.schema)) index.listOf(key).push(edit.schema.id);
+          for (const key of keysOf(edit.schema)) index.add(key, edit.schema.id);
           sizeBytes += sizeOf(edit.schema);
           nextId = Math.max(nextId, edit.schema.id + 1);
           break;
@@ -163,8 +169,8 @@ export class SchemaState {
           break;
         case 'version': {
           const { subject, version, id } = edit.version;
-          subjects.listOf(subject).splice(removeVersion(subject, version), 0, edit.version);
-          uses.listOf(id).push(edit.version);
+          subjects.add(subject, edit.version, removeVersion(subject, version));
+          uses.add(id, edit.version);
           sizeBytes += ENTRY_BYTES + Buffer.byteLength(subject);
           break;
         }
@@ -175,7 +181,8 @@ export class SchemaState {
           const isSet = Object.values(edit.settings).some((value) => value !== undefined);
           const change = Number(isSet) - Number(settings.get(edit.subject) !== undefined);
           sizeBytes += change * (ENTRY_BYTES + Buffer.byteLength(edit.subject));
-          settings.set(edit.subject, isSet ? edit.settings : undefined);
+          if (isSet) settings.set(edit.subject, edit.settings);
+          else settings.delete(edit.subject);
           break;
         }
         case 'nextId':
@@ -201,57 +208,53 @@ export class SchemaState {
   }
 }
 
-/** Collects changes, so that each shard of the map is copied once. */
-class Draft<Key extends string | number, Value> {
-  readonly #base: PersistentMap<Key, Value>;
-  protected readonly changed = new Map<Key, Value | undefined>();
+/** Changes a map of lists, in which no list is empty. Each list is copied once. */
+class ListDraft<Key extends string | number, Item> {
+  readonly #base: PersistentMap<Key, readonly Item[]>;
+  readonly #draft: MapDraft<Key, readonly Item[]>;
 
-  constructor(base: PersistentMap<Key, Value>) {
+  constructor(base: PersistentMap<Key, readonly Item[]>) {
     this.#base = base;
+    this.#draft = base.draft();
   }
 
-  get(key: Key): Value | undefined {
-    return this.changed.has(key) ? this.changed.get(key) : this.#base.get(key);
+  get(key: Key): readonly Item[] | undefined {
+    return this.#draft.get(key);
   }
 
-  set(key: Key, value: Value | undefined): void {
-    if (value !== undefined || this.get(key) !== undefined) this.changed.set(key, value);
+  /** By default at the end. */
+  add(key: Key, item: Item, at = Number.POSITIVE_INFINITY): void {
+    const list = this.#draft.get(key);
+    if (list === undefined) this.#draft.set(key, [item]);
+    else this.#writable(key, list).splice(at, 0, item);
   }
 
-  finish(): PersistentMap<Key, Value> {
-    if (this.changed.size === 0) return this.#base;
-    const removed: Key[] = [];
-    this.changed.forEach((value, key) => {
-      if (value === undefined || (Array.isArray(value) && value.length === 0)) removed.push(key);
-    });
-    return this.#base.withChanges(this.changed as Map<Key, Value>, removed);
+  remove(key: Key, item: Item): void {
+    const list = this.#draft.get(key)!;
+    if (list.length === 1) this.#draft.delete(key);
+    else this.#writable(key, list).splice(list.lastIndexOf(item), 1);
+  }
+
+  finish(): PersistentMap<Key, readonly Item[]> {
+    return this.#draft.finish();
+  }
+
+  #writable(key: Key, list: readonly Item[]): Item[] {
+    const own = list === this.#base.get(key) ? [...list] : (list as Item[]);
+    this.#draft.set(key, own);
+    return own;
   }
 }
 
-class ListDraft<Key extends string | number, Item> extends Draft<Key, readonly Item[]> {
-  /** A copy that the caller may change. */
-  listOf(key: Key): Item[] {
-    const list = this.changed.get(key) ?? [...(this.get(key) ?? [])];
-    this.changed.set(key, list);
-    return list as Item[];
-  }
-}
-
-function keysOf({ guid, exact, references }: StoredSchema): Set<string> {
-  return new Set([
-    `guid ${guid}`,
-    `exact ${exact}`,
-    ...references.map(({ subject, version }) => `${version} ${subject}`),
-  ]);
+/** The three kinds of key have different forms, so they share one index. */
+function keysOf({ guid, exact, references }: StoredSchema): readonly string[] {
+  if (references.length === 0) return [guid, exact];
+  return [guid, exact, ...new Set(references.map(({ subject, version }) => `${version} ${subject}`))];
 }
 
 function sizeOf({ text, metadata, ruleSet, references }: StoredSchema): number {
   const names = references.reduce((sum, { name, subject }) => sum + ENTRY_BYTES + Buffer.byteLength(name + subject), 0);
-  return 4 * ENTRY_BYTES + text.length + Buffer.byteLength(metadata) + Buffer.byteLength(ruleSet) + names;
-}
-
-function remove<Item>(list: Item[], item: Item): void {
-  list.splice(list.lastIndexOf(item), 1);
+  return 4 * ENTRY_BYTES + text.length + Buffer.byteLength(metadata + ruleSet) + names;
 }
 
 function sorted<Key extends string | number, Value>(map: ReadonlyMap<Key, Value>): [Key, Value][] {

@@ -6,7 +6,7 @@ export const TYPE_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Sche
 /** The schema that a key or value names, or why it is not decoded. */
 export function SchemaOfRecord({ note: { id, type, subject, version, problem } }: { note: SchemaNote }) {
   return (
-    <>
+    <div>
       {subject !== undefined && (
         <>
           <a href={link('subject', { name: subject, version })}>
@@ -17,6 +17,6 @@ export function SchemaOfRecord({ note: { id, type, subject, version, problem } }
       )}
       {type && `${TYPE_NAMES[type]}${id === undefined ? '' : `, id ${id}`}`}
       {problem && <div class="act-t">Not decoded. {problem}</div>}
-    </>
+    </div>
   );
 }

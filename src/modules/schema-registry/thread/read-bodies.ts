@@ -3,14 +3,13 @@ import { REFERENCES_MAX } from '../../../admin-api/registry-client.ts';
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
 import { SCHEMA_ID_MAX } from '../../../broker/cluster/schemas/plan-schemas.ts';
 import type { RegistrySettings, SubjectVersion } from '../../../broker/cluster/schemas/schema-edit.ts';
+import { STRING_BYTES_MAX } from '../../../kafka-protocol/byte-reader.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import type { SchemaReference, SchemaType } from '../../../std/schema-source.ts';
 import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_BYTES_MAX, SCHEMA_TYPES } from '../../../std/schema-source.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { subjectName } from '../subject-name.ts';
 
-/** Each response with the schema parses them on the event loop. */
-const PART_BYTES_MAX = 64 * 1024;
 const IMPORTED_MAX = 1_000;
 const GUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
@@ -123,7 +122,7 @@ function partOf(fields: Fields, name: string): string {
   if ((fields[name] ?? null) === null) return '';
   if (!isFields(fields[name])) throw invalid(`The field "${name}" must be an object`);
   const text = write(fields[name], 0);
-  if (Buffer.byteLength(text) > PART_BYTES_MAX) throw tooLarge(`The field "${name}"`, PART_BYTES_MAX);
+  if (Buffer.byteLength(text) > STRING_BYTES_MAX) throw tooLarge(`The field "${name}"`, STRING_BYTES_MAX);
   return text;
 }
 
