@@ -208,8 +208,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Five minutes. Needs what `iceberg` needs. */
   schemas: {
-    tests: ['clients', 'formats', 'tables', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
+    tests: ['clients', 'formats', 'tables', 'manual', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
     programs: {
+      duckdb: 'test/verify/install-duckdb.sh',
       'schemas-python': 'test/verify/schemas/install.sh',
       'avro-verdicts': `${JAVA_PROGRAM} avro-verdicts schemas 1.12 AvroVerdicts`,
       'iceberg-python': 'test/verify/iceberg/install.sh',

@@ -90,7 +90,9 @@ describe('configs of groups', () => {
     const controller = new Controller();
     const configs = new Map([[SESSION, '50000']]);
     const many = Array.from({ length: CONFIGURED_GROUPS_MAX - 1 }, (_, at) => [`${at}`, configs] as const);
-    controller.state = controller.state.with({ groupConfigs: PersistentMap.from(many) });
+    controller.state = controller.state.with({
+      groupConfigs: PersistentMap.from<string, ReadonlyMap<string, string>>(many),
+    });
     const changes = ['last', 'beyond', '0'].map((id) => group(id, { [HEARTBEAT]: '6000' }));
     expect(controller.alter(...changes)).toEqual([NONE, POLICY_VIOLATION, NONE]);
   });
