@@ -1,6 +1,6 @@
 /** Parses a Protobuf schema, given as a .proto file or, as Confluent's clients send it, as a descriptor in base64. */
 import type { DescFile, FileRegistry } from '@bufbuild/protobuf';
-import { create, createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { create, createFileRegistry, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { messageOf } from '../../std/message-of.ts';
 import type { SchemaSource } from '../../std/schema-source.ts';
@@ -51,6 +51,8 @@ export function parseProto({ text, imports }: Pick<SchemaSource, 'text' | 'impor
     const { proto, addCustomOptions } = describeProto(name, prepared, importsOf(names));
     const registry = createFileRegistry(proto, imported);
     addCustomOptions(registry);
+    // This checks the range of every number. Clients ask for this form.
+    toBinary(FileDescriptorProtoSchema, proto);
     return { file: registry.getFile(name)!, registry, text: source };
   }
 

@@ -41,6 +41,7 @@ describe('a .proto file', () => {
 
   it.each([
     ['message A { int32 a = 1; int32 b = 1; }', /duplicate id 1/],
+    ['enum E { A = 0; B = 4294967296; }', /invalid int32: 4294967296/],
     ['message A { B b = 1; }', /Field A.b has the unknown type B/],
     ['import "b.proto";', /imports b.proto, but has no reference/],
     ['message A {\n\n int32 a = ; }', /line 3/],

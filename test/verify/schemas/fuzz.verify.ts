@@ -127,6 +127,7 @@ test(`no input breaks a parser in ${MINUTES} minutes`, { timeout: (MINUTES + 5) 
       const texts = schema && unlessRefused(() => schema.texts(random.chance(0.5)));
       if (schema === undefined || texts === undefined) continue;
       counts.accepted++;
+      for (const format of ['serialized', 'resolved']) unlessRefused(() => schema.formatted(format));
       if (parse(type, texts.stored).texts(false).loose !== texts.loose)
         throw new Error('The stored text is another schema');
       unlessRefused(() => schema.canRead(parse(type, original), SIDES));
