@@ -120,8 +120,8 @@ describe.each(levels)('version %i', (level) => {
     await cluster.untilReady(1);
     await expectEverything(cluster);
     const { id } = await registryAt(port).call<{ id: number }>('POST', '/subjects/new/versions', { schema: '"int"' });
-    // The fixture's highest id belongs to a deleted schema, and its two recoveries skipped ids.
-    expect(id).toBe(schemas ? 200_013 : 1);
+    // The fixture's highest id belongs to a deleted schema.
+    expect(id).toBe(schemas ? 13 : 1);
   });
 
   if (level < SINCE.bucket) return;

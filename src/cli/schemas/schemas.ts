@@ -61,8 +61,10 @@ export function addSchemaCommands(program: Command): void {
     );
   addConnectionOptions(schemas.command('config').description('show or change the compatibility level and the mode'))
     .argument('[SUBJECT]', 'default: the whole registry')
-    .addOption(choice('--compatibility <LEVEL>', 'what a new version is checked for', COMPATIBILITY_LEVELS))
-    .addOption(choice('--mode <MODE>', 'READONLY rejects changes', REGISTRY_MODES))
+    .addOption(
+      inAnyCase(new Option('--compatibility <LEVEL>', 'what a new version is checked for'), COMPATIBILITY_LEVELS),
+    )
+    .addOption(inAnyCase(new Option('--mode <MODE>', 'READONLY rejects changes'), REGISTRY_MODES))
     .addOption(new Option('--reset', 'remove the level and the mode').conflicts(['compatibility', 'mode']))
     .option(...JSON_OPTION)
     .action((subject, options) => withClient(options, (client) => configureSchemas(client, options, subject)));
@@ -89,7 +91,7 @@ function addSchemaFile(command: Command): Command {
     .argument('<FILE>')
     .option('-t, --topic <TOPIC>', 'use the subject TOPIC-value', someText)
     .option('-s, --subject <SUBJECT>', 'use this subject, such as TOPIC-key', someText)
-    .addOption(choice('--type <TYPE>', "default: by the file's name and content", SCHEMA_TYPES))
+    .addOption(inAnyCase(new Option('--type <TYPE>', "default: by the file's name and content"), SCHEMA_TYPES))
     .option(
       '--reference <NAME=SUBJECT[@VERSION]>',
       'a registered schema that the file uses under NAME (repeatable)',
@@ -103,9 +105,8 @@ function needOne(command: Command, names: string, ...values: readonly unknown[])
   if (values.filter((value) => value !== undefined).length !== 1) command.error(`error: specify either ${names}`);
 }
 
-/** In any case. */
-function choice(flags: string, description: string, words: readonly string[]): Option {
-  return new Option(flags, description).choices(words).argParser((text) => {
+function inAnyCase(option: Option, words: readonly string[]): Option {
+  return option.choices(words).argParser((text) => {
     if (words.includes(text.toUpperCase())) return text.toUpperCase();
     throw new InvalidArgumentError(`Allowed choices are ${words.join(', ')}.`);
   });

@@ -1,4 +1,4 @@
-/** Python's serializers write three formats, the schemas evolve, and three engines compare every value of the tables. */
+/** Python's serializers write three formats, the schemas evolve, and three engines compare every value. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
