@@ -13,6 +13,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { readKeySet } from '../../src/node/http/read-key-set.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { registryHttp } from '../support/registry-http.ts';
 
 let directory: string;
 let cluster: InspectedCluster;
@@ -43,6 +44,7 @@ beforeAll(async () => {
     'listener.name.external.oauthbearer.sasl.jaas.config': `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ssl.truststore.location="${trustStore}" ssl.truststore.type="PEM";`,
     'sasl.oauthbearer.expected.issuer': 'https://id.example',
     'sasl.oauthbearer.expected.audience': 'kafka',
+    'schema.registry.authentication.required': true,
   });
 });
 afterAll(async () => {
@@ -87,4 +89,10 @@ test.each(['kafka', 'mail'])('kafkajs and @platformatic/kafka with a token for %
 test('keys may be in a file', async () => {
   writeFileSync(join(directory, 'keys.json'), '{}');
   expect(Buffer.from(await readKeySet(`file://${directory}/keys.json`)).toString()).toBe('{}');
+});
+
+test('the schema registry takes the same tokens', async () => {
+  const subjectsWith = async (audience: string) =>
+    registryHttp(cluster.registryUrls()[0]!, { authorization: `Bearer ${await tokenFor(audience)}` }).get('/subjects');
+  expect([await subjectsWith('kafka'), await subjectsWith('other')]).toEqual([[], { error: 401 }]);
 });

@@ -1,5 +1,11 @@
 /** Logins at the schema registry, and the topic ACLs that govern its subjects. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { registryHttp } from '../support/registry-http.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
@@ -61,4 +67,31 @@ test('deleting, changing a level and importing each need more than WRITE', async
   await allow('ALL', 'orders');
   expect(await changes()).toEqual([{ compatibility: 'NONE' }, [1], DENIED, DENIED]);
   expect(cluster.audited).toContainEqual(expect.objectContaining({ principal: 'User:alice', action: 'delete' }));
+});
+
+test('over TLS, a client certificate names the user', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const span = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
+  const issuer = issueCertificate({ subject: [['CN', 'Company']], ...span });
+  const issue = (name: string) => issueCertificate({ subject: [['CN', name]], hosts: ['127.0.0.1'], issuer, ...span });
+  const broker = issue('broker');
+  writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
+  writeFileSync(join(directory, 'ca.pem'), issuer.certificate);
+  const secured = await InspectedCluster.start(1, {
+    'schema.registry.security.protocol': 'SSL',
+    'ssl.keystore.location': join(directory, 'broker.pem'),
+    'ssl.truststore.location': join(directory, 'ca.pem'),
+    'listener.name.schema_registry.ssl.client.auth': 'required',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:CN=root',
+  });
+  onTestFinished(() => secured.close());
+  const statusAs = async (name?: string) => {
+    const own = name === undefined ? undefined : issue(name);
+    const options = { ca: issuer.certificate, key: own?.key, cert: own?.certificate, agent: false };
+    const [response] = await once(get(`${secured.registryUrls()[0]}/subjects/a/versions`, options), 'response');
+    return response.resume().statusCode;
+  };
+  expect([await statusAs('root'), await statusAs('alice'), await statusAs()]).toEqual([404, 403, 401]);
 });

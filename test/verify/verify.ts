@@ -208,7 +208,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Five minutes. Needs what `iceberg` needs. */
   schemas: {
-    tests: ['clients', 'formats', 'tables', 'manual', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
+    tests: ['clients', 'kills', 'formats', 'tables', 'manual', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
     programs: {
       duckdb: 'test/verify/install-duckdb.sh',
       'schemas-python': 'test/verify/schemas/install.sh',

@@ -1,13 +1,14 @@
 /** Runs a range of cluster seeds in CI. Each range has its own test file, so that they run in parallel. */
 import { expect } from 'vitest';
 import { runBundledSeeds } from './bundled-seeds.ts';
+import type { TotalsData } from './run-totals.ts';
 
 /** Many short runs; the long ones are for `npm run simulate`. */
 const OPTIONS = ['--seconds', '1.5', '--calm-seconds', '15', '--repeat-every', '25'];
 /** Allows for a busy machine. */
 export const SEEDS_TIMEOUT_MS = 1_200_000;
 
-export async function expectSeeds(first: number, last: number): Promise<void> {
+export async function expectSeeds(first: number, last: number): Promise<TotalsData> {
   const totals = await runBundledSeeds(first, last, OPTIONS);
   const seeds = last - first + 1;
   expect(totals.failed).toEqual([]);
@@ -17,4 +18,5 @@ export async function expectSeeds(first: number, last: number): Promise<void> {
   let faults = 0;
   for (const count of Object.values(totals.faults)) faults += count;
   expect(faults).toBeGreaterThan(2 * seeds);
+  return totals;
 }
