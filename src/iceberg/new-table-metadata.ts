@@ -1,7 +1,7 @@
 import type { NewTable } from './catalog.ts';
 import { FIRST_PARTITION_FIELD_ID } from './partition-spec.ts';
 import type { TableMetadata } from './table-metadata.ts';
-import { type FieldType, isList, isStruct } from './table-schema.ts';
+import { highestId } from './table-schema.ts';
 
 export function newTableMetadata(
   { schema, partitionFields, properties }: NewTable,
@@ -13,7 +13,7 @@ export function newTableMetadata(
     location,
     'last-sequence-number': 0,
     'last-updated-ms': nowMs,
-    'last-column-id': lastColumnId(schema),
+    'last-column-id': highestId(schema),
     'current-schema-id': 0,
     schemas: [{ ...schema, 'schema-id': 0 }],
     'default-spec-id': 0,
@@ -28,12 +28,4 @@ export function newTableMetadata(
     'snapshot-log': [],
     'metadata-log': [],
   };
-}
-
-/** The largest id in a type; 0 if there is none. */
-function lastColumnId(type: FieldType): number {
-  if (typeof type === 'string') return 0;
-  if (isStruct(type)) return Math.max(0, ...type.fields.map((field) => Math.max(field.id, lastColumnId(field.type))));
-  if (isList(type)) return Math.max(type['element-id'], lastColumnId(type.element));
-  throw new TypeError(`Cannot create a table with a column of type ${type.type}`);
 }

@@ -65,6 +65,11 @@ export function allFields(fields: readonly Field[]): Field[] {
   return fields.flatMap((field) => [field, ...allFields(childrenOf(field.type))]);
 }
 
+/** The largest id in a type; 0 if there is none. */
+export function highestId(type: FieldType): number {
+  return childrenOf(type).reduce((highest, child) => Math.max(highest, child.id, highestId(child.type)), 0);
+}
+
 export function typeName(type: FieldType): string {
   return typeof type === 'string' ? type : type.type;
 }

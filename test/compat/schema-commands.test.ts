@@ -20,10 +20,11 @@ import { until } from '../support/until.ts';
 const LARGE = '9007199254740993';
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-schemas-'));
 const bucket = `file://${folder}/bucket`;
+const PROPERTIES = { 'iceberg.warehouse': `${folder}/lake`, 'remote.storage.url': bucket };
 let cluster: InspectedCluster;
 
 beforeAll(async () => {
-  cluster = await InspectedCluster.start(1, { 'iceberg.warehouse': `${folder}/lake`, 'remote.storage.url': bucket });
+  cluster = await InspectedCluster.start(1, PROPERTIES);
 });
 afterAll(async () => {
   await cluster.close();
@@ -138,13 +139,22 @@ test('with schema.registry.url, commands read that registry and do not change it
   await expect(flotilla('schemas delete a-price --yes', other)).rejects.toThrow('Make the change there');
 });
 
-test('a restored cluster has the schemas of its point, and does not give out later ids again', async () => {
+test('a restored cluster has the schemas of its point, gives out no later id, and sets later rows aside', async () => {
   const exported = await flotilla('schemas export');
   const { point } = await flotillaJson<{ point: { number: number } }>(cluster, 'backup', 'now');
-  const { id: later } = await http(cluster).register('later', avroRecord('Later', {}));
-  const other = await otherCluster();
-  await flotilla(`restore --from ${bucket} --point ${point.number} --replication-factor 1`, other);
+  const stock = { name: 'stock', type: { type: 'map', values: 'int' }, default: {} };
+  const { id: lost } = await http(cluster).register('orders-value', order(stock));
+  await produce('orders --schema orders-value', '{"id":3,"stock":{"a":1}}\n');
+  await until(async () => (await rowsOf('orders')).length === 3);
+  await cluster.stopBroker(1);
+
+  const other = await otherCluster(PROPERTIES);
+  await flotilla(`restore --from ${bucket} --point ${point.number} --replication-factor 1 --take-over`, other);
   expect(await flotilla('schemas export', other)).toBe(exported);
   expect(await flotilla('consume orders --limit 1 --decode', other)).toContain(LARGE);
-  expect((await http(other).register('new', avroRecord('New', {}))).id).toBeGreaterThan(later);
+  expect((await http(other).register('orders-value', order())).id).toBe(1);
+  expect((await http(other).register('new', avroRecord('New', {}))).id).toBeGreaterThan(lost);
+  await produce('orders --schema orders-value', '{"id":4}\n', other);
+  await expect.poll(() => rowsOf('orders'), { timeout: 30_000 }).toMatchObject([{}, { id: 2 }, { id: 4 }]);
+  expect(await rowsOf('orders__superseded')).toMatchObject([{ id: 3, stock: [{ value: 1 }], _kafka_schema_id: lost }]);
 });

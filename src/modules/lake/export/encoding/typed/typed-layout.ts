@@ -8,7 +8,7 @@ import { NO_ORIGINS } from '../../../../../iceberg/column-origins.ts';
 import type { PlannedColumns } from '../../../../../iceberg/export-table.ts';
 import type { FieldOrigin } from '../../../../../iceberg/field-origins.ts';
 import type { Field, FieldType, StructType, TableSchema } from '../../../../../iceberg/table-schema.ts';
-import { childrenOf, isList, isMap, isStruct } from '../../../../../iceberg/table-schema.ts';
+import { highestId, isList, isMap, isStruct } from '../../../../../iceberg/table-schema.ts';
 import type { Shape, ShapeField, StructShape } from '../../../../../schemas/row-shape.ts';
 import { isWidening, valueTypeOf } from '../../../../../std/column-types.ts';
 import { groupBy } from '../../../../../std/group-by.ts';
@@ -200,8 +200,4 @@ function scopeOf(key: string): string {
 
 function typeWord(shape: Shape): string {
   return shape.kind === 'value' ? shape.type.split('(')[0]! : shape.kind;
-}
-
-function highestId(type: FieldType): number {
-  return childrenOf(type).reduce((highest, child) => Math.max(highest, child.id, highestId(child.type)), 0);
 }
