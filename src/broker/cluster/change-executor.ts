@@ -110,7 +110,19 @@ export class ChangeExecutor {
       if (founded.kind !== 'applied') return { kind: 'refused', reason: 'The new cluster has no feature level yet' };
       context = this.#contextOf(group, request);
     }
-    const plan = planChange(context, request.change);
+    // The handshake rejects such a broker, unless it connected before the cluster reached its level.
+    const { change } = request;
+    const { featureLevel } = context.state;
+    if (
+      change.kind === 'registerBroker' &&
+      (context.highestLevelOf(change.broker.brokerId) ?? featureLevel) < featureLevel
+    ) {
+      return {
+        kind: 'refused',
+        reason: `Broker ${change.broker.brokerId} does not support feature level ${featureLevel}`,
+      };
+    }
+    const plan = planChange(context, change);
     if (plan.command === undefined) {
       // Without a commit, only a read barrier shows that this controller's state is current.
       const isLeader = await new Promise<boolean>((resolve) => group.readBarrier(resolve));
