@@ -4,6 +4,7 @@ import { mergeFromText } from '@bufbuild/protobuf/txtpb';
 import * as wkt from '@bufbuild/protobuf/wkt';
 import { FieldDescriptorProto_Label as Label, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
 import protobuf from 'protobufjs';
+import { groupBy } from '../../std/group-by.ts';
 import { SchemaError } from '../schema-error.ts';
 import { jsonNameOf, type PreparedProto, type ProtoOption } from './prepare-proto.ts';
 import { parseDefault, parseString } from './proto-literals.ts';
@@ -77,11 +78,18 @@ class Describer {
     const oneofs = type.oneofsArray.toSorted((one, other) => Number(isSynthetic(one)) - Number(isSynthetic(other)));
     const ranges = (list: readonly (number[] | string)[] = []): { start: number; end: number }[] =>
       list.flatMap((range) => (typeof range === 'string' ? [] : { start: range[0]!, end: range[1]! + 1 }));
+    const described = fields.map((field) =>
+      Object.assign(this.#field(field, type), field.partOf ? { oneofIndex: oneofs.indexOf(field.partOf) } : {}),
+    );
+    // A decoded message would keep the values of both under one key.
+    const twins = [...groupBy(described, ({ name }) => jsonNameOf(name)).values()].find(({ length }) => length > 1);
+    if (twins !== undefined) {
+      const names = twins.map(({ name }) => name).join(' and ');
+      throw new SchemaError(`Fields ${names} of ${type.fullName.slice(1)} have the same camel-case name. Rename one`);
+    }
     return create(wkt.DescriptorProtoSchema, {
       name: type.name,
-      field: fields.map((field) =>
-        Object.assign(this.#field(field, type), field.partOf ? { oneofIndex: oneofs.indexOf(field.partOf) } : {}),
-      ),
+      field: described,
       oneofDecl: oneofs.map(({ name, options }) => ({
         name,
         ...this.#options(wkt.OneofOptionsSchema, this.#lifted(options), type),
@@ -91,7 +99,7 @@ class Describer {
       extension: childrenOf(type, protobuf.Field).map((field) => this.#field(field, type)),
       extensionRange: ranges(type.extensions),
       reservedRange: ranges(type.reserved),
-      reservedName: (type.reserved ?? []).filter((each) => typeof each === 'string'),
+      reservedName: this.#reservedNames(type),
       ...this.#options(wkt.MessageOptionsSchema, this.#lifted(type.options), type),
     });
   }
@@ -108,6 +116,9 @@ class Describer {
     const options = this.#lifted(field.options);
     const isPseudo = ({ path }: ProtoOption): boolean => path[0] === 'default' || path[0] === 'json_name';
     const [fallback, jsonName] = ['default', 'json_name'].map((key) => options.find(({ path }) => path[0] === key));
+    if (fallback !== undefined && (field.repeated || type.type === Type.MESSAGE || type.type === Type.GROUP)) {
+      throw new SchemaError(`${where} is repeated or a message, so it cannot have a default`);
+    }
     const isRequired = (field as { rule?: string }).rule === 'required';
     return create(wkt.FieldDescriptorProtoSchema, {
       name,
@@ -138,9 +149,17 @@ class Describer {
         ...this.#options(wkt.EnumValueOptionsSchema, this.#lifted(type.valuesOptions?.[name]), scope),
       })),
       reservedRange: reserved.flatMap((each) => (typeof each === 'string' ? [] : { start: each[0]!, end: each[1]! })),
-      reservedName: reserved.filter((each) => typeof each === 'string'),
+      reservedName: this.#reservedNames(type),
       ...this.#options(wkt.EnumOptionsSchema, this.#lifted(type.options), scope),
     });
+  }
+
+  /** Old files have names such as "a, b". A name that needs escapes would change when it is printed and parsed. */
+  #reservedNames({ reserved = [], fullName }: protobuf.Type | protobuf.Enum): string[] {
+    const names = reserved.filter((each) => typeof each === 'string');
+    const odd = names.find((name) => /[^ -~]|["'\\]/.test(name));
+    if (odd === undefined) return names;
+    throw new SchemaError(`${fullName.slice(1)} reserves ${JSON.stringify(odd)}, which is not a plain name`);
   }
 
   #service(service: protobuf.Service): wkt.ServiceDescriptorProto {

@@ -51,6 +51,12 @@ describe('a .proto file', () => {
     ['message A {'.repeat(5_000), /depth/],
   ])('is rejected with a reason (%#)', (text, reason) => expect(() => proto(text)).toThrow(reason));
 
+  it.each([
+    ['syntax = "proto2"; message A { optional A a = 1 [default = 1]; }', /A.a is repeated or a message/],
+    ['syntax = "proto2"; message A { reserved "é"; }', /reserves "é"/],
+    ['syntax = "proto2"; message A { optional group SomeItem = 1 {} optional int32 someitem = 2; }', /same camel-case/],
+  ])('is rejected in proto2 (%#)', (text, reason) => expect(() => schemaOf('PROTOBUF', text)).toThrow(reason));
+
   it('is rejected if its imports form a circle', () => {
     const imports = { 'a.proto': 'import "b.proto";', 'b.proto': 'import "a.proto";' };
     expect(() => proto('import "a.proto";', imports)).toThrow(/imports itself/);

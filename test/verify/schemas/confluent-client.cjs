@@ -30,4 +30,4 @@ async function read() {
   return JSON.stringify(await Promise.all(rest.map((hex) => deserializer.deserialize(topic, Buffer.from(hex, 'hex')))));
 }
 
-(action === 'write' ? write() : read()).then((result) => process.stdout.write(result.toString('hex')));
+void (action === 'write' ? write() : read()).then((result) => process.stdout.write(result.toString('hex')));

@@ -12,6 +12,7 @@ import { drawAvro, drawJsonSchema } from '../../support/schema-arbitraries.ts';
 import { SIDES } from '../../support/schema-helpers.ts';
 
 const MINUTES = Number(process.env.FUZZ_MINUTES ?? 1);
+/** For one call. */
 const SLOW_MS = 2_000;
 const POOL_MAX = 300;
 const FIXTURES = join(import.meta.dirname, '../../fixtures/protobuf');
@@ -73,12 +74,15 @@ function mutatedBytes(bytes: Uint8Array): Uint8Array {
 }
 
 function unlessRefused<Result>(work: () => Result): Result | undefined {
+  const startMs = performance.now();
+  let result: Result | undefined;
   try {
-    return work();
+    result = work();
   } catch (error) {
-    if (error instanceof SchemaError) return undefined;
-    throw error;
+    if (!(error instanceof SchemaError)) throw error;
   }
+  if (performance.now() - startMs > SLOW_MS) throw new Error('It is slow');
+  return result;
 }
 
 function parse(type: SchemaType, text: string): ParsedSchema {
@@ -120,7 +124,6 @@ test(`no input breaks a parser in ${MINUTES} minutes`, { timeout: (MINUTES + 5) 
     const text = descriptor
       ? Buffer.from(mutatedBytes(Buffer.from(descriptor, 'base64'))).toString('base64')
       : mutated(original, some());
-    const startMs = performance.now();
     let record = '';
     try {
       const schema = unlessRefused(() => parse(type, text));
@@ -136,7 +139,6 @@ test(`no input breaks a parser in ${MINUTES} minutes`, { timeout: (MINUTES + 5) 
         record = input;
       });
       pool[pool.length < POOL_MAX ? pool.length : random.below(POOL_MAX)] = texts.stored;
-      if (performance.now() - startMs > SLOW_MS) throw new Error('It is slow');
     } catch (error) {
       const { message, stack = '' } = error as Error;
       const kind = `${type} ${stack.split('\n').find((line) => line.includes('src/schemas')) ?? message}`;
