@@ -139,8 +139,8 @@ class Topic implements RecordSource {
   }
 }
 
-/** Load these up front, because an import takes real time and the tests run on virtual time. */
-beforeAll(() => Promise.all([import('hyparquet'), import('hyparquet-compressors')]));
+/** Load it up front, because an import takes real time and the tests run on virtual time. */
+beforeAll(() => import('./foreign-parquet.ts'));
 
 let time: SimulatedTime;
 let bucket: SimulatedBucket;
