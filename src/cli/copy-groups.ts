@@ -1,5 +1,6 @@
 /** Copies the committed offsets of consumer groups from the backup to a restored topic. */
 
+import pMap from 'p-map';
 import type { GroupPositions, GroupPositionsPart } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import { commitOffsets, committedOffsets, GroupHasMembersError } from '../client/group-positions.ts';
@@ -32,22 +33,19 @@ export async function copyGroups(
   topic: string,
   groups: readonly GroupPositions[],
 ): Promise<CopiedGroups> {
-  const waiting = [...groups];
   const running: string[] = [];
   const problems: string[] = [];
   let copied = 0;
-  const work = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-      try {
-        await copyGroup(client, topic, next);
-        copied++;
-      } catch (error) {
-        if (error instanceof GroupHasMembersError) running.push(next.group);
-        else problems.push((error as Error).message);
-      }
+  const copy = async (next: GroupPositions): Promise<void> => {
+    try {
+      await copyGroup(client, topic, next);
+      copied++;
+    } catch (error) {
+      if (error instanceof GroupHasMembersError) running.push(next.group);
+      else problems.push((error as Error).message);
     }
   };
-  await Promise.all(Array.from({ length: CALLS_MAX }, work));
+  await pMap(groups, copy, { concurrency: CALLS_MAX });
   return { copied, running: running.sort(), problems };
 }
 

@@ -1,4 +1,5 @@
 /** Reads all that a registry has, with the routes that every implementation of the API serves. */
+import pMap from 'p-map';
 import type { RegistryClient, RegistryContent, SettingsJson, VersionJson } from '../../admin-api/registry-client.ts';
 import { registryPath } from '../../admin-api/registry-client.ts';
 import { RegistryError } from '../../admin-api/registry-error.ts';
@@ -29,21 +30,19 @@ export async function readRegistry(
   if (contexts.length > 0) throw contextsRefused(contexts);
   const versions: VersionJson[] = [];
   const settings = await settingsOf('');
-  const waiting = [...subjects];
-  const work = async (): Promise<void> => {
-    for (let subject = waiting.pop(); subject !== undefined; subject = waiting.pop()) {
-      const path = registryPath`/subjects/${subject}/versions`;
-      const all = (await registry.find<number[]>(`${path}?deleted=true`)) ?? [];
-      const live = new Set(await registry.find<number[]>(path));
-      for (const version of all) {
-        const found = await registry.call<VersionJson>('GET', `${path}/${version}?deleted=true`);
-        versions.push({ ...found, deleted: !live.has(version) || undefined });
-      }
-      settings.push(...(await settingsOf(subject)));
-      report(subjects.length - waiting.length, subjects.length);
+  let done = 0;
+  const read = async (subject: string): Promise<void> => {
+    const path = registryPath`/subjects/${subject}/versions`;
+    const all = (await registry.find<number[]>(`${path}?deleted=true`)) ?? [];
+    const live = new Set(await registry.find<number[]>(path));
+    for (const version of all) {
+      const found = await registry.call<VersionJson>('GET', `${path}/${version}?deleted=true`);
+      versions.push({ ...found, deleted: !live.has(version) || undefined });
     }
+    settings.push(...(await settingsOf(subject)));
+    report(++done, subjects.length);
   };
-  await Promise.all(Array.from({ length: CALLS_MAX }, work));
+  await pMap(subjects, read, { concurrency: CALLS_MAX });
   const bySubject = (one: { subject: string }, other: { subject: string }): number =>
     Number(one.subject > other.subject) - Number(one.subject < other.subject);
   return { versions: versions.sort(bySubject), settings: settings.sort(bySubject) };

@@ -3,6 +3,7 @@
  * that no corruption is discovered after the topics are created.
  */
 
+import pMap from 'p-map';
 import type { NamedHole } from '../../admin-api/restore.ts';
 import {
   type CompactionRules,
@@ -46,14 +47,8 @@ export async function repairPoint(
   { folder, point }: FoundPoint,
   { environment, isCheck }: { readonly environment: Pick<Environment, 'timers' | 'random'>; readonly isCheck: boolean },
 ): Promise<RepairedPoint> {
-  const examined: Examined[] = [];
-  const waiting = [...point.rows];
   const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
-  const work = async (): Promise<void> => {
-    for (let row = waiting.pop(); row !== undefined; row = waiting.pop())
-      examined.push(await examine(folder, row, rules));
-  };
-  await Promise.all(Array.from({ length: READS_AT_ONCE }, work));
+  const examined = await pMap(point.rows, (row) => examine(folder, row, rules), { concurrency: READS_AT_ONCE });
   const states = examined.flatMap(({ state }) => state ?? []);
   const sizes = new Map(point.objects);
   const key = packKey(point.number, 0, environment.random.bytes(NONCE_BYTES));

@@ -1,3 +1,4 @@
+import pMap from 'p-map';
 import { checkObjectKey } from '../../std/object-key.ts';
 
 const REMOVALS_AT_ONCE = 8;
@@ -5,9 +6,5 @@ const REMOVALS_AT_ONCE = 8;
 /** Deletes objects with one request each, a few at a time. If any key is invalid, nothing is deleted. */
 export async function removeEach(keys: readonly string[], remove: (key: string) => Promise<unknown>): Promise<void> {
   for (const key of keys) checkObjectKey(key);
-  const rest = keys.values();
-  const worker = async (): Promise<void> => {
-    for (const key of rest) await remove(key);
-  };
-  await Promise.all(Array.from({ length: REMOVALS_AT_ONCE }, worker));
+  await pMap(keys, (key) => remove(key), { concurrency: REMOVALS_AT_ONCE });
 }

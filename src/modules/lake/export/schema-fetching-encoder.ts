@@ -1,4 +1,5 @@
 /** Gives one topic's encoder the schemas that its records name. While the registry is down, the export waits. */
+import pMap from 'p-map';
 import {
   type RegistryClient,
   registryPath,
@@ -67,15 +68,12 @@ export function schemaFetchingEncoder(inner: Encoder, registry: RegistryClient |
     for (;;) {
       const result = await inner.encode({ ...task, schemas, latestSchema });
       if (result.kind !== 'missing') return result;
-      const waiting = [...result.schemas];
-      const work = async (): Promise<void> => {
-        for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
-          const schema = await fetch(key);
-          schemas.set(key, schema);
-          if ('source' in schema) kept.set(key, schema);
-        }
+      const add = async (key: SchemaKey): Promise<void> => {
+        const schema = await fetch(key);
+        schemas.set(key, schema);
+        if ('source' in schema) kept.set(key, schema);
       };
-      await Promise.all(Array.from({ length: CALLS_MAX }, work)).finally(() => waiting.splice(0));
+      await pMap(result.schemas, add, { concurrency: CALLS_MAX });
     }
   }
 

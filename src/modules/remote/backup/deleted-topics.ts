@@ -3,6 +3,7 @@
  * the first point that lacks the topic, and keeps its point from expiring.
  */
 
+import pMap from 'p-map';
 import type { DeletedTopic } from '../../../admin-api/backup.ts';
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment } from '../../../std/environment.ts';
@@ -27,22 +28,18 @@ export async function noteDeletedTopics(
   last: Point,
   topics: ReadonlyMap<string, string>,
 ): Promise<void> {
-  const waiting = [...topics];
-  const work = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-      const [topicId, name] = next;
-      const rows = last.rows.filter((row) => row.topicId === topicId);
-      const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
-      const gaps = new Set(last.gaps.map(nameOf));
-      const isIncomplete = (row: PointRow): boolean => firstOffset(row) > row.logStartOffset || gaps.has(nameOf(row));
-      const incomplete = rows.filter(isIncomplete).length;
-      const { startedMs } = last;
-      const content = Buffer.from(JSON.stringify({ startedMs, partitions: rows.length, bytes, incomplete }));
-      const key = folder.keyOf(deletedKey(name, last.number, topicId));
-      await createObject({ ...environment, store: folder.store }, key, [content]);
-    }
+  const note = async ([topicId, name]: readonly [string, string]): Promise<void> => {
+    const rows = last.rows.filter((row) => row.topicId === topicId);
+    const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
+    const gaps = new Set(last.gaps.map(nameOf));
+    const isIncomplete = (row: PointRow): boolean => firstOffset(row) > row.logStartOffset || gaps.has(nameOf(row));
+    const incomplete = rows.filter(isIncomplete).length;
+    const { startedMs } = last;
+    const content = Buffer.from(JSON.stringify({ startedMs, partitions: rows.length, bytes, incomplete }));
+    const key = folder.keyOf(deletedKey(name, last.number, topicId));
+    await createObject({ ...environment, store: folder.store }, key, [content]);
   };
-  await Promise.all(Array.from({ length: CALLS_MAX }, work));
+  await pMap(topics, note, { concurrency: CALLS_MAX });
 }
 
 export async function* deletedTopicNotes(folder: BackupFolder, name?: string): AsyncGenerator<DeletedTopicNote> {

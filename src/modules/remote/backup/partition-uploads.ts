@@ -1,4 +1,5 @@
 /** Serves the backup leader's requests to capture and upload the partitions that this broker leads. */
+import pMap from 'p-map';
 import type { Environment } from '../../../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import type {
@@ -174,16 +175,14 @@ export class PartitionUploads {
       const end = captured.get(nameOf(each))?.log.logEndOffset ?? 0;
       return each.last !== undefined && each.last.next < end && !this.#continuing.has(nameOf(each));
     });
-    const work = async (): Promise<void> => {
-      for (let next = grown.pop(); next !== undefined; next = grown.pop()) {
-        const source = find(next);
-        if (source === undefined) continue;
-        const continues = await continuesExtent(source, folder, next.last!).catch((error: Error) => error.message);
-        if (continues === true) this.#continuing.add(nameOf(next));
-        else if (continues !== undefined) doubts.set(next, continues || ROLLED_BACK);
-      }
+    const compare = async (next: UploadRequest['partitions'][number]): Promise<void> => {
+      const source = find(next);
+      if (source === undefined) return;
+      const continues = await continuesExtent(source, folder, next.last!).catch((error: Error) => error.message);
+      if (continues === true) this.#continuing.add(nameOf(next));
+      else if (continues !== undefined) doubts.set(next, continues || ROLLED_BACK);
     };
-    await Promise.all(Array.from({ length: COMPARED_AT_ONCE }, work));
+    await pMap(grown, compare, { concurrency: COMPARED_AT_ONCE });
     return doubts;
   }
 

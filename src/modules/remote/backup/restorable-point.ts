@@ -1,4 +1,5 @@
 /** Chooses the recovery point for a restore, and checks its objects before anything is created. */
+import pMap from 'p-map';
 import { crc32c } from '../../../std/crc32c.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
@@ -206,10 +207,6 @@ function damage({ number, startedMs }: Point, problems: readonly string[]): Back
   );
 }
 
-async function forEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const waiting = [...items];
-  const worker = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) await work(next);
-  };
-  await Promise.all(Array.from({ length: CALLS_MAX }, worker));
+function forEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<unknown> {
+  return pMap(items, work, { concurrency: CALLS_MAX });
 }
