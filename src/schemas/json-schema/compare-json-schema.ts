@@ -18,6 +18,7 @@ import * as facts from './value-facts.ts';
 /** Unions multiply the cases. */
 const STEPS_MAX = 200_000;
 const DEPTH_MAX = 500;
+const PROBLEMS_MAX = 100;
 /** A reader's keywords that the writer must have in the same form, by the kind of value that they restrict. */
 const OPAQUE: readonly (readonly [Kind | undefined, ...keywords: string[]])[] = [
   [undefined, 'not'],
@@ -50,7 +51,7 @@ interface Written {
 
 export function compareJsonSchema(reader: JsonSchemaDocument, writer: JsonSchemaDocument, sides: Sides): Verdict {
   const problems = new Proof(reader, writer, sides).of(reader.root, [writer.root], '');
-  return { problems: [...new Set(problems)].slice(0, 100), warnings: [] };
+  return { problems, warnings: [] };
 }
 
 class Proof {
@@ -58,8 +59,11 @@ class Proof {
   readonly #writer: JsonSchemaDocument;
   readonly #sides: Sides;
   readonly #numbers = new Map<Json, number>();
-  /** Claims that are proven or being proven, in order. A recursive schema may rely on the latter. */
+  /** Claims that are proven or being proven. A recursive schema may rely on the latter. */
   readonly #claims = new Set<string>();
+  readonly #claimOrder: string[] = [];
+  /** Assumptions only help, so a claim that failed under some fails everywhere. Its problems lack their path. */
+  readonly #failed = new Map<string, Problems>();
   readonly #unions = new Map<string, JsonSchema>();
   #steps = 0;
   #depth = 0;
@@ -78,23 +82,31 @@ class Proof {
   #accepts(reader: JsonSchema, written: Written): Problems {
     if (facts.kindsOf(written.parts).length === 0) return [];
     const claim = this.#claim('accepts', [reader, ...written.parts, ...written.decided]);
-    const problems = this.#assuming(claim, () =>
+    const problems = this.#assuming(claim, written.path, () =>
       this.#reader.partsOf(reader).flatMap((part) => this.#ofPart(part, written)),
     );
     return problems ?? [`${nameOf(written)} is too complex to compare`];
   }
 
   /** A failed claim is withdrawn, with all that were proven under it. Undefined if the proof takes too long. */
-  #assuming(claim: string, prove: () => Problems): Problems | undefined {
+  #assuming(claim: string, path: string, prove: () => Problems): Problems | undefined {
     if (this.#claims.has(claim)) return [];
+    const known = path === '' ? undefined : this.#failed.get(claim);
+    if (known !== undefined) return known.map((problem) => path + problem);
     if (++this.#steps > STEPS_MAX || this.#depth > DEPTH_MAX) return undefined;
-    const before = this.#claims.size;
+    const before = this.#claimOrder.push(claim) - 1;
     this.#claims.add(claim);
     this.#depth++;
-    const problems = prove();
+    const problems = [...new Set(prove())].slice(0, PROBLEMS_MAX);
     this.#depth--;
-    if (problems.length > 0) for (const each of [...this.#claims].slice(before)) this.#claims.delete(each);
-    return problems.slice(0, 100);
+    if (problems.length === 0) return problems;
+    for (const each of this.#claimOrder.splice(before)) this.#claims.delete(each);
+    if (path !== '')
+      this.#failed.set(
+        claim,
+        problems.map((problem) => problem.slice(path.length)),
+      );
+    return problems;
   }
 
   #claim(verb: string, schemas: readonly Json[]): string {
@@ -124,7 +136,7 @@ class Proof {
       };
       if (facts.kindsOf(narrowed.parts).length === 0) return [];
       const claim = this.#claim('part', [part, ...narrowed.parts, ...narrowed.decided]);
-      return this.#assuming(claim, () => this.#ofPart(part, narrowed)) ?? problems;
+      return this.#assuming(claim, written.path, () => this.#ofPart(part, narrowed)) ?? problems;
     });
   }
 
@@ -342,7 +354,9 @@ class Proof {
     const prove = (): boolean =>
       keywords.every((keyword) => NO_CONSTRAINT.includes(keyword) || this.#isSameKeyword(part, other, keyword)) &&
       (!isUnevaluated || this.#isSameSchema(part, other));
-    return this.#assuming(this.#claim('same', [part, other]), () => (prove() ? [] : ['differs']))?.length === 0;
+    return (
+      this.#assuming(this.#claim('same', [part, other]), 'It', () => (prove() ? [] : ['It differs']))?.length === 0
+    );
   }
 
   #isSameSchema(read: JsonSchema, written: JsonSchema): boolean {

@@ -102,6 +102,21 @@ describe('the compatibility of JSON Schemas', () => {
     expect(problemsOf('JSON', reader, writer)).toEqual([expect.stringContaining(reason)]);
   });
 
+  it('names each place where a changed definition is used', () => {
+    const order = (zip: object) =>
+      open({ from: { $ref: '#/$defs/a' }, to: { $ref: '#/$defs/a' } }, { $defs: { a: open({ zip }) } });
+    const places = problemsOf('JSON', order(integer), order(text)).map((problem) => problem.split(' ')[0]);
+    expect(places).toEqual(['from.zip', 'to.zip']);
+  });
+
+  it('does not give up on definitions that all refer to each other', () => {
+    const names = [...'abcdefghijkl'];
+    const links = Object.fromEntries(names.map((name) => [name, { $ref: `#/$defs/${name}` }]));
+    const graph = (id: object) => ({ $defs: Object.fromEntries(names.map((name) => [name, open({ ...links, id })])) });
+    const reader = open({ graph: { anyOf: [links.a, open({})] } }, graph(integer));
+    expect(problemsOf('JSON', reader, open({ graph: links.a }, graph(text)))).toEqual([]);
+  });
+
   it('looks into references', () => {
     const [reader, writer] = [integer, text].map((a) => json(open({ a: { $ref: 'a.json' } }), { 'a.json': a }));
     expect(reader!.canRead(writer!, SIDES).problems).toHaveLength(1);
