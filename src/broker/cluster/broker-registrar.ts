@@ -54,6 +54,7 @@ export class BrokerRegistrar {
   readonly task: BackgroundTask;
   readonly #options: BrokerRegistrarOptions;
   #obstacle: string | undefined;
+  #failure: string | undefined;
   #hasWarned = false;
 
   constructor(options: BrokerRegistrarOptions) {
@@ -99,11 +100,18 @@ export class BrokerRegistrar {
     if (!hasReplica && typeof broker.brokerHost === 'string' && !(await this.#mayJoinWithHost())) return;
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
-    if (executed.kind === 'timedOut') return;
+    if (executed.kind === 'timedOut') return this.#warnOfFailure(executed.reason);
+    this.#failure = undefined;
     const { metadataReplicaId, claim } = executed.result;
     if (claim !== undefined) throw new StoreRefusedError(claimProblem(broker.brokerId, claim));
     if (metadataReplicaId === undefined) throw this.#replaced();
     if (!hasReplica) await this.#join(metadataReplicaId);
+  }
+
+  #warnOfFailure(reason: string): void {
+    if (reason !== this.#failure)
+      this.#options.log.warn({}, `This broker could not register, and keeps trying. ${reason}`);
+    this.#failure = reason;
   }
 
   #warnOfIgnoredHost(): void {
