@@ -4,9 +4,11 @@ import { arbitraryHistory } from '../../../test/fakes/metadata-commands.ts';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../../../test/simulation/simulated-disk.ts';
 import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
+import { RAFT_DRIVER_DEFAULTS } from '../../raft/driver/raft-driver-config.ts';
 import { StateDamageError } from '../../raft/state-damage-error.ts';
 import type { CatchUpSource, StateCheckpoint } from '../../raft/state-machine.ts';
 import { logIndex, term } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { encodeMetadataCommand, type MetadataCommand } from './metadata-command.ts';
 import { encodeMetadataState } from './metadata-state-codec.ts';
@@ -65,6 +67,26 @@ describe('MetadataStateMachine', () => {
       }),
       { numRuns: 30 },
     );
+  });
+
+  test('asks for a checkpoint after every 1,000 changes of the schema registry', async () => {
+    const machine = new Machine(1 << 20);
+    let stateMachine = machine.open();
+    const isDueAfter = (count: number) => {
+      const { revision } = stateMachine.image.schemas;
+      apply(
+        stateMachine,
+        Array.from({ length: count }, (_, at) => ({ kind: 'editSchemas', revision: revision + at, edits: [] })),
+      );
+      return stateMachine.bytesSinceCheckpoint() >= RAFT_DRIVER_DEFAULTS.checkpointBytes;
+    };
+    apply(stateMachine, [{ kind: 'featureLevel', level: LEVEL.schemas }]);
+    expect([isDueAfter(999), isDueAfter(1)]).toEqual([false, true]);
+    const checkpoint = await machine.time.settle(stateMachine.checkpoint());
+    expect(isDueAfter(1)).toBe(false);
+    stateMachine = machine.open();
+    await machine.time.settle(stateMachine.restore(checkpoint));
+    expect([isDueAfter(999), isDueAfter(1)]).toEqual([false, true]);
   });
 
   test('a checkpoint captures the state at its call while apply continues', async () => {

@@ -27,6 +27,8 @@ import { decodeMetadataState, encodeMetadataState, isMetadataStateIntact } from 
 const CATCH_UP_PIECE_BYTES = 1 << 20;
 /** Bounds the memory that a peer can make this broker use. 100,000 partitions take about 15 MB. */
 const CATCH_UP_BYTES_MAX = 256 << 20;
+/** These entries are small, but each takes longer to replay as the registry grows. */
+const SCHEMA_CHANGES_REPLAYED_MAX = 1_000;
 
 export interface MetadataStateMachineOptions {
   readonly clusterId: string;
@@ -47,6 +49,7 @@ export class MetadataStateMachine implements StateMachine {
   readonly #highestFeatureLevel: number;
   #state: MetadataState;
   #bytesSinceCheckpoint = 0;
+  #checkpointedSchemaRevision = 0;
   #isNotifying = false;
   /** Set by ClusterController. Called when the metadata group's role, leader or readiness changes. */
   leadershipChanged: () => void = () => {};
@@ -96,6 +99,7 @@ export class MetadataStateMachine implements StateMachine {
     const bytesBefore = this.#bytesSinceCheckpoint;
     const payload = await this.#files.save(encodeMetadataState(state), state.appliedIndex);
     this.#bytesSinceCheckpoint -= bytesBefore;
+    this.#checkpointedSchemaRevision = state.schemas.revision;
     return { index: logIndex(state.appliedIndex), term: term(state.appliedTerm), payload };
   }
 
@@ -104,7 +108,8 @@ export class MetadataStateMachine implements StateMachine {
   }
 
   bytesSinceCheckpoint(): number {
-    return this.#bytesSinceCheckpoint;
+    const schemaChanges = this.#state.schemas.revision - this.#checkpointedSchemaRevision;
+    return schemaChanges >= SCHEMA_CHANGES_REPLAYED_MAX ? Number.MAX_SAFE_INTEGER : this.#bytesSinceCheckpoint;
   }
 
   /** Empty, because a snapshot transfer always carries the whole state. */
@@ -165,6 +170,7 @@ export class MetadataStateMachine implements StateMachine {
     );
     assert(state.appliedIndex === index, `The metadata state has index ${state.appliedIndex} instead of ${index}`);
     this.#state = state;
+    this.#checkpointedSchemaRevision = state.schemas.revision;
     this.#notifySoon();
   }
 
