@@ -37,7 +37,7 @@ export interface Piece extends TopicPartition {
 }
 
 /** Receives a batch's decompressed records as bytes. Returning false skips decoding them. */
-export type BatchFilter = (records: Buffer) => boolean;
+export type BatchFilter = (records: Buffer, count: number) => boolean;
 
 export interface Fetched {
   readonly records: Uint8Array | null;
@@ -72,7 +72,7 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
       // Only decoding tells which offsets of a compacted batch have records.
       const isDense = batch.recordCount === batch.lastOffsetDelta + 1;
       const plain = mayMatch && isDense ? plainRecords(batch) : undefined;
-      if (plain !== undefined && !mayMatch?.(plain)) {
+      if (plain !== undefined && !mayMatch?.(plain, batch.recordCount)) {
         const lastMs = batch.maxTimestamp;
         const ranges = passed?.ranges ?? [];
         ranges.push({ from: Math.max(first, batch.baseOffset), to: next });

@@ -13,7 +13,8 @@ import { typedCommand } from './typed-command.ts';
 
 export const NODES_DEFAULT = LOCAL_NODES_DEFAULT;
 export const NODES_MAX = LOCAL_NODES_MAX;
-const REGISTRY_OFFSET = 250;
+/** From a broker's Kafka port to its other ports. */
+export const PORT_OFFSETS = { kafka: 0, raft: 100, http: 200, registry: 250 } as const;
 const HOST = '127.0.0.1';
 const REGISTRY_LISTENER = 'schema.registry.listener';
 
@@ -149,7 +150,12 @@ export class ClusterFiles {
   ports(id: number): BrokerPorts {
     const kafka = this.port + id - 1;
     const registry = this.#firstRegistry;
-    return { kafka, raft: kafka + 100, http: kafka + 200, ...(registry && { registry: registry.port + id - 1 }) };
+    return {
+      kafka,
+      raft: kafka + PORT_OFFSETS.raft,
+      http: kafka + PORT_OFFSETS.http,
+      ...(registry && { registry: registry.port + id - 1 }),
+    };
   }
 
   /** One for each broker, unless the registry is off. */
@@ -161,7 +167,7 @@ export class ClusterFiles {
   /** A given schema.registry.listener is that of broker 1, and an empty one turns the registry off. */
   get #firstRegistry(): { host: string; port: number } | undefined {
     const { [REGISTRY_LISTENER]: given, 'schema.registry.url': url } = this.properties;
-    if (given === undefined) return url ? undefined : { host: HOST, port: this.port + REGISTRY_OFFSET };
+    if (given === undefined) return url ? undefined : { host: HOST, port: this.port + PORT_OFFSETS.registry };
     return given === '' ? undefined : parseEndpoint(given);
   }
 

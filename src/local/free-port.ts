@@ -1,5 +1,6 @@
 /** Finds ports for an extra cluster that does not collide with the user's. */
 import { createServer } from 'node:net';
+import { PORT_OFFSETS } from './cluster-files.ts';
 
 const PORT_FIRST = 21_092;
 const PORT_STEP = 1000;
@@ -16,7 +17,7 @@ export async function findFreePort(nodes: number): Promise<number> {
 }
 
 async function isFree(port: number, nodes: number): Promise<boolean> {
-  for (const offset of [0, 100, 200, 250]) {
+  for (const offset of Object.values(PORT_OFFSETS)) {
     for (let i = 0; i < nodes; i++) if (!(await canListen(port + offset + i))) return false;
   }
   return true;

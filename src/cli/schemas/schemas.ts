@@ -1,6 +1,12 @@
 /** The options of `flotilla schemas`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_TYPES, type SchemaReference } from '../../std/schema-source.ts';
+import {
+  COMPATIBILITY_LEVELS,
+  REGISTRY_MODES,
+  SCHEMA_ID_MAX,
+  SCHEMA_TYPES,
+  type SchemaReference,
+} from '../../std/schema-source.ts';
 import { YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, withClient } from '../connection-options.ts';
 import { someText, wholeNumber } from '../option-values.ts';
@@ -17,7 +23,7 @@ import {
 } from './schema-actions.ts';
 
 const JSON_OPTION = ['--json', 'print JSON', false] as const;
-const VERSION = wholeNumber(1, 2 ** 31 - 1);
+const VERSION = wholeNumber(1, SCHEMA_ID_MAX);
 
 export function addSchemaCommands(program: Command): void {
   const schemas = program.command('schemas').description('manage the schema registry');

@@ -1,5 +1,7 @@
 /** Copies another registry's content into the cluster's, with its ids. All of it is checked before any is written. */
+
 import type { ImportJson, RegistryClient, RegistryContent, VersionJson } from '../../admin-api/registry-client.ts';
+import { SCHEMA_ID_MAX } from '../../std/schema-source.ts';
 
 const PART_ITEMS_MAX = 200;
 const PART_BYTES_MAX = 2 ** 20;
@@ -18,7 +20,7 @@ export async function importRegistry(
   const versions = referencesFirst(content.versions);
   const nextId = Math.min(
     versions.reduce((next, { id }) => Math.max(next, id + 1), content.nextId ?? 1),
-    2 ** 31 - 1,
+    SCHEMA_ID_MAX,
   );
   const parts: RegistryContent[] = [
     ...inParts(versions).map((part) => ({ versions: part, settings: [], nextId })),

@@ -2,15 +2,16 @@
  * Turns a request to the registry into edits, or throws a {@link RegistryError}. It compares hashes and never parses.
  * Planning a request again after it took effect changes nothing.
  */
+
 import { createHash } from 'node:crypto';
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
 import { guidText } from '../../../std/guid-text.ts';
+import { SCHEMA_ID_MAX } from '../../../std/schema-source.ts';
 import type { RegistrySettings, SchemaContent, SchemaEdit, StoredSchema, SubjectVersion } from './schema-edit.ts';
 import { findVersion, GLOBAL, modeOf, premisesOf, refuseIfReadOnly } from './schema-rules.ts';
 import type { SchemaState } from './schema-state.ts';
 
 /** Records name an id in four bytes. */
-export const SCHEMA_ID_MAX = 2 ** 31 - 1;
 
 /** Its text is in base64, because brokers exchange requests as JSON. */
 export type SentSchema = SchemaContent<string>;

@@ -1,10 +1,11 @@
 /** One request to the registry, with its parameters and the client's permissions. */
+
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
-import { SCHEMA_ID_MAX } from '../../../broker/cluster/schemas/plan-schemas.ts';
 import { denial, type NeededRight, onSubject } from '../../../broker/cluster/schemas/schema-rights.ts';
 import type { Caller } from '../../../broker/http/http-clients.ts';
 import { TOPIC } from '../../../broker/security/rights.ts';
 import { COMMAND_BYTES_MAX } from '../../../kafka-protocol/command-api.ts';
+import { SCHEMA_ID_MAX } from '../../../std/schema-source.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import type { IncomingRequest } from '../registry-handler.ts';
 import { subjectName } from '../subject-name.ts';

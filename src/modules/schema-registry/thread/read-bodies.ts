@@ -1,12 +1,18 @@
 /** Reads the JSON bodies of requests. Unknown fields are ignored, and null counts as absent. */
 import { REFERENCES_MAX } from '../../../admin-api/registry-client.ts';
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
-import { SCHEMA_ID_MAX } from '../../../broker/cluster/schemas/plan-schemas.ts';
 import type { RegistrySettings, SubjectVersion } from '../../../broker/cluster/schemas/schema-edit.ts';
 import { STRING_BYTES_MAX } from '../../../kafka-protocol/byte-reader.ts';
 import { messageOf } from '../../../std/message-of.ts';
-import type { SchemaReference, SchemaType } from '../../../std/schema-source.ts';
-import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_BYTES_MAX, SCHEMA_TYPES } from '../../../std/schema-source.ts';
+import {
+  COMPATIBILITY_LEVELS,
+  REGISTRY_MODES,
+  SCHEMA_BYTES_MAX,
+  SCHEMA_ID_MAX,
+  SCHEMA_TYPES,
+  type SchemaReference,
+  type SchemaType,
+} from '../../../std/schema-source.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { subjectName } from '../subject-name.ts';
 
