@@ -5,7 +5,7 @@ export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
 
 export const SCHEMA_BYTES_MAX = 2 ** 20;
-/** Also the highest version. */
+/** Records name an id in four bytes. This is also the highest version. */
 export const SCHEMA_ID_MAX = 2 ** 31 - 1;
 
 /** A version of a subject that a schema uses, under the name by which the schema refers to it. */

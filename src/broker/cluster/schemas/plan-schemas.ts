@@ -11,8 +11,6 @@ import type { RegistrySettings, SchemaContent, SchemaEdit, StoredSchema, Subject
 import { findVersion, GLOBAL, modeOf, premisesOf, refuseIfReadOnly } from './schema-rules.ts';
 import type { SchemaState } from './schema-state.ts';
 
-/** Records name an id in four bytes. */
-
 /** Its text is in base64, because brokers exchange requests as JSON. */
 export type SentSchema = SchemaContent<string>;
 
