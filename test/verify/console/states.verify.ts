@@ -2,9 +2,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { commitOffsets } from '../../../src/client/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
+import { registryOf } from '../../../src/client/schemas/registry-of.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { link, type Query } from '../../../src/console/links.ts';
 import type { PageName } from '../../../src/console/views/views.ts';
+import { avroRecord } from '../../support/schema-helpers.ts';
 import { lookOver } from './look-over.ts';
 import { createShopTopics, ORDERS, Shop } from './shop.ts';
 import { Stage, sees } from './stage.ts';
@@ -16,6 +18,7 @@ interface Expected extends Record<'empty' | 'normal' | 'huge', string | RegExp> 
 }
 
 const LONG_TOPIC = `${'north-coast.warehouse-automation.'.repeat(7)}retry.0`;
+const SUBJECT = 'shop.money';
 const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
 
 const EXPECTED: Record<PageName, Expected> = {
@@ -44,14 +47,13 @@ const EXPECTED: Record<PageName, Expected> = {
     normal: 'Stuck on partition 3',
     huge: ODD_GROUP,
   },
-  // Subjects are in schemas.verify.ts.
-  schemas: { empty: 'Subjects appear', normal: 'Subjects appear', huge: 'Subjects appear' },
+  schemas: { empty: 'Subjects appear', normal: '1 subject in', huge: '302 subjects' },
   subject: {
-    query: { name: ORDERS },
-    hugeQuery: { name: ORDERS },
+    query: { name: SUBJECT },
+    hugeQuery: { name: `${LONG_TOPIC}-value` },
     empty: 'not found',
-    normal: 'not found',
-    huge: 'not found',
+    normal: 'cents',
+    huge: /and [\d,]+ more lines/,
   },
   // Open transactions are in records.verify.ts.
   transactions: { empty: 'No open transaction', normal: 'No open transaction', huge: 'No open transaction' },
@@ -69,6 +71,10 @@ const PAGES = Object.entries(EXPECTED);
 
 const stage = new Stage();
 
+async function register(subject: string, schema: object): Promise<void> {
+  await registryOf(stage.client).call('POST', `/subjects/${subject}/versions`, { schema: JSON.stringify(schema) });
+}
+
 function everyPage(state: 'empty' | 'normal' | 'huge'): void {
   it.each(PAGES)('%s', async (name, expected) => {
     const page = await stage.open(link(name, state === 'huge' ? expected.hugeQuery : expected.query));
@@ -84,6 +90,7 @@ describe('with a shop', () => {
   beforeAll(async () => {
     shop = new Shop(stage);
     await shop.open();
+    await register(SUBJECT, avroRecord('Money', { cents: 'long' }));
   });
   afterAll(() => shop.close());
 
@@ -132,6 +139,9 @@ describe('huge', () => {
     const { client } = stage;
     const topics = await createShopTopics(client, 1000);
     await createTopic(client, LONG_TOPIC, { partitions: 250, replicationFactor: 1 });
+    const fields = Object.fromEntries(Array.from({ length: 6000 }, (_, at) => [`field${at}`, 'string']));
+    await register(`${LONG_TOPIC}-value`, avroRecord('Wide', fields));
+    for (const name of topics.slice(0, 300)) await register(`${name}-value`, avroRecord('Order', { id: 'long' }));
     const value = Buffer.from(`{"lines":[${'{"sku":"SKU-100007"},'.repeat(47_700)}{}]}`);
     await (await Producer.open(client, LONG_TOPIC)).send([{ value, timestamp: Date.now() }]);
     await commitOffsets(
