@@ -17,6 +17,7 @@ const REGRESSIONS: readonly (readonly [seed: number, found: string])[] = [
   [802697, 'the simulation: bytes that arrived right after a pause overtook those from during it'],
   [23317, 'the simulation: it wiped two voters after a drain had shrunk the metadata quorum to three'],
   [31554, 'registration: an older broker that had connected before the first feature level was admitted, and stopped'],
+  [31885, 'groups: a removed classic member rejoined a KIP-848 group with its old id, and committed a lost partition'],
   [16, 'the simulation: a table could not be compared after another engine had merged files of it'],
 ];
 /** Allows for JIT warm-up and a busy machine. */

@@ -15,8 +15,13 @@ import type { Step } from './group-passes.ts';
 import type { Membership } from './membership.ts';
 import { partitionsOf } from './reconcile.ts';
 
+/** A client whose id was forgotten asks for another. */
+const OFFERED_IDS_MAX = 1_000;
+
 export class ClassicProtocol {
   readonly #membership: Membership;
+  /** Member ids that were sent with MEMBER_ID_REQUIRED and are still unused, oldest first. */
+  readonly #offeredIds = new Set<string>();
 
   constructor(membership: Membership) {
     this.#membership = membership;
@@ -41,8 +46,11 @@ export class ClassicProtocol {
     if (subscription === undefined) return () => joinError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, request.memberId);
     const memberId = request.memberId || membership.host.newMemberId(instanceId ?? clientId);
     if (request.memberId === '' && instanceId === null && request.requiresKnownMemberId) {
+      const offered = this.#offeredIds.add(memberId);
+      if (offered.size > OFFERED_IDS_MAX) offered.delete(offered.values().next().value!);
       return () => joinError(ErrorCode.MEMBER_ID_REQUIRED, memberId);
     }
+    this.#offeredIds.delete(memberId);
     const tooLarge = membership.admit(memberId, classicProfile(request, subscription));
     return () => {
       const before = membership.draft.members.get(memberId);
@@ -84,7 +92,8 @@ export class ClassicProtocol {
     if (!isWelcome || request.protocolType !== CONSUMER_PROTOCOL_TYPE || !commonProtocols([request, ...others])[0]) {
       return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
     }
-    if (memberId === '' || groupInstanceId === null) return undefined;
+    if (memberId === '' || (groupInstanceId === null && this.#offeredIds.has(memberId))) return undefined;
+    // A removed member must learn that its partitions are lost, or it would commit them with its new epoch.
     const known = this.#membership.identify(request);
     return typeof known === 'number' ? known : undefined;
   }

@@ -525,6 +525,23 @@ describe('changes of protocol', () => {
     expect((await settled(a))[0]).toHaveLength(4);
   });
 
+  it('do not let a removed classic member return with its old id and partitions', async () => {
+    const joined = await join();
+    await sync(joined, [0, 1, 2, 3]);
+    const a = new Member('z');
+    await a.beat();
+    await h.time.runFor(11_000);
+    expect((await settled(a))[0]).toHaveLength(4);
+    expect((await join({ memberId: joined.memberId }, [0, 1, 2, 3])).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+
+    const { memberId, errorCode } = await join({ requiresKnownMemberId: true });
+    expect(errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED);
+    // Some clients still name their former partitions.
+    expect((await join({ memberId }, [0])).errorCode).toBe(ErrorCode.NONE);
+    await h.time.runFor(11_000);
+    expect((await join({ memberId }, [0])).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+  });
+
   it('let a static member restart with the other protocol', async () => {
     await sync(await join({ groupInstanceId: 'i' }), [0, 1, 2, 3]);
     const a = new Member('a', { instanceId: 'i' });
