@@ -154,6 +154,10 @@ export interface RaftGroups {
   /** True if a peer's heartbeats report stalled flushes, because its disk hangs or is completely full. */
   isBrokerStalled(broker: BrokerId): boolean;
   onBrokerStalled(listener: () => void): void;
+  /** True if a broker, perhaps this one, has lately been much slower than its peers. */
+  isBrokerDegraded(broker: BrokerId): boolean;
+  /** How many milliseconds a peer has lately made writes wait. */
+  delayOf(peer: BrokerId): number;
   /** The highest feature level that a broker supports, from its handshake; undefined without a link. */
   featureLevelOf(broker: BrokerId): number | undefined;
   /** How many starts of a peer this process has observed in the last `withinMs`. */
@@ -171,3 +175,9 @@ export interface RaftGroups {
   /** Resigns all leaderships to live voters; for a graceful stop. Resolves when done or after timeoutMs. */
   transferAll(timeoutMs: number): Promise<void>;
 }
+
+/** Why a broker is much slower than its peers. */
+export type DegradedBy = 'disk' | 'cpu';
+
+/** A flush that takes longer is reported as slow. */
+export const SLOW_FLUSH_MS = 128;

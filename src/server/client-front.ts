@@ -175,7 +175,7 @@ export class ClientFront {
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
-      isDiskWorking: () => !raft.diskFull && !raft.isDiskStalled,
+      isDiskWorking: () => !raft.diskFull && !(raft.isDiskStalled && raft.degradedBy !== undefined),
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);

@@ -128,6 +128,7 @@ function countersOf(
     memoryPools: () => memoryPools(front, assembly),
     isDiskFull: (broker) => driver.isDiskFullOn(broker),
     scrub: () => partitions.scrubber,
+    degradedBy: () => driver.degradedBy,
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,
     producerBudget: partitions.producerBudget,

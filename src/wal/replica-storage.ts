@@ -166,6 +166,8 @@ export interface ReplicaStorage {
   readonly flushedLsn: Lsn;
   /** Flushes everything appended, now or as soon as the running flush ends (group commit). */
   flush(): void;
+  /** Flushes even if nothing was appended, which measures an idle disk. */
+  flushEmpty(): void;
   /** How long the oldest flush request has waited, 0 if there is none. Heartbeats report it as disk health. */
   oldestFlushWaitMs(): number;
 

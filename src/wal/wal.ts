@@ -424,6 +424,10 @@ export class Wal implements ReplicaStorage {
     this.#flusher.flush();
   }
 
+  flushEmpty(): void {
+    this.#flusher.flushEmpty();
+  }
+
   oldestFlushWaitMs(): number {
     return Math.max(this.#flusher.oldestFlushWaitMs(), this.#otherStallMs?.() ?? 0);
   }

@@ -421,6 +421,7 @@ export class FakeBroker {
       listedTopics: () => [...this.topics.values()],
       controllerId: brokerId(2),
       liveBrokers: () => [...this.live].map(brokerId),
+      isDegraded: () => false,
       addressOf: (broker) => {
         const { host, port, rack } = image.brokers.get(broker)!;
         return { host, port, rack };

@@ -225,6 +225,14 @@ export class FakeRaftGroups implements RaftGroups {
     return undefined;
   }
 
+  isBrokerDegraded(): boolean {
+    return false;
+  }
+
+  delayOf(): number {
+    return 0;
+  }
+
   isBrokerStalled(): boolean {
     return false;
   }

@@ -97,7 +97,7 @@ export class ClusterController implements Cluster {
       clock,
       timers,
     });
-    this.#producerIds = new ProducerIdAllocator(this.changes);
+    this.#producerIds = new ProducerIdAllocator(this.changes, this.#waiters);
     this.#topicList = this.#newTopicList();
     // Reconcile first, so that waiters find the new partitions.
     stateMachine.onImageChanged((image) => {
@@ -150,6 +150,10 @@ export class ClusterController implements Cluster {
 
   liveBrokers(): readonly BrokerId[] {
     return [...this.image.brokers.keys()].filter((id) => this.#isLive(id)).sort((a, b) => a - b);
+  }
+
+  isDegraded(broker: BrokerId): boolean {
+    return this.#options.raft.isBrokerDegraded(broker);
   }
 
   partition(topic: string, partition: number): PartitionLog | undefined {

@@ -35,6 +35,8 @@ export interface Cluster {
   readonly controllerId: BrokerId | undefined;
   /** Brokers registered with a live session, this one included. */
   liveBrokers(): readonly BrokerId[];
+  /** Whether a slow disk or a lack of CPU has lately made a broker, perhaps this one, much slower than the others. */
+  isDegraded(broker: BrokerId): boolean;
   /** The advertised address. Undefined if the broker is not registered or has no such listener. */
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined;
 

@@ -71,6 +71,8 @@ export class ControllerHandover {
     if (isWell) return undefined;
     const own = await this.#reached(brokers);
     for (const candidate of candidates.sort((a, b) => Number(a === this.#failed) - Number(b === this.#failed))) {
+      // It would hand the role back.
+      if (raft.isBrokerDegraded(candidate)) continue;
       const theirs = (await this.#ask(candidate, brokers, 2 * TIMEOUT_MS)) ?? [];
       if (theirs.length > own.length && own.every((id) => theirs.includes(id))) return candidate;
     }

@@ -1,6 +1,6 @@
 /**
  * Returns leadership to the preferred (first) replica, so that a restarted broker gets its share back. Transfers run
- * one at a time, and only to an in-sync voter that has been up for a while.
+ * one at a time, and only to an in-sync voter that has been up for a while and is not slow.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -14,6 +14,8 @@ import type { PartitionRegistry } from './partition-registry.ts';
 const INTERVAL_MS = 5_000;
 /** Avoids transfers to a broker in a crash loop. */
 const LIVE_MIN_MS = 10_000;
+/** A transfer stops writes for several flushes, which balance is not worth on slower disks. */
+const DELAY_MS_MAX = 250;
 const TRANSFERS_PER_PASS_MAX = 200;
 
 export interface LeaderBalancerOptions {
@@ -65,6 +67,7 @@ export class LeaderBalancer {
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const preferred = stateMachine.image.topicById(topicId)?.partitions[partition]?.replicas[0];
     if (preferred === undefined || preferred.brokerId === brokerId) return undefined;
+    if (raft.isBrokerDegraded(preferred.brokerId) || raft.delayOf(preferred.brokerId) > DELAY_MS_MAX) return undefined;
     const { voters, votersOutgoing, learners } = group.membership;
     // A new leader would restart the learner's snapshot transfer.
     if (learners.some((learner) => raft.isBrokerLive(learner.brokerId))) return undefined;

@@ -366,7 +366,8 @@ export const BROKER_PROPERTIES = {
   'raft.disk.stall.limit.ms': int({
     default: 3000,
     min: 100,
-    documentation: 'A broker gives up its leaderships when a flush has been pending for longer than this.',
+    documentation:
+      'A disk has stalled when a flush is pending for longer than this. Partitions with a quorum of much faster disks then do without it.',
   }),
   'raft.group.max.uncommitted.bytes': long({
     default: 16 * MIB,

@@ -2,21 +2,26 @@
 
 import type { Advice, Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
+import { type DegradedBy, SLOW_FLUSH_MS } from '../../raft/raft-group.ts';
 import { counted } from '../../std/counted.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
 import type { Activity, MetricSources, WalDiskFacts } from '../metrics/metric-sources.ts';
-import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
+import { SLOW_COMMIT_MS, STALL_MS } from './recent-activity.ts';
 
-type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled' | 'walDisk'>;
+type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled' | 'degradedBy' | 'walDisk'>;
 
 // Lower counts per minute are normal on a busy machine.
 const SLOW_FLUSHES_MIN = 20;
+const SLOW_DISK_PERCENT_MIN = 10;
 const SLOW_COMMITS_MIN = 50;
 const SLOW_COMMITS_SHARE_MIN = 0.25;
 const STALLS_MIN = 5;
 const LINKS_BROKEN_MIN = 5;
 const PRODUCE_ERRORS_MIN = 5;
+
+const MINUTE_MS = 60_000;
+const HANDED_OVER = 'Until it recovers, it leaves its leaderships and kafkajs clients to faster brokers where it can';
 
 const PRODUCE_REMEDIES: Readonly<Record<string, Advice>> = {
   MESSAGE_TOO_LARGE: advise('Send smaller records, or', 'flotilla topics alter TOPIC max.message.bytes=BYTES'),
@@ -31,11 +36,12 @@ export function* activityFindings({
   process,
   lastMinute,
   isDiskStalled,
+  degradedBy,
   walDisk,
 }: Sources): Generator<Finding> {
   const { brokerId } = cluster;
   const activity = lastMinute();
-  const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled(), walDisk?.())];
+  const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled(), degradedBy(), walDisk?.())];
   const own = [
     ...(ofMachine.length > 0 ? ofMachine : slowReplication(activity, brokerId)),
     ...lossFindings(activity, brokerId, process().isLogBlocked === true),
@@ -67,9 +73,11 @@ function* machineFindings(
   { counts }: Activity,
   id: number,
   isDiskStalled: boolean,
+  degradedBy: DegradedBy | undefined,
   walDisk: WalDiskFacts | undefined,
 ): Generator<Finding> {
-  const { slowFlushes = 0, stalls = 0 } = counts;
+  const { slowFlushes = 0, slowDiskMs = 0, stalls = 0 } = counts;
+  const slowPercent = Math.round((100 * slowDiskMs) / MINUTE_MS);
   const advice = advise(
     'Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it',
     `flotilla drain ${id}`,
@@ -81,28 +89,43 @@ function* machineFindings(
       severity: 'warning',
       problem: `The ${walDisk?.isDataStalled === true ? 'data volume (log.dirs)' : flushed} of broker ${id} has stalled`,
       cause: 'A flush has been waiting for longer than raft.disk.stall.limit.ms',
-      consequence: 'The broker leads no partitions, and its replicas do not count toward a quorum',
+      consequence: 'Partitions with a quorum of faster disks do without this broker, and the others wait for it',
       ...advice,
     };
-  } else if (slowFlushes >= SLOW_FLUSHES_MIN) {
+  } else if (degradedBy === 'disk' || slowPercent >= SLOW_DISK_PERCENT_MIN || slowFlushes >= SLOW_FLUSHES_MIN) {
     yield {
       code: 'slow-flushes',
       severity: 'warning',
       problem: `The ${flushed} of broker ${id} is slow`,
-      cause: `${slowFlushes} flushes took more than ${SLOW_FLUSH_MS} ms in the last minute`,
+      cause:
+        degradedBy === 'disk' && slowPercent === 0
+          ? 'Its flushes have lately taken several times as long as those of other brokers'
+          : `Writes spent ${slowPercent}% of the last minute waiting for flushes that took more than ${SLOW_FLUSH_MS} ms`,
       consequence:
-        'Producers wait that long for the partitions that it leads, and for its other partitions once a second broker is slow or offline',
+        degradedBy === 'disk'
+          ? HANDED_OVER
+          : 'Producers wait that long for the partitions that it leads, and for its other partitions once a second broker is slow or offline',
       ...advice,
     };
   }
-  if (stalls >= STALLS_MIN) {
+  const remedy = 'Check for swapping and CPU steal (vmstat 1), and the limits of its container';
+  if (degradedBy === 'cpu') {
+    yield {
+      code: 'stalls',
+      severity: 'warning',
+      problem: `Broker ${id} is starved of CPU`,
+      cause: 'Its process has lately been paused for most of the time, unlike those of other brokers',
+      consequence: HANDED_OVER,
+      remedy,
+    };
+  } else if (stalls >= STALLS_MIN) {
     yield {
       code: 'stalls',
       severity: 'warning',
       problem: `Broker ${id} keeps stalling`,
       cause: `It stalled ${stalls} times for more than ${STALL_MS} ms in the last minute. It is short of CPU or memory, or its machine is being paused`,
       consequence: 'Its clients are delayed, and its partitions change leaders',
-      remedy: 'Check for swapping and CPU steal (vmstat 1), and the limits of its container',
+      remedy,
     };
   }
 }

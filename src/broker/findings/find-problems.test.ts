@@ -42,6 +42,7 @@ function healthy() {
     cleaner: () => undefined,
     barredReplicas: () => 0,
     isDiskStalled: () => false,
+    degradedBy: () => undefined,
     lastMinute: () => ({ counts: {}, produceErrors: {} }),
     plaintextLinks: () => 0,
     listeners: {

@@ -1,11 +1,11 @@
 /** The growth of a broker's counters during the last minute. */
 import { ErrorCode, errorName, isRetriable } from '../../kafka-protocol/error-codes.ts';
 import { produceApi } from '../../kafka-protocol/messages/produce.ts';
+import { SLOW_FLUSH_MS } from '../../raft/raft-group.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { HistogramView } from '../../std/histogram.ts';
 import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
 
-export const SLOW_FLUSH_MS = 128;
 export const SLOW_COMMIT_MS = 64;
 export const STALL_MS = 512;
 const SAMPLE_MS = 10_000;
@@ -49,6 +49,7 @@ export function activityOf(sources: MetricSources): Activity {
   return {
     counts: {
       slowFlushes: countAbove(walFlush, SLOW_FLUSH_MS),
+      slowDiskMs: driver.slowDiskMs,
       commits: countAbove(commits, 0),
       slowCommits: countAbove(commits, SLOW_COMMIT_MS),
       stalls: countAbove(eventLoopDelayMs, STALL_MS),

@@ -14,6 +14,7 @@ function brokerOne(reaches: Record<number, number>, { registered = 3, hasControl
       controllerId: hasController ? 1 : undefined,
       image: { brokers: new Map(Array.from({ length: registered }, (_, index) => [brokerId(index + 1), {}])) },
       liveBrokers: () => live,
+      isDegraded: () => false,
       addressOf: address,
     },
     peers: { reach: reaches[1], reachOf: (id: number) => (id === 1 ? 0 : (reaches[id] ?? 0)) },

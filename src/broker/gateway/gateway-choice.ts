@@ -18,7 +18,7 @@ const SETTLING_MS = 750;
 type Asker = Pick<RequestContext, 'clientHost' | 'clientId' | 'listener'>;
 
 export interface GatewayChoiceOptions {
-  readonly cluster: Pick<Cluster, 'brokerId' | 'image' | 'controllerId' | 'liveBrokers' | 'addressOf'>;
+  readonly cluster: Pick<Cluster, 'brokerId' | 'image' | 'controllerId' | 'liveBrokers' | 'isDegraded' | 'addressOf'>;
   readonly peers: Pick<PeerCalls, 'reach' | 'reachOf'>;
   readonly clock: Clock;
   /** The only listener whose address is known for a broker that has no link. */
@@ -52,11 +52,7 @@ export class GatewayChoice {
     const lacksLeader = response.topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId === -1));
     if (lacksLeader && this.isCutOff) return this.#nameUnreachable(response, asker);
     const listed = response.brokers.map(({ nodeId }) => brokerId(nodeId));
-    const reachMax = Math.max(...listed.map((broker) => this.#reachOf(broker)));
-    const gateway = rendezvous(
-      listed.filter((broker) => this.#reachOf(broker) === reachMax),
-      `${asker.clientHost} ${asker.clientId ?? ''}`,
-    );
+    const gateway = rendezvous(this.#bestOf(listed), `${asker.clientHost} ${asker.clientId ?? ''}`);
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
@@ -77,6 +73,22 @@ export class GatewayChoice {
     const address = nodeId === undefined ? undefined : cluster.addressOf(nodeId, listener);
     if (nodeId === undefined || address === undefined) return undefined;
     return withLeader({ ...response, brokers: [...response.brokers, { nodeId, ...address }] }, nodeId);
+  }
+
+  /** Whether this broker is degraded, and a healthy one on the listener can take its clients. */
+  shedsClientsOf(listener: string): boolean {
+    const { cluster } = this.#options;
+    if (!cluster.isDegraded(cluster.brokerId)) return false;
+    const listed = cluster.liveBrokers().filter((broker) => cluster.addressOf(broker, listener) !== undefined);
+    return this.#bestOf(listed).some((broker) => !cluster.isDegraded(broker));
+  }
+
+  /** Reach comes first, because a slow gateway is better than one that cannot reach a leader. */
+  #bestOf(brokers: readonly BrokerId[]): BrokerId[] {
+    const reachMax = Math.max(...brokers.map((broker) => this.#reachOf(broker)));
+    const reaching = brokers.filter((broker) => this.#reachOf(broker) === reachMax);
+    const healthy = reaching.filter((broker) => !this.#options.cluster.isDegraded(broker));
+    return healthy.length > 0 ? healthy : reaching;
   }
 
   #reachOf(broker: BrokerId): number {

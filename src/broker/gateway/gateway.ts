@@ -33,6 +33,7 @@ import { LossPrompts } from './loss-prompts.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
+import { ProducerShedding } from './producer-shedding.ts';
 
 const TICK_MS = 250;
 
@@ -146,6 +147,7 @@ export class Gateway {
   #produce(): AnyHandler {
     const ordinary = produceHandler(this.#parts);
     const forwarding = produceHandler(this.#parts, (context, options) => this.#produces.route(context, options));
+    const shedding = new ProducerShedding(this.#parts);
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as ProduceRequest;
       const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
@@ -153,6 +155,8 @@ export class Gateway {
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
       if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
+      const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
+      if (redirect !== undefined) return redirect;
       return this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
     };
     return { ...ordinary, handle };

@@ -96,6 +96,7 @@ function setUp() {
     } as unknown as RaftGroups,
     driver,
     isDiskStalled: () => false,
+    degradedBy: () => undefined,
     lastMinute: () => ({ counts: {}, produceErrors: {} }),
     plaintextLinks: () => 1,
     commitBoundsMs: [1, 2],

@@ -236,8 +236,13 @@ function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: Metr
     raft_catch_up_bytes_sent_total: ['Bytes sent in snapshot transfers', 'catchUpBytesSent'],
     raft_catch_ups_installed_total: ['Snapshot transfers received', 'catchUpsInstalled'],
     raft_links_lost_total: ['Inter-broker connections lost', 'linksLost', 'an increase while no broker is restarting'],
+    raft_degradations_total: [
+      'Times that the broker began to give up leaderships and clients, because it was much slower than its peers',
+      'degradations',
+      'any increase: the broker has a slow disk or lacks CPU',
+    ],
     raft_disk_stalls_total: [
-      'Times that leaderships were given up because the disk stalled',
+      'Times that a flush waited for longer than raft.disk.stall.limit.ms',
       'diskStalls',
       'any increase: the disk is stalling for seconds',
     ],

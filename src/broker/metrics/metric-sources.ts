@@ -2,7 +2,7 @@
 
 import type { Finding } from '../../admin-api/finding.ts';
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { DegradedBy, RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
@@ -99,6 +99,7 @@ type Counted =
   | 'slowFlushes'
   | 'commits'
   | 'slowCommits'
+  | 'slowDiskMs'
   | 'stalls'
   | 'linksBroken'
   | 'damageFound'
@@ -147,6 +148,7 @@ export interface MetricSources extends ProcessSources {
   /** As last reported to this broker. */
   isDiskFull(broker: BrokerId): boolean;
   isDiskStalled(): boolean;
+  degradedBy(): DegradedBy | undefined;
   lastMinute(): Activity;
   /** Undefined until there are partitions. */
   scrub(): ScrubFacts | undefined;

@@ -44,7 +44,7 @@ function refusalOfChange(replica: Replica, membership: Membership): string | und
   return changeProblem(replica.membership, membership);
 }
 
-/** Thesis, section 3.10. Blocks proposals until the target takes over, for at most one election timeout. */
+/** Thesis, section 3.10. Blocks proposals. The target has one election timeout to catch up, and one to take over. */
 export function transferLeadership(replica: Replica, target: ReplicaId): void {
   const { role, outbox } = replica;
   if (role.kind !== 'leader') outbox.refusal = 'Not the leader';

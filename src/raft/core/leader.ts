@@ -190,6 +190,8 @@ export function continueTransfer(replica: Replica, role: LeaderState): void {
   if (role.transferee === 0 || role.timeoutNowSent) return;
   if (role.progress.get(role.transferee)?.matchIndex !== replica.log.lastIndex) return;
   role.timeoutNowSent = true;
+  // An entry that is appended while the transferee flushes its vote would cost it the election.
+  role.transferDeadlineMs = replica.nowMs + replica.options.electionTimeoutMs;
   sendTimeoutNow(replica, role.transferee);
 }
 

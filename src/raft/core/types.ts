@@ -78,7 +78,7 @@ export interface RaftCoreOptions {
     readonly encode: (membership: Membership) => Uint8Array;
     readonly decode: (payload: readonly Uint8Array[]) => Membership;
   };
-  /** A replica without leader starts a pre-vote after 1 … 2 times this. It may change, so it is read at each use. */
+  /** A replica without leader starts a pre-vote after 1 … 2 times this. */
   readonly electionTimeoutMs: number;
   readonly limits?: Partial<ReplicationLimits>;
 }

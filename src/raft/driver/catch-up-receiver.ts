@@ -77,7 +77,7 @@ export class CatchUpReceiver {
     const { core, replicaId } = replica;
     const announced = peer.leaderships.get(item.groupId);
     if (core === undefined || core.leaderId !== 0 || replicaId !== item.to || announced?.receiver !== replicaId) return;
-    if (announced.leader !== item.from || announced.term !== item.term || item.term < core.term || !peer.fit) return;
+    if (announced.leader !== item.from || announced.term !== item.term || item.term < core.term || !peer.live) return;
     const { nowMs } = this.#context;
     this.#context.step(replica, { kind: 'leaderAnnounced', nowMs, leader: item.from, term: item.term });
   }

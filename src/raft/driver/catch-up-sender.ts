@@ -16,6 +16,7 @@ import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
+import { isCountedOn } from './in-sync.ts';
 import { isSpare } from './is-spare.ts';
 import { encodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
@@ -74,7 +75,11 @@ export class CatchUpSender {
     const brokerId = replica.brokerOf(follower);
     const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
     if (replica.removed || replica.role !== 'leader' || replica.currentTerm !== term) return;
-    if (peer?.link === undefined || !peer.fit || replica.withholding.isFrom(peer.brokerId)) {
+    if (
+      peer?.link === undefined ||
+      !isCountedOn(this.#context, replica, peer) ||
+      replica.withholding.isFrom(peer.brokerId)
+    ) {
       this.#report(replica, term, follower, undefined);
       return;
     }

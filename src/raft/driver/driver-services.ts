@@ -3,13 +3,13 @@ import type { BrokerId, Lsn } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { ReplicaStorage } from '../../wal/replica-storage.ts';
+import type { DegradedBy } from '../raft-group.ts';
 import type { Channel, Transport } from '../transport.ts';
 import type { DeadlineHeap } from './deadline-heap.ts';
 import type { Peer } from './peer.ts';
 import type { PeerItem } from './peer-codec.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';
 import type { RaftDriverMetrics } from './raft-driver-metrics.ts';
-import type { RecentPeak } from './recent-peak.ts';
 
 export interface DriverServices {
   readonly brokerId: BrokerId;
@@ -27,8 +27,10 @@ export interface DriverServices {
   readonly nowMs: number;
   /** The broker refuses proposals because its disk is nearly full. */
   readonly diskFull: boolean;
-  /** How long flushes have waited lately, unless the disk was stalled. */
-  readonly flushWaitMs: RecentPeak;
+  /** How long this broker has made writes wait lately. */
+  readonly delayMs: number;
+  /** Undefined unless this broker is degraded. */
+  readonly degradedBy: DegradedBy | undefined;
   /** Bytes proposed here and not yet applied, over all groups. */
   proposedBytes: number;
   /** Bytes received from leaders and not yet flushed, over all groups. */

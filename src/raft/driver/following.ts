@@ -11,6 +11,7 @@ import { isQuorum } from '../core/quorum.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { GroupReplica } from './group-replica.ts';
 import type { LeaderTable } from './leader-table.ts';
+import { handicapOf } from './leadership-transfer.ts';
 import type { Peer } from './peer.ts';
 import type { Announcement, Heartbeat } from './peer-codec.ts';
 
@@ -64,7 +65,7 @@ export class Following {
       const voters = allVoters(membership);
       const isConnected = (id: ReplicaId): boolean => {
         const member = voters.find((voter) => voter.replicaId === id);
-        return member?.brokerId === brokerId || (member !== undefined && peers.get(member.brokerId)?.fit === true);
+        return member?.brokerId === brokerId || (member !== undefined && peers.get(member.brokerId)?.live === true);
       };
       if (!isQuorum(membership, isConnected)) continue;
       const rank = voters.findIndex((voter) => voter.replicaId === replica.replicaId);
@@ -95,7 +96,7 @@ export class Following {
   /** The core follows the announced leader, if its term allows that. */
   #hold(peer: Peer, announcement: Announcement): void {
     const replica = this.#receiverOf(announcement);
-    if (replica !== undefined && peer.fit) {
+    if (replica !== undefined && peer.live) {
       const { leader, term } = announcement;
       this.#context.step(replica, { kind: 'leaderAnnounced', nowMs: this.#context.nowMs, leader, term });
     }
@@ -135,7 +136,7 @@ export class Following {
     }
   }
 
-  /** The peer is dead or silent, or its disk has stalled. Its groups need new leaders. */
+  /** The peer is dead or silent. Its groups need new leaders. */
   peerLost(peer: Peer): void {
     for (const announcement of peer.leaderships.values()) this.#lost(peer, announcement, 0);
   }
@@ -174,20 +175,23 @@ function waveOf(position: number): number {
 }
 
 /**
- * This replica's rank among the possible successors of `lost`, with full disks last. Survivors that see the same live
- * brokers agree on the order, so one election is usually enough. It differs per (group, term) to spread the leaders.
+ * This replica's rank among the possible successors of `lost`, with degraded brokers and full disks last. Survivors
+ * that see the same live brokers agree on the order, so one election is usually enough. It differs per (group, term) to
+ * spread the leaders.
  */
 function rankOf(context: DriverContext, replica: GroupReplica, lost: Peer): number {
   const own = rankHash(replica.groupId, replica.currentTerm, replica.replicaId);
+  const ownHandicap = handicapOf(context.diskFull, context.degradedBy !== undefined);
   let rank = 0;
   for (const member of allVoters(replica.membership)) {
     if (member.replicaId === replica.replicaId || member.brokerId === lost.brokerId) continue;
     const peer = context.peers.get(member.brokerId);
     if (peer?.fit !== true) continue;
+    const handicap = handicapOf(peer.diskFull, peer.health.isDegraded);
     const isBefore =
-      peer.diskFull === context.diskFull
+      handicap === ownHandicap
         ? rankHash(replica.groupId, replica.currentTerm, member.replicaId) < own
-        : context.diskFull;
+        : handicap < ownHandicap;
     if (isBefore) rank++;
   }
   return rank;

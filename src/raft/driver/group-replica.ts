@@ -3,7 +3,15 @@
  * whose methods defer any step of the core to the driver's next pass.
  */
 import { assert } from '../../std/assert.ts';
-import { type BrokerId, type GroupId, type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
+import {
+  type BrokerId,
+  type GroupId,
+  type LogIndex,
+  type Lsn,
+  logIndex,
+  type ReplicaId,
+  type Term,
+} from '../../std/brands.ts';
 import { ENTRY_KIND, type ReplicaDamage } from '../../wal/replica-storage.ts';
 import { allMembers, allVoters } from '../core/membership.ts';
 import type { RaftCore } from '../core/raft-core.ts';
@@ -13,6 +21,7 @@ import type { StateMachine } from '../state-machine.ts';
 import { AppendStream } from './append-stream.ts';
 import { type Deadline, DeadlineTimer } from './deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
+import { awaitsFlushes } from './flush-patience.ts';
 import { activeReplicas, hasQuorumWithSpace, inSyncBrokers, isKeepingUp, isListedInSync } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import { MembershipChange } from './membership-change.ts';
@@ -82,6 +91,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   commitIndexAtStart = logIndex(0);
   readonly #reads = new Map<number, (confirmed: boolean) => void>();
   #readsWaitingForApply: ReadWaitingForApply[] = [];
+  openVote: ReplicaView['openVote'];
   transfer: LeadershipTransfer | undefined;
   change: MembershipChange | undefined;
   /** The term in which this replica leads, as last seen by the driver. Used to detect won and lost leaderships. */
@@ -301,7 +311,19 @@ export class GroupReplica implements ReplicaView, Deadline {
   }
 
   due(nowMs: number): void {
-    this.step({ kind: 'time', nowMs });
+    const { deadlines, config } = this.#context;
+    if (awaitsFlushes(this.#context, this)) return deadlines.schedule(this, nowMs + config.heartbeatIntervalMs);
+    this.openVote = undefined;
+this.step({ kind: 'time', nowMs });
+  }
+
+  /** This replica has appended a vote to the WAL, at or before `lsn`. */
+  voted(lsn: Lsn): void {
+    const vote = { flushedMs: Number.POSITIVE_INFINITY };
+    this.openVote = vote;
+    this.#context.afterFlush(lsn, () => {
+      vote.flushedMs = this.#context.nowMs;
+    });
   }
 
   brokerOf(replicaId: ReplicaId): BrokerId | undefined {

@@ -2,21 +2,34 @@
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
 import type { DriverServices } from './driver-services.ts';
+import { quorumDelayMs } from './flush-patience.ts';
+import type { Peer } from './peer.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** A follower keeps up if it lags by at most this time, or by this many entries, as after a short absence. */
 const KEEPING_UP_MS = 500;
 const KEEPING_UP_ENTRIES = 4;
+/** A follower's position is noted once per acknowledgement, and each of those can take two flushes. */
+const LAG_FLUSHES = 4;
+
+/** A leader does without a stalled peer only if the group has a quorum of others. */
+export function isCountedOn(context: DriverServices, replica: ReplicaView, peer: Peer): boolean {
+  return peer.fit || (peer.live && quorumDelayMs(context, replica, 0, ({ stalled }) => Number(stalled)) > 0);
+}
 
 /** A live peer counts as following until it reports an exception, even before it has seen the announcement. */
 function isFollowing(context: DriverServices, replica: ReplicaView, brokerId: BrokerId): boolean {
   const peer = context.peers.get(brokerId);
-  return peer?.fit === true && !peer.exceptions.has(replica.groupId);
+  return peer !== undefined && isCountedOn(context, replica, peer) && !peer.exceptions.has(replica.groupId);
 }
 
 export function activeReplicas(context: DriverServices, replica: ReplicaView): ReadonlySet<ReplicaId> {
   const active = new Set<ReplicaId>([replica.replicaId]);
+  const isStalled = (id: ReplicaId): boolean => context.peers.get(replica.memberOf(id)!.brokerId)?.stalled === true;
+  // With five voters, those that this leader cannot reach may have a quorum that needs no stalled disk.
+  const isReplaceable = isQuorum(replica.membership, (id) => id !== replica.replicaId && !isStalled(id));
   for (const [brokerId, replicaId] of replica.members) {
+    if (isReplaceable && isStalled(replicaId)) continue;
     if (isFollowing(context, replica, brokerId)) active.add(replicaId);
   }
   return active;
@@ -36,7 +49,8 @@ export function inSyncBrokers(context: DriverServices, replica: ReplicaView): re
   const { core } = replica;
   if (core === undefined || core.role !== 'leader') return [];
   const inSync: BrokerId[] = [];
-  const since = context.nowMs - context.config.replicaLagTimeMaxMs;
+  const flushMs = quorumDelayMs(context, replica, context.delayMs, (peer) => peer.delayMs);
+  const since = context.nowMs - context.config.replicaLagTimeMaxMs - LAG_FLUSHES * flushMs;
   for (const member of replica.membership.voters) {
     if (member.replicaId === replica.replicaId) inSync.push(member.brokerId);
     else if (

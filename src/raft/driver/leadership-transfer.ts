@@ -45,14 +45,19 @@ export class LeadershipTransfer {
   }
 }
 
-/** The requested or most caught-up voter on a fit broker. Brokers with a full disk are the last resort. */
+/** Brokers with a lower handicap are preferred as leaders. */
+export function handicapOf(isDiskFull: boolean, isDegraded: boolean): number {
+  return isDiskFull ? 2 : Number(isDegraded);
+}
+
+/** The requested voter, or the most caught-up one among those with the lowest handicap. Its broker must be fit. */
 function chooseTarget(
   context: DriverServices,
   replica: ReplicaView,
   target: BrokerId | undefined,
 ): ReplicaId | undefined {
   if (replica.role !== 'leader' || replica.removed) return undefined;
-  let best: { readonly replicaId: ReplicaId; readonly matchIndex: number; readonly diskFull: boolean } | undefined;
+  let best: { readonly replicaId: ReplicaId; readonly matchIndex: number; readonly handicap: number } | undefined;
   for (const member of replica.membership.voters) {
     if (member.replicaId === replica.replicaId) continue;
     if (target !== undefined && member.brokerId !== target) continue;
@@ -62,8 +67,10 @@ function chooseTarget(
     // It would hand the leadership back immediately.
     if (diskFull && target !== undefined && !context.diskFull) continue;
     const matchIndex = replica.progressOf(member.replicaId)?.matchIndex ?? 0;
-    const isBetter = best === undefined || (diskFull === best.diskFull ? matchIndex > best.matchIndex : best.diskFull);
-    if (isBetter) best = { replicaId: member.replicaId, matchIndex, diskFull };
+    const handicap = handicapOf(diskFull, peer.health.isDegraded);
+    const isBetter =
+      best === undefined || (handicap === best.handicap ? matchIndex > best.matchIndex : handicap < best.handicap);
+    if (isBetter) best = { replicaId: member.replicaId, matchIndex, handicap };
   }
   return best?.replicaId;
 }

@@ -181,13 +181,6 @@ export class Leading {
     }
   }
 
-  /** Called while this broker's disk is stalled. */
-  resignAll(): void {
-    for (const replica of this.#context.replicas.values()) {
-      if (replica.role === 'leader') this.#context.step(replica, { kind: 'resign', nowMs: this.#context.nowMs });
-    }
-  }
-
   #checkQuorum(replica: GroupReplica): void {
     const active: ReadonlySet<ReplicaId> = replica.activeReplicas();
     this.#due.add(replica);

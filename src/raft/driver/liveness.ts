@@ -4,6 +4,7 @@
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { CHANNEL, type Channel, type LinkDownReason, type LinkInfo } from '../transport.ts';
+import { isMuchSlower } from './delay-meter.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { Following } from './following.ts';
 import type { LeaderTable } from './leader-table.ts';
@@ -12,7 +13,6 @@ import type { Leading } from './leading.ts';
 import { messageSizes } from './message-parts.ts';
 import type { Peer } from './peer.ts';
 import { type Heartbeat, startPeerMessage } from './peer-codec.ts';
-import type { RecentPeak } from './recent-peak.ts';
 
 /** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
@@ -63,7 +63,6 @@ export class Liveness {
     this.#stallListeners.push(listener);
   }
 
-  /** While true, this broker leads no group. */
   get ownDiskStalled(): boolean {
     return this.#ownDiskStalled;
   }
@@ -80,6 +79,7 @@ export class Liveness {
     if (link.session !== peer.session) {
       peer.session = link.session;
       peer.stalled = false;
+      peer.flushWaitMs = 0;
       this.#following.forgetList(peer);
     }
     peer.starts.linkUp(link, this.#context.nowMs);
@@ -124,21 +124,13 @@ export class Liveness {
     peer.wallHeardMs = this.#context.clock.monotonicMs();
     this.#following.heard(peer, heartbeat);
     if (heartbeat.diskFull !== peer.diskFull) this.#spaceChanged(peer, heartbeat.diskFull);
-    const stalled = this.#noteFlushWait(peer.flushWaitMs, heartbeat.flushWaitMs);
+    const { config, delayMs } = this.#context;
+    peer.flushWaitMs = heartbeat.flushWaitMs;
+    const stalled = peer.flushWaitMs > config.flushWaitMaxMs && isMuchSlower(peer.flushWaitMs, delayMs);
     if (stalled === peer.stalled) return;
     peer.stalled = stalled;
-    if (stalled) this.#following.peerLost(peer);
-    else this.#following.peerBack(peer);
     this.#leading.peerChanged(peer);
     if (stalled) for (const listener of this.#stallListeners) listener();
-  }
-
-  /** Returns whether the disk is stalled. A stalled disk takes no part in elections, so it must not lengthen them. */
-  #noteFlushWait(recent: RecentPeak, waitMs: number): boolean {
-    const isStalled = waitMs > this.#context.config.flushWaitMaxMs;
-    if (isStalled) recent.clear();
-    else recent.observe(waitMs, this.#context.nowMs);
-    return isStalled;
   }
 
   #spaceChanged(peer: Peer, isFull: boolean): void {
@@ -167,12 +159,11 @@ export class Liveness {
         transport.reset(peer.brokerId, 'The link has gone silent');
       } else if (peer.link !== undefined) this.#checkChannels(peer);
     }
-    const stalled = this.#noteFlushWait(this.#context.flushWaitMs, storage.oldestFlushWaitMs());
+    const stalled = storage.oldestFlushWaitMs() > config.flushWaitMaxMs;
     if (stalled !== this.#ownDiskStalled) {
       this.#ownDiskStalled = stalled;
       if (stalled) metrics.diskStalls++;
     }
-    if (stalled) this.#leading.resignAll();
     if (nowMs < this.#nextProbeMs) return;
     this.#nextProbeMs = nowMs + config.channelSilenceMaxMs / PROBES_PER_SILENCE;
     for (const peer of this.#context.peers.values()) {

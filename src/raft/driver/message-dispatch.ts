@@ -90,6 +90,9 @@ export class MessageDispatch {
       case 'heartbeatDelay':
         peer.heardDelayMs = item.delayMs;
         return true;
+      case 'health':
+        peer.health = item;
+        return true;
       case 'walPosition':
         if (peer.link !== undefined) this.#parts.onPeerFlushed?.(peer.link, item.flushedLsn);
         return true;

@@ -55,6 +55,13 @@ export interface HeartbeatAck {
   readonly exceptionsRemoved: readonly GroupId[];
 }
 
+/** How long the sender makes a write wait, and whether it has found itself much slower than its peers. */
+export interface Health {
+  readonly kind: 'health';
+  readonly delayMs: number;
+  readonly isDegraded: boolean;
+}
+
 export type CatchUpItem =
   /** Leader → follower: starts a catch-up of `to` and requests its position. */
   | {
@@ -92,6 +99,7 @@ export type PeerItem =
   | { readonly kind: 'raft'; readonly message: RaftMessage }
   | Heartbeat
   | HeartbeatAck
+  | Health
   /** How far the sender's WAL is flushed. Only for peers whose link has an `openedLsn`. */
   | { readonly kind: 'walPosition'; readonly flushedLsn: number }
   /** From now on, the sender's heartbeats come this much further apart than usual. */
@@ -126,6 +134,9 @@ const ITEM = {
   catchUpAbort: 27,
 } as const;
 
+/** {@link Health} is encoded as a response with an id that no request has, which older brokers ignore. */
+const HEALTH_ID = 0;
+
 /** Minimum encoded sizes, which bound the counts that a message can claim. */
 const ENTRY_BYTES_MIN = 7;
 const ANNOUNCEMENT_BYTES_MIN = 6;
@@ -159,6 +170,10 @@ export function writePeerItem(writer: WireWriter, item: PeerItem): void {
       return;
     case 'heartbeatDelay':
       writer.byte(ITEM.heartbeatDelay).number(item.delayMs);
+      return;
+    case 'health':
+      writer.byte(ITEM.response).number(HEALTH_ID).flag(item.isDegraded);
+      writer.bytes(new WireWriter().number(item.delayMs).finish());
       return;
     case 'request':
       writer.byte(ITEM.request).number(item.id).text(item.service).bytes([item.payload]);
@@ -263,7 +278,7 @@ function readItem(reader: WireReader): PeerItem {
     case ITEM.request:
       return { kind: 'request', id: reader.number(), service: reader.text(), payload: reader.bytes() };
     case ITEM.response:
-      return { kind: 'response', id: reader.number(), ok: reader.flag(), payload: reader.bytes() };
+      return readResponse(reader);
     case ITEM.forwarded:
       return { kind: 'forwarded', pieces: [reader.bytes()] };
     case ITEM.catchUpStart:
@@ -298,6 +313,12 @@ function readItem(reader: WireReader): PeerItem {
     default:
       return { kind: 'raft', message: readRaftMessage(reader, kind) };
   }
+}
+
+function readResponse(reader: WireReader): PeerItem {
+  const [id, flag, payload] = [reader.number(), reader.flag(), reader.bytes()];
+  if (id !== HEALTH_ID) return { kind: 'response', id, ok: flag, payload };
+  return { kind: 'health', delayMs: new WireReader(payload).number(), isDegraded: flag };
 }
 
 function readHeartbeat(reader: WireReader): Heartbeat {

@@ -9,11 +9,13 @@ import type { LinkInfo } from '../transport.ts';
 import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import { Fifo } from './fifo.ts';
 import { type MessageSizes, PartialMessage } from './message-parts.ts';
-import type { Announcement } from './peer-codec.ts';
+import type { Announcement, Health } from './peer-codec.ts';
 import { startPeerMessage } from './peer-codec.ts';
-import { RecentPeak } from './recent-peak.ts';
 import { StartHistory } from './start-history.ts';
 import type { WireWriter } from './wire.ts';
+
+/** What both ends of a new link assume. */
+const HEALTHY: Health = { kind: 'health', delayMs: 0, isDegraded: false };
 
 export class Peer implements AppendTarget {
   readonly brokerId: BrokerId;
@@ -30,9 +32,13 @@ export class Peer implements AppendTarget {
   lastHeardMs = Number.NEGATIVE_INFINITY;
   /** When each channel of the current link last received a message. */
   readonly channelHeardMs: [control: number, append: number, bulk: number, forward: number] = [0, 0, 0, 0];
-  /** Its disk has stalled, so it can neither lead nor count towards a quorum. */
+  /** Its disk has stalled, and is much slower than the one here. */
   stalled = false;
-  readonly flushWaitMs = new RecentPeak();
+  /** How long its oldest flush had waited at its last heartbeat. */
+  flushWaitMs = 0;
+  /** What it has reported on the current link, and what it was told (degradation.ts). */
+  health = HEALTHY;
+  sentHealth = HEALTHY;
   diskFull = false;
   /** Its wall clock, and when that was heard on the monotonic clock here. */
   wallMs: number | undefined;
@@ -93,6 +99,11 @@ export class Peer implements AppendTarget {
     return this.live && !this.stalled;
   }
 
+  /** How long it makes a write wait. Older brokers report only their flush wait. */
+  get delayMs(): number {
+    return Math.max(this.health.delayMs, this.flushWaitMs);
+  }
+
   get control(): WireWriter {
     this.#control ??= startPeerMessage();
     return this.#control;
@@ -116,6 +127,8 @@ export class Peer implements AppendTarget {
     this.ackOwed = false;
     this.heartbeatDue = false;
     this.sentDelayMs = 0;
+    this.health = HEALTHY;
+    this.sentHealth = HEALTHY;
     this.ownExceptions.clear();
     this.#sentExceptions.clear();
     this.#touchedExceptions.clear();

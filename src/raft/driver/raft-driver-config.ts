@@ -19,7 +19,7 @@ export interface RaftDriverConfig {
   readonly steppedDownDelayMs: number;
   /** Most that driver time advances in one pass. */
   readonly timeStepMaxMs: number;
-  /** A broker whose oldest flush waits longer is not fit to lead. */
+  /** A broker whose oldest flush waits longer has a stalled disk. */
   readonly flushWaitMaxMs: number;
   /** A follower further behind than this is not in sync (replica.lag.time.max.ms). */
   readonly replicaLagTimeMaxMs: number;

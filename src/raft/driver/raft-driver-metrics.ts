@@ -34,8 +34,12 @@ export class RaftDriverMetrics {
   linksLost = 0;
   peersDied = 0;
   checksumFailures = 0;
-  /** Times this broker gave up its leaderships because its disk stalled. */
+  /** Times this broker's disk stalled. */
   diskStalls = 0;
+  /** Times this broker declared itself degraded. */
+  degradations = 0;
+  /** Time during which writes have waited for a slow flush. */
+  slowDiskMs = 0;
   /** Real time that driver time skipped because the event loop or the process was paused. */
   stalledMs = 0;
   /** Applied proposals per bucket of {@link COMMIT_BUCKETS_MS}. */

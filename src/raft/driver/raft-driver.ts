@@ -21,6 +21,7 @@ import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { Appointment, Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
 import type {
   CreateGroup,
+  DegradedBy,
   FollowerState,
   LeaderAnnouncement,
   RaftGroup,
@@ -48,6 +49,7 @@ import { CatchUpSender } from './catch-up-sender.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { ControlSender } from './control-sender.ts';
 import { DeadlineHeap } from './deadline-heap.ts';
+import { Degradation } from './degradation.ts';
 import type { DriverContext } from './driver-context.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
@@ -68,7 +70,6 @@ import { type PeerItem, startPeerMessage, writePeerItem } from './peer-codec.ts'
 import { PeerRequests } from './peer-requests.ts';
 import { RAFT_DRIVER_DEFAULTS, type RaftDriverConfig } from './raft-driver-config.ts';
 import { RaftDriverMetrics } from './raft-driver-metrics.ts';
-import { RecentPeak } from './recent-peak.ts';
 import { RepairWatch } from './repair-watch.ts';
 import { ReplicaLifecycle } from './replica-lifecycle.ts';
 import { resignAll } from './resign-all.ts';
@@ -142,7 +143,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly metrics = new RaftDriverMetrics();
   readonly forwarding: Forwarding = new Forwarding(this);
   readonly log: Log;
-  readonly flushWaitMs = new RecentPeak();
   readonly deadlines = new DeadlineHeap();
   readonly peers = new Map<BrokerId, Peer>();
   readonly replicas = new Map<GroupId, GroupReplica>();
@@ -174,6 +174,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly #leading: Leading;
   readonly #following: Following;
   readonly #liveness: Liveness;
+  readonly #degradation: Degradation;
   readonly #controlSender: ControlSender;
   readonly #appendSender: AppendSender;
   readonly #bulkSender: BulkSender;
@@ -208,6 +209,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#leading = new Leading(this, this.#list, this.#table);
     this.#following = new Following(this, this.#table);
     this.#liveness = new Liveness(this, this.#list, this.#leading, this.#following, this.#table);
+    this.#degradation = new Degradation(this);
     this.#controlSender = new ControlSender(this);
     this.#appendSender = new AppendSender(this, this.#controlSender);
     this.#bulkSender = new BulkSender(this);
@@ -247,6 +249,14 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   get nowMs(): number {
     return this.#nowMs;
+  }
+
+  get delayMs(): number {
+    return this.#degradation.delayMs;
+  }
+
+  get degradedBy(): DegradedBy | undefined {
+    return this.#degradation.cause;
   }
 
   get entryBytesMax(): number {
@@ -449,6 +459,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     if (this.#state === 'closing') return;
     this.deadlines.fire(this.#nowMs);
     this.#liveness.tick();
+    this.#degradation.tick(realMs, realMs - this.#timerAtMs);
     this.#heartbeats.tick();
     if (this.#nowMs < this.#nextReviewMs) return;
     this.#nextReviewMs = this.#nowMs + this.config.reviewIntervalMs;
@@ -482,6 +493,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const effects = core.step(event);
     if (replica.stateLost !== undefined && core.leaderId !== 0) this.#lifecycle.renew(replica);
     if (effects.write > 0) this.#write(replica, effects);
+    if (core.leaderId !== 0) replica.openVote = undefined;
     if (effects.membershipChanged) {
       replica.membershipChanged();
       this.#heartbeats.votersChanged();
@@ -527,6 +539,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     }
     assert(lsn !== undefined, 'A step with a write number must write something');
     this.#awaitingFlush.push({ lsn, replica, write: effects.write, receivedBytes });
+    if (effects.hardState !== undefined && effects.hardState.votedFor !== 0) replica.voted(lsn);
   }
 
   afterFlush(lsn: Lsn, done: () => void): void {
@@ -639,6 +652,8 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       const stream = replica.streamTo(message.to);
       if (stream !== undefined) this.#appendSender.offer(stream, message);
     } else {
+      // Only the first grant counts, or a candidate that cannot win would keep this replica waiting.
+      if (message.kind === 'preVoteResponse' && message.granted) replica.openVote ??= { flushedMs: this.#nowMs };
       this.sendControl(peer, { kind: 'raft', message });
     }
   }
@@ -740,6 +755,15 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   isBrokerStalled(broker: BrokerId): boolean {
     return this.peers.get(broker)?.stalled === true;
+  }
+
+  isBrokerDegraded(broker: BrokerId): boolean {
+    if (broker === this.brokerId) return this.degradedBy !== undefined;
+    return this.peers.get(broker)?.health.isDegraded === true;
+  }
+
+  delayOf(peer: BrokerId): number {
+    return this.peers.get(peer)?.delayMs ?? 0;
   }
 
   onBrokerStalled(listener: () => void): void {
@@ -849,7 +873,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return this.#lifecycle.isReplaying;
   }
 
-  /** While true, this broker leads no group. */
+  /** True while a flush has waited for longer than the limit. */
   get isDiskStalled(): boolean {
     return this.#liveness.ownDiskStalled;
   }

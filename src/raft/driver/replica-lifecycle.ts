@@ -24,7 +24,6 @@ import type { StateMachine } from '../state-machine.ts';
 import type { ApplyLoop } from './apply-loop.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
-import { electionTimeoutOf } from './election-timeout.ts';
 import { sealEntry } from './entry-checksum.ts';
 import { GroupReplica } from './group-replica.ts';
 import { membershipCodec } from './membership-codec.ts';
@@ -121,7 +120,6 @@ export class ReplicaLifecycle {
 
   #startCore(replica: GroupReplica, start: CoreStart): void {
     const { groupId } = replica;
-    const context = this.#context;
     replica.start(
       new RaftCore({
         ...start,
@@ -131,9 +129,7 @@ export class ReplicaLifecycle {
         random: () => this.#options.random.next(),
         sealEntry: (index, term, content) => sealEntry(groupId, index, term, content),
         membershipCodec,
-        get electionTimeoutMs(): number {
-          return electionTimeoutOf(context, replica.membership);
-        },
+        electionTimeoutMs: this.#context.config.electionTimeoutMs,
         ...(this.#options.replicationLimits === undefined ? {} : { limits: this.#options.replicationLimits }),
       }),
     );

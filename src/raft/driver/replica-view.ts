@@ -18,6 +18,8 @@ export interface ReplicaView extends RaftGroup {
   readonly membershipHistory: MembershipHistory;
   readonly streams: ReadonlyMap<ReplicaId, { reset(): void }>;
   readonly withholding: { isFrom(broker: BrokerId): boolean };
+  /** Its vote or pre-vote in an election that has no winner yet. `flushedMs` is Infinity until it is flushed. */
+  readonly openVote: { readonly flushedMs: number } | undefined;
   transfer: Operation | undefined;
   change: (Operation & { advance(): void }) | undefined;
   memberOf(replicaId: ReplicaId): Member | undefined;

@@ -68,6 +68,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
+import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
@@ -93,6 +94,7 @@ export const STORIES = {
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
   ...GROUP_STORIES,
+  ...SLOW_STORIES,
   abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,

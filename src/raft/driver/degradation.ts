@@ -1,0 +1,126 @@
+/**
+ * Compares this broker's delay with that of its peers. A broker that is much slower declares itself degraded, and hands
+ * over each group that has a faster quorum. Slowness that all share changes nothing, because nobody could do better.
+ */
+import type { BrokerId } from '../../std/brands.ts';
+import { isQuorum } from '../core/quorum.ts';
+import type { DegradedBy } from '../raft-group.ts';
+import { DelayMeter, isMuchSlower, NEGLIGIBLE_MS } from './delay-meter.ts';
+import type { DriverContext } from './driver-context.ts';
+import { LeadershipTransfer } from './leadership-transfer.ts';
+import type { Peer } from './peer.ts';
+import type { ReplicaView } from './replica-view.ts';
+
+/** A broker stays degraded for this long after it was last slow. A relapse doubles that, as load may be the cause. */
+const HOLD_MS_MIN = 15_000;
+const HOLD_MS_MAX = 960_000;
+const RELAPSE_WITHIN_MS = 300_000;
+const PROBE_AFTER_IDLE_MS = 400;
+/** A disk that is slower than this is logged, whatever the other disks do. */
+const LOGGED_MS_MIN = 250;
+const LOG_INTERVAL_MS = 60_000;
+
+export class Degradation {
+  readonly #context: DriverContext;
+  readonly #meter: DelayMeter;
+  #cause: DegradedBy | undefined;
+  #untilMs = Number.NEGATIVE_INFINITY;
+  #holdMs = HOLD_MS_MIN;
+  #nextLogMs = 0;
+
+  constructor(context: DriverContext) {
+    this.#context = context;
+    this.#meter = new DelayMeter(context.storage, context.config.flushWaitMaxMs, context.clock.monotonicMs());
+  }
+
+  /** Undefined unless this broker is degraded. */
+  get cause(): DegradedBy | undefined {
+    return this.#cause;
+  }
+
+  get delayMs(): number {
+    return this.#meter.recentMs;
+  }
+
+  /** Within a pass. It uses real time, because driver time hardly moves in a starved process. */
+  tick(realMs: number, lateMs: number): void {
+    if (!this.#meter.observe(realMs, lateMs)) return;
+    this.#context.metrics.slowDiskMs = this.#meter.slowDiskMs;
+    const live = [...this.#context.peers.values()].filter((peer) => peer.live && peer.link !== undefined);
+    const faster = live.filter((peer) => !peer.diskFull && isMuchSlower(this.#meter.sustainedMs, peer.delayMs));
+    const outpaced = this.#groupsWithQuorumAmong(faster);
+    if (outpaced.length > 0 || 2 * faster.length > live.length) this.#degrade(realMs);
+    else if (this.#cause !== undefined && realMs >= this.#untilMs) this.#recover();
+    for (const peer of live) this.#report(peer);
+    for (const replica of outpaced) this.#handOver(replica, faster);
+    this.#probe(live);
+    this.#logSlowDisk(realMs);
+  }
+
+  #groupsWithQuorumAmong(peers: readonly Peer[]): ReplicaView[] {
+    if (peers.length < 2) return [];
+    return [...this.#context.replicas.values()].filter((replica) => {
+      const isAmong = (broker: BrokerId | undefined): boolean =>
+        peers.some((peer) => peer.brokerId === broker && !peer.exceptions.has(replica.groupId));
+      return !replica.removed && isQuorum(replica.membership, (id) => isAmong(replica.brokerOf(id)));
+    });
+  }
+
+  #handOver(replica: ReplicaView, faster: readonly Peer[]): void {
+    if (replica.role !== 'leader' || replica.transfer !== undefined) return;
+    const { nowMs, config } = this.#context;
+    const successors = faster.filter(({ brokerId }) => replica.isKeepingUp(brokerId));
+    const successor = successors[replica.groupId % successors.length];
+    // A transfer may need entries from the disk, so a stalled leader does not count on one.
+    if (this.#meter.sustainedMs > config.flushWaitMaxMs) replica.step({ kind: 'resign', nowMs });
+    else if (successor !== undefined) LeadershipTransfer.start(this.#context, replica, successor.brokerId, () => {});
+  }
+
+  #degrade(realMs: number): void {
+    if (this.#cause === undefined) {
+      const { brokerId, metrics, log } = this.#context;
+      const isRelapse = realMs < this.#untilMs + RELAPSE_WITHIN_MS;
+      this.#holdMs = isRelapse ? Math.min(2 * this.#holdMs, HOLD_MS_MAX) : HOLD_MS_MIN;
+      this.#cause = this.#meter.isStarved ? 'cpu' : 'disk';
+      metrics.degradations++;
+      const problem = this.#cause === 'cpu' ? 'is starved of CPU' : 'has a much slower disk than its peers';
+      log.warn(
+        { event: 'broker-degraded', cause: this.#cause, delayMs: Math.round(this.delayMs) },
+        `Broker ${brokerId} ${problem}, and hands over its leaderships and clients where others can do better`,
+      );
+    }
+    this.#untilMs = realMs + this.#holdMs;
+  }
+
+  #recover(): void {
+    const { brokerId, log } = this.#context;
+    this.#cause = undefined;
+    log.info({ event: 'broker-healthy' }, `Broker ${brokerId} keeps up with its peers again`);
+  }
+
+  /** Only changes that can affect a comparison are sent, so a healthy broker sends nothing. */
+  #report(peer: Peer): void {
+    const delayMs = this.delayMs < NEGLIGIBLE_MS ? 0 : Math.round(this.delayMs);
+    const isDegraded = this.#cause !== undefined;
+    const sent = peer.sentHealth;
+    if (isDegraded === sent.isDegraded && Math.abs(delayMs - sent.delayMs) <= sent.delayMs / 8) return;
+    peer.sentHealth = { kind: 'health', delayMs, isDegraded };
+    this.#context.sendControl(peer, peer.sentHealth);
+  }
+
+  /** An idle disk keeps its last measurement, which must be fresh while it differs much from that of a peer. */
+  #probe(live: readonly Peer[]): void {
+    if (this.#meter.idleMs < PROBE_AFTER_IDLE_MS || this.#context.diskFull) return;
+    const differs = ({ delayMs }: Peer): boolean =>
+      isMuchSlower(delayMs, this.delayMs) || isMuchSlower(this.delayMs, delayMs);
+    if (live.some(differs)) this.#context.storage.flushEmpty();
+  }
+
+  #logSlowDisk(realMs: number): void {
+    if (this.#meter.sustainedMs < LOGGED_MS_MIN || realMs < this.#nextLogMs || this.#meter.isStarved) return;
+    this.#nextLogMs = realMs + LOG_INTERVAL_MS;
+    const { brokerId, log } = this.#context;
+    const delayMs = Math.round(this.delayMs);
+    log.warn({ event: 'disk-slow', delayMs }, `The disk of broker ${brokerId} is slow: writes wait ${delayMs} ms`);
+  }
+}

@@ -1,0 +1,14 @@
+import { allDisksSlow, slowElections, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
+import { noisyMachines, oneHangingDisk, oneSlowDisk, oneStarvedBroker, slowQuorums } from './one-slow-broker.ts';
+
+export const SLOW_STORIES = {
+  allDisksSlow,
+  noisyMachines,
+  oneHangingDisk,
+  oneSlowDisk,
+  oneStarvedBroker,
+  slowElections,
+  slowProducerIds,
+  slowQuorums,
+  slowTransactions,
+};
