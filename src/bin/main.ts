@@ -16,6 +16,7 @@ import { EXIT } from '../host/exit-codes.ts';
 import { checkHost } from '../host/node/check-host.ts';
 import { superviseHost } from '../host/node/supervise-host.ts';
 import { linkToSupervisor, supervisedIndex } from '../host/node/supervisor-link.ts';
+import { feedWatchdog } from '../host/node/watchdog.ts';
 import {
   checkWritable,
   DataDirectoryError,
@@ -200,6 +201,7 @@ async function run(path: string): Promise<void> {
   };
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
   await broker.start();
+  feedWatchdog(log);
   const { advertised } = config;
   log.info(
     { listener: `${advertised[0]!.host}:${broker.kafkaPort}`, tookMs: Math.round(performance.now()) },

@@ -3,8 +3,11 @@ import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
 import { SILENT_LOG } from '../std/log.ts';
 import { type Ending, KILL_AFTER_MS, type ProcessEvents, STABLE_MS, Supervisor } from './supervisor.ts';
 
+const WATCHDOG_MS = 20_000;
+
 function startHost() {
   const time = new SimulatedTime();
+  const machine = time.machine();
   const processes = new Map<number, ProcessEvents>();
   const actions: string[] = [];
   const messages: string[] = [];
@@ -17,18 +20,21 @@ function startHost() {
       return { pid: 100 + index, signal: (name) => actions.push(`${name} ${index}`) };
     },
     clock: time,
-    timers: time,
+    timers: machine,
+    watchdogMs: WATCHDOG_MS,
     log: { ...SILENT_LOG, warn: record, error: record },
     exit: (code) => actions.push(`exit ${code}`),
   });
   supervisor.start();
   return {
     time,
+    machine,
     supervisor,
     messages,
     /** What the supervisor has done since the last call. */
     done: () => actions.splice(0),
     lock: (index: number) => processes.get(index)!.locked(),
+    pulse: (index: number) => processes.get(index)!.alive(),
     end: (index: number, ending: Ending) => processes.get(index)!.exited(ending),
   };
 }
@@ -139,4 +145,37 @@ test('a broker that does not stop is killed, and the exit code says so', async (
   await time.runFor(1);
   end(2, 'SIGKILL');
   expect(done()).toEqual(['SIGKILL 2', 'exit 1']);
+});
+
+test('only a broker whose pulses have ended is killed, and not one that is starting', async () => {
+  const host = runningHost();
+  host.pulse(1);
+  for (let pulses = 0; pulses < 4; pulses++) {
+    host.pulse(0);
+    await host.time.runFor(WATCHDOG_MS / 2);
+  }
+  expect(host.done()).toEqual(['SIGKILL 1']);
+  host.pulse(0);
+  host.end(0, 1);
+  host.end(1, 'SIGKILL');
+  await host.time.runFor(10 * WATCHDOG_MS);
+  expect(host.done()).toEqual(['spawn 0', 'spawn 1']);
+});
+
+test('the watchdog leaves a stopping broker all of its time', async () => {
+  const { time, supervisor, pulse, done } = runningHost();
+  pulse(0);
+  supervisor.stop();
+  await time.runFor(KILL_AFTER_MS - 1);
+  expect(done()).not.toContain('SIGKILL 0');
+});
+
+test('a pause of the whole host kills no broker', async () => {
+  const { time, machine, pulse, done } = runningHost();
+  pulse(0);
+  machine.pause();
+  await time.runFor(10 * WATCHDOG_MS);
+  machine.resume();
+  await time.runFor(WATCHDOG_MS / 2);
+  expect(done()).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * Runs the brokers of a host as processes, and restarts those that exit.
+ * Runs the brokers of a host as processes, and restarts those that exit or freeze.
  *
  * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the
  * others, its refusal stands for all: a wrong file or a second start then leaves no trace.
@@ -15,6 +15,8 @@ export const RESTART_MS_MAX = 30_000;
 export const STABLE_MS = 60_000;
 /** Above the 30 s after which a broker gives up by itself, and below the 45 s that deploy/ allows. */
 export const KILL_AFTER_MS = 35_000;
+/** Silence is counted in steps, so that a pause of the whole host counts as one. */
+const WATCH_STEP_MS = 1_000;
 
 export interface BrokerProcess {
   readonly pid: number | undefined;
@@ -30,6 +32,8 @@ const GRACEFUL_ENDINGS: readonly Ending[] = [EXIT.stopped, 'SIGTERM', 'SIGINT', 
 export interface ProcessEvents {
   /** The broker has locked its directories, and handles SIGHUP. */
   locked(): void;
+  /** The broker has started, and its event loop runs. */
+  alive(): void;
   exited(ending: Ending): void;
 }
 
@@ -38,6 +42,8 @@ export interface SupervisorOptions {
   readonly ids: readonly number[];
   /** Never throws, and reports no event before it returns. */
   spawn(index: number, events: ProcessEvents): BrokerProcess;
+  /** A broker that has reported itself alive is killed when it has not done so again for this long. */
+  readonly watchdogMs: number | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
@@ -51,6 +57,7 @@ interface Slot {
   /** A slot with neither a process nor a timer waits for the first broker, or has refused to start. */
   process?: BrokerProcess | undefined;
   restart?: TimerHandle | undefined;
+  watchdog?: TimerHandle | undefined;
   isLocked: boolean;
   isReloadDue: boolean;
   delayMs: number;
@@ -118,6 +125,7 @@ export class Supervisor {
     slot.isReloadDue = false;
     slot.process = spawn(slot.index, {
       locked: () => this.#locked(slot),
+      alive: () => this.#watch(slot, 0),
       exited: (ending) => this.#exited(slot, ending, clock.monotonicMs() - startMs),
     });
     const { pid } = slot.process;
@@ -132,12 +140,28 @@ export class Supervisor {
     for (const other of this.#slots.slice(1)) this.#spawn(other);
   }
 
+  #watch(slot: Slot, silentMs: number): void {
+    const { watchdogMs, timers, log } = this.#options;
+    slot.watchdog?.cancel();
+    if (watchdogMs === undefined || this.#phase === 'stopping') return;
+    if (silentMs < watchdogMs) {
+      slot.watchdog = timers.after(WATCH_STEP_MS, () => this.#watch(slot, silentMs + WATCH_STEP_MS));
+      return;
+    }
+    log.error(
+      { event: 'broker-frozen', broker: slot.id },
+      `Killing broker ${slot.id}, which has been frozen for ${silentMs / 1000} s`,
+    );
+    slot.process?.signal('SIGKILL');
+  }
+
   #exited(slot: Slot, ending: Ending, ranMs: number): void {
     const { timers, log } = this.#options;
     const { id } = slot;
     const fields = { event: 'broker-exited', broker: id, ending };
     const how = typeof ending === 'number' ? `exited with code ${ending}` : `ended (${ending})`;
     slot.process = undefined;
+    slot.watchdog?.cancel();
     if (this.#phase === 'stopping') {
       if (!GRACEFUL_ENDINGS.includes(ending)) {
         this.#hasFailedToStop = true;

@@ -11,6 +11,7 @@ import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
+import { SLOW_CANARIES } from './slow-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 import { VOLUME_CANARIES } from './volume-canaries.ts';
 
@@ -1574,5 +1575,6 @@ export const CANARIES: readonly Canary[] = [
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,
+  ...SLOW_CANARIES,
   ...VOLUME_CANARIES,
 ];

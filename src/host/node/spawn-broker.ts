@@ -5,7 +5,7 @@ import type { LogOutput } from '../../node/log-output.ts';
 import { missingAllocatorSettings } from '../../node/tuning/allocator-environment.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { BrokerProcess, ProcessEvents } from '../supervisor.ts';
-import { INDEX_VARIABLE, LOCKED_MESSAGE } from './supervisor-link.ts';
+import { ALIVE_MESSAGE, INDEX_VARIABLE, LOCKED_MESSAGE } from './supervisor-link.ts';
 
 const BLOCKED_CHECK_MS = 500;
 
@@ -38,6 +38,7 @@ export function spawnBroker({ args, output }: BrokerCommand, index: number, even
   forwardLines(child.stdout!, output, () => child.exitCode === null && child.signalCode === null);
   child.on('message', (message) => {
     if (message === LOCKED_MESSAGE) events.locked();
+    else if (message === ALIVE_MESSAGE) events.alive();
   });
   child.on('close', (code, signal) => events.exited(code ?? signal!));
   return { pid, signal: (name) => void child.kill(name) };

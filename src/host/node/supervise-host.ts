@@ -14,6 +14,7 @@ import { messageOf } from '../../std/message-of.ts';
 import { EXIT } from '../exit-codes.ts';
 import { Supervisor } from '../supervisor.ts';
 import { spawnBroker } from './spawn-broker.ts';
+import { feedWatchdog, watchdogMs } from './watchdog.ts';
 
 /** Keeps a second supervisor out while the first broker is between two starts. */
 const LOCK_FILE = 'supervisor.lock';
@@ -39,14 +40,16 @@ export function superviseHost(path: string, first: BrokerConfig, warnings: reado
   };
   const supervisor = new Supervisor({
     ids,
-    spawn: (index, { locked, exited }) =>
+    spawn: (index, { locked, alive, exited }) =>
       spawnBroker(command, index, {
         locked() {
           lockOnce();
           locked();
         },
+        alive,
         exited,
       }),
+    watchdogMs: watchdogMs(),
     clock: nodeClock,
     timers: nodeTimers,
     log,
@@ -63,6 +66,7 @@ export function superviseHost(path: string, first: BrokerConfig, warnings: reado
   log.info({ pid: process.pid }, `Supervising brokers ${ids.join(', ')}`);
   for (const warning of warnings) log.warn(warning);
   supervisor.start();
+  feedWatchdog(log);
 }
 
 function lock(directory: string): void {

@@ -4,6 +4,7 @@ import { EXIT } from '../exit-codes.ts';
 
 export const INDEX_VARIABLE = 'FLOTILLA_BROKER_INDEX';
 export const LOCKED_MESSAGE = 'locked';
+export const ALIVE_MESSAGE = 'alive';
 
 /** Which of its file's brokers this process is. Undefined unless a supervisor has started it. */
 export function supervisedIndex(): number | undefined {

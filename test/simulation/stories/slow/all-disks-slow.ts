@@ -1,18 +1,20 @@
 /** All disks are slow. Nobody can do better than the leaders, so the cluster is slow and keeps working. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
+import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { EXACTLY_ONCE, judgeKafkajs, sendsResolve, startKafkajs } from '../kafkajs/kafkajs-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { TRANSACTION_PROPERTIES } from '../transaction-stage.ts';
-import { expectFinding, expectSends, startSenders, total } from './slow-stage.ts';
+import { expectFinding, expectSends, startSenders, total, wait } from './slow-stage.ts';
 
 function slowDown({ nodes }: StoryCluster, flushMs: number): void {
   for (const node of nodes) node.slowDiskMs = flushMs;
 }
 
 export async function allDisksSlow(seed: number): Promise<void> {
-  const cluster = new StoryCluster(seed);
+  // With the small WAL of other stories, a broker has room for only one proposal at a time.
+  const cluster = new StoryCluster(seed, undefined, { 'wal.max.bytes': `${2 ** 30}` });
   const { nodes } = cluster;
   const workload = await startSenders(cluster, seed % 2 === 0 ? 5 : 3);
   const lost = total(nodes, 'leadershipsLost');
@@ -61,6 +63,19 @@ export async function slowTransactions(seed: number): Promise<void> {
   await expectSends(cluster, workload, 6, 20 * flushMs);
   slowDown(cluster, 0);
   await judgeKafkajs(cluster, workload);
+}
+
+/** The cluster clock writes to the metadata log, and its flushes outlast replica.lag.time.max.ms. */
+export async function slowInSync(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const groups = cluster.nodes.map(({ driver }) => driver!.get(METADATA_GROUP_ID)!);
+  const leader = groups.find(({ isReady }) => isReady)!;
+  slowDown(cluster, 15_000);
+  for (let second = 0; second < 90; second++) {
+    await wait(cluster, 1_000);
+    if (leader.inSyncBrokers.length < 2) throw new Violation('Slow disks shrink the ISR below a quorum');
+  }
 }
 
 export async function slowProducerIds(seed: number): Promise<void> {

@@ -1,4 +1,4 @@
-import { allDisksSlow, slowElections, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
+import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
 import { noisyMachines, oneHangingDisk, oneSlowDisk, oneStarvedBroker, slowQuorums } from './one-slow-broker.ts';
 
 export const SLOW_STORIES = {
@@ -8,6 +8,7 @@ export const SLOW_STORIES = {
   oneSlowDisk,
   oneStarvedBroker,
   slowElections,
+  slowInSync,
   slowProducerIds,
   slowQuorums,
   slowTransactions,
