@@ -1,7 +1,8 @@
 /** All disks are slow. Nobody can do better than the leaders, so the cluster is slow and keeps working. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
-import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
+import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
+import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { EXACTLY_ONCE, judgeKafkajs, sendsResolve, startKafkajs } from '../kafkajs/kafkajs-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
@@ -45,12 +46,16 @@ export async function slowElections(seed: number): Promise<void> {
       nodes.map(({ brokerId }) => brokerId),
     );
   const flushMs = [2_500, 20_000, 700][seed % 3]!;
+  await wait(cluster, 1_000);
   slowDown(cluster, flushMs);
   cluster.leaderOf('a')!.crash(random, false);
+  const defeats = (): number => total(nodes, 'electionsStarted') - total(nodes, 'leadershipsWon');
+  const before = defeats();
   const isLed = (): boolean =>
     nodes.every(({ driver }) => [...(driver?.all() ?? [])].every(({ groupId }) => driver!.leaderOf(groupId)?.ready)) &&
     topics.every((topic) => cluster.leaderOf(topic) !== undefined);
   await cluster.until(isLed, 1_000 + ELECTION_FLUSHES * flushMs, 'Slow disks elect no leader in one attempt');
+  if (defeats() > before) throw new Violation('A candidate gets a rival while it flushes its vote');
 }
 
 /** What takes several commits in a row outlasts the timeouts between brokers, and must finish all the same. */
@@ -65,17 +70,24 @@ export async function slowTransactions(seed: number): Promise<void> {
   await judgeKafkajs(cluster, workload);
 }
 
-/** The cluster clock writes to the metadata log, and its flushes outlast replica.lag.time.max.ms. */
+/** Flushes outlast replica.lag.time.max.ms, and min.insync.replicas must still be met. */
 export async function slowInSync(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
-  const groups = cluster.nodes.map(({ driver }) => driver!.get(METADATA_GROUP_ID)!);
-  const leader = groups.find(({ isReady }) => isReady)!;
-  slowDown(cluster, 15_000);
-  for (let second = 0; second < 90; second++) {
-    await wait(cluster, 1_000);
-    if (leader.inSyncBrokers.length < 2) throw new Violation('Slow disks shrink the ISR below a quorum');
-  }
+  await cluster.createTopic('orders', [{ name: 'min.insync.replicas', value: '2' }]);
+  await wait(cluster, 1_000);
+  const flushMs = 25_000;
+  slowDown(cluster, flushMs);
+  const send = async (afterMs: number): Promise<number> => {
+    await cluster.client.sleep(afterMs);
+    const connection = (await cluster.client.connect(cluster.leaderOf('orders')!.port))!;
+    const records = encodeRecordBatch([{ timestamp: cluster.time.wallMs(), value: Buffer.from('x') }]);
+    const body = { acks: -1, timeoutMs: 4 * flushMs, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
+    const { responses } = await connection.request(produceApi, 7, body, 4 * flushMs);
+    return responses[0]!.partitionResponses[0]!.errorCode;
+  };
+  const codes = await cluster.step(Promise.all([0, 12_000].map(send)));
+  if (codes.some((code) => code !== ErrorCode.NONE)) throw new Violation(`Sends to slow disks end with ${codes}`);
 }
 
 export async function slowProducerIds(seed: number): Promise<void> {

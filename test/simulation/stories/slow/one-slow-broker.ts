@@ -83,6 +83,8 @@ export async function slowQuorums(seed: number): Promise<void> {
     Object.entries(kept)
       .map(([topic, [id]]) => cluster.replicaOf(nodes[id! - 1]!, topic)!.currentTerm)
       .join();
+  // The disks of brokers 2 and 3 are idle when they turn slow.
+  await wait(cluster, 1_000);
   const before = terms();
   const flushMs = 5_000;
   for (const node of nodes.slice(0, 3)) node.slowDiskMs = flushMs;

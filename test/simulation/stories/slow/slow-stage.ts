@@ -34,9 +34,9 @@ export async function expectSends(
 
 export function total(
   nodes: readonly SimulatedNode[],
-  metric: 'leadershipsLost' | 'degradations',
+  metric: 'electionsStarted' | 'leadershipsWon' | 'leadershipsLost' | 'degradations',
 ): number {
-  return nodes.reduce((sum, { driver }) => sum + driver!.metrics[metric], 0);
+  return nodes.reduce((sum, { driver }) => sum + (driver?.metrics[metric] ?? 0), 0);
 }
 
 export async function expectFinding(
