@@ -48,7 +48,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   replicas: ['cluster', 'config', 'coordinator', 'partition'],
   recovery: ['cluster', 'coordinator', 'partition'],
   handlers: ['cluster', 'config', 'coordinator', 'network', 'partition', 'security'],
-  gateway: ['cluster', 'config', 'handlers', 'network', 'partition', 'security'],
+  gateway: ['cluster', 'config', 'coordinator', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security'],
   findings: ['cluster', 'config', 'metrics', 'partition'],
   '.': ['cluster', 'config', 'coordinator', 'http', 'network', 'replicas', 'security'],

@@ -7,7 +7,6 @@ import type { Coordinator } from '../broker/coordinator/coordinator.ts';
 import { Gateway } from '../broker/gateway/gateway.ts';
 import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
 import { FetchSessions } from '../broker/handlers/fetch/fetch-sessions.ts';
-import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
 import { type HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { LingeringBrokers } from '../broker/handlers/lingering-brokers.ts';
@@ -172,6 +171,7 @@ export class ClientFront {
     };
     this.#gateway = new Gateway(handlerServices, {
       channel: raft.forwarding,
+      coordinators,
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
@@ -179,7 +179,6 @@ export class ClientFront {
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    handlers.add(findCoordinatorHandler(coordinators));
     for (const handler of parts.flatMap((each) => each.handlers ?? [])) handlers.add(handler);
     if (machine.wrapHandler !== undefined) handlers.wrap(machine.wrapHandler);
     return handlers;

@@ -42,6 +42,8 @@ export const LEVEL = {
   recompression: 13,
   /** The schema registry, and tables with the columns of a schema. */
   schemas: 14,
+  /** kafkajs consumers fetch each partition from its first replica. */
+  partitionHomes: 15,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -154,11 +154,14 @@ describe('a gateway without a replica', () => {
     const topic = await createTopic(1);
     const { leader, stranger } = await rolesIn(topic);
     const [current, old] = [await connectionOf('kafkajs', leader), await connectionOf('kafkajs', stranger)];
+    const alsoOld = await connectionOf('kafkajs', stranger);
     const batch = await idempotentBatches(current, 0);
     for (let sequence = 0; sequence < 7; sequence++) await produce(current, topic, batch(sequence, `${sequence}`));
     const copies = [produce(old, topic, batch(0, '0')), produce(old, topic, batch(0, '0'))];
-    expect(await Promise.all(copies)).toEqual(['error 6', 'error 6']);
-    await until(async () => (await produce(old, topic, batch(0, '0'))) === 7);
+    await Promise.all(copies.map((copy) => expect(copy).rejects.toThrow(/closed/)));
+    await expect(produce(alsoOld, topic, batch(0, '0'))).rejects.toThrow(/closed/);
+    expect(await recordsOf(topic)).toBe(7);
+    expect(await produce(await connectionOf('kafkajs', stranger), topic, batch(0, '0'))).toBe(7);
   });
 
   test('keeps pipelined batches in order while the leader changes', async () => {
@@ -279,7 +282,27 @@ test('metadata names no broker whose disk is full, until it has space again', as
   await until(async () => (await leadersSeenBy('app', topic))[0] === gateway);
 });
 
-// From here on brokers are stopped, after which a new connection's first Fetch is a prompt to rejoin.
+test('only kafkajs is sent to the first replica, by a response without records', async () => {
+  const topic = await createTopic(1);
+  const { leader, stranger } = await rolesIn(topic);
+  const connection = await connectionOf('kafkajs', stranger);
+  const [home] = (await partitionsOf(connection, topic))[0]!.replicaNodes;
+  await produce(await connectionOf('kafkajs', leader), topic, plainBatch('one'));
+  await fetch(connection, topic, [1], 100);
+  const partitions = [{ partition: 0, fetchOffset: 0, logStartOffset: 0, partitionMaxBytes: MIB }];
+  const asSarama = await connection.request(fetchApi, 11, {
+    maxWaitMs: 0,
+    minBytes: 1,
+    topics: [{ topic, partitions }],
+  });
+  expect(asSarama.responses[0]!.partitions).toMatchObject([{ preferredReadReplica: -1, highWatermark: 1 }]);
+  await until(async () => {
+    const { preferredReadReplica, records } = (await fetch(connection, topic, [0], 100))[0]!;
+    expect(preferredReadReplica).toBe(records!.length > 0 ? -1 : home);
+    return preferredReadReplica === home;
+  });
+});
+
 test('a gateway retries a batch after a retriable error, and finally forwards the error', async () => {
   const topic = await createTopic(1, { 'min.insync.replicas': '3' });
   const { leader, stranger } = await rolesIn(topic);

@@ -16,6 +16,7 @@ interface Wanted {
 
 export class FakeConsumer implements DirectConnection {
   withheldResponses = 0;
+  mayIdle = false;
   sessionId = 0;
   /** From the last response. */
   errorCode = 0;

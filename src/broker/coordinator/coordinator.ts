@@ -60,6 +60,21 @@ export interface LocatedCoordinator extends BrokerAddress {
   readonly brokerId: BrokerId;
 }
 
+/** A consumer whose coordinator was lost, and which has not found the new one yet. */
+export interface StrandedClient {
+  /** With a leading slash, as in DescribeGroups. */
+  readonly clientHost: string;
+  readonly clientId: string;
+  readonly topicNames: readonly string[];
+}
+
+/** The last two leaders of a partition. They are the same broker if it was elected again. */
+interface Succession {
+  readonly term: number;
+  readonly leader: BrokerId;
+  readonly predecessor: BrokerId | undefined;
+}
+
 export abstract class Coordinator<
   Extension extends PartitionExtension = PartitionExtension,
   OwnShard extends Shard = Shard,
@@ -67,6 +82,7 @@ export abstract class Coordinator<
   readonly definition: CoordinatorDefinition;
   protected readonly core: CoordinatorCore;
   readonly #shards = new Map<number, OwnShard>();
+  readonly #successions = new Map<number, Succession>();
   #creation: Promise<boolean> | undefined;
   #expiryTimer: TimerHandle | undefined;
 
@@ -104,16 +120,38 @@ export abstract class Coordinator<
   /** The extension has to exist before the replica is recovered; the shard follows when the partition opens. */
   createPartition(): CoordinatedPartition {
     const extension = this.createExtension();
-    let shard: OwnShard | undefined;
+    let changed: (() => void) | undefined;
     return {
       extension,
       opened: (partition) => {
-        shard = this.createShard(partition, extension);
+        const shard = this.createShard(partition, extension);
         this.addShard(partition.partition, shard);
         shard.leadershipChanged();
+        changed = () => {
+          this.#noteLeader(partition);
+          shard.leadershipChanged();
+        };
       },
-      leadershipChanged: () => shard?.leadershipChanged(),
+      leadershipChanged: () => changed?.(),
     };
+  }
+
+  strandedClients(): StrandedClient[] {
+    return [];
+  }
+
+  /** Whether the partition's leader has changed, and an earlier one may be unable to tell its clients so. */
+  protected mayHaveLostLeader(partition: number): boolean {
+    const { cluster, raft } = this.core;
+    if (this.#successions.get(partition)?.predecessor === cluster.brokerId) return false;
+    const replicas = this.#topic?.partitions[partition]?.replicas ?? [];
+    return replicas.some(({ brokerId }) => brokerId !== cluster.brokerId && !raft.isBrokerLive(brokerId));
+  }
+
+  #noteLeader({ partition, group: { leader, currentTerm: term } }: Partition): void {
+    const last = this.#successions.get(partition);
+    if (leader === undefined || term === last?.term) return;
+    this.#successions.set(partition, { term, leader, predecessor: last?.leader });
   }
 
   addShard(partition: number, shard: OwnShard): void {

@@ -4,7 +4,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
-import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS } from './gateway-parts.ts';
+import { closeClient, type GatewayParts, HOLD_MS_MAX, isOffline, RETRY_MS } from './gateway-parts.ts';
 import { askBroker, brokerToAsk, byTopic, isWrongBroker } from './leader-requests.ts';
 
 /** The shape shared by the requests and responses of both APIs. */
@@ -41,6 +41,10 @@ export async function forwardOffsets(
       if (!isWrongBroker(parts, broker, answer.errorCode)) share[position]!.answer = answer;
     }
   };
+  const isHopeless = ({ topic, wanted }: Item): boolean => {
+    const placement = parts.cluster.image.topics.get(topic)?.partitions[wanted.partitionIndex];
+    return placement !== undefined && isOffline(parts, placement);
+  };
   for (let open = items; !context.isClosed; ) {
     const shares = groupBy(open, ({ topic, wanted }) =>
       brokerToAsk(parts, context, handler.access[0]!, topic, wanted.partitionIndex),
@@ -48,7 +52,8 @@ export async function forwardOffsets(
     await Promise.all([...shares].map(([broker, share]) => broker !== undefined && ask(broker, share)));
     open = open.filter(({ answer }) => answer === undefined);
     const heldMs = clock.monotonicMs() - arrivedMs;
-    if (open.length === 0 || heldMs >= HOLD_MS_MAX) return { throttleTimeMs: 0, topics: topicsOf(items, answerOf) };
+    if (open.every(isHopeless) || heldMs >= HOLD_MS_MAX)
+      return { throttleTimeMs: 0, topics: topicsOf(items, answerOf) };
     if (choice.isBetterElsewhere) closeClient(parts, context, 'cut_off');
     else await sleep(timers, RETRY_MS);
   }

@@ -31,7 +31,8 @@ export class ForwardedFetch {
   readonly #request: FetchRequest;
   readonly #context: RequestContext;
   readonly #items: readonly Item[];
-  readonly #arrivedMs: number;
+  #deadlineMs: number;
+  #stopWaiting: (() => void) | undefined;
   /** Records that wait for the other leaders' responses count against the broker's response memory. */
   #heldBytes = 0;
 
@@ -40,7 +41,7 @@ export class ForwardedFetch {
     this.#handler = handler;
     this.#request = request;
     this.#context = context;
-    this.#arrivedMs = parts.clock.monotonicMs();
+    this.#deadlineMs = parts.clock.monotonicMs() + request.maxWaitMs;
     this.#items = request.topics.flatMap(({ topic, partitions }) =>
       partitions.map((wanted): Item => ({ topic, wanted, answer: undefined })),
     );
@@ -61,8 +62,14 @@ export class ForwardedFetch {
     return { errorCode: ErrorCode.NONE, sessionId: 0, responses: byTopic(answered, ({ answer }) => answer!) };
   }
 
+  /** Responds with the records that are there, without waiting for more. */
+  hurry(): void {
+    this.#deadlineMs = this.#parts.clock.monotonicMs();
+    this.#stopWaiting?.();
+  }
+
   get #leftMs(): number {
-    return this.#arrivedMs + this.#request.maxWaitMs - this.#parts.clock.monotonicMs();
+    return this.#deadlineMs - this.#parts.clock.monotonicMs();
   }
 
   #brokerFor({ topic, wanted }: Item): BrokerId | undefined {
@@ -115,6 +122,7 @@ export class ForwardedFetch {
       };
       let timer = parts.timers.after(Math.max(0, leaderless === undefined ? this.#leftMs : RETRY_MS), check);
       const unsubscribe = this.#context.onClosed(finish);
+      this.#stopWaiting = finish;
       for (const response of responses) response.then(finish, finish);
     });
   }

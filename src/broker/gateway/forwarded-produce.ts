@@ -13,16 +13,18 @@ import type { BatchContent } from '../partition/batch-content.ts';
 import { BATCH_HEADER_BYTES, storedProducerId } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
 import { appendForwarded, readResults, writeBatches } from './forwarded-batches.ts';
-import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS, reachableLeader } from './gateway-parts.ts';
+import { closeClient, type GatewayParts, HOLD_MS_MAX, isOffline, RETRY_MS, reachableLeader } from './gateway-parts.ts';
 import { isKafkajsBatch } from './kafkajs-fingerprint.ts';
 import type { PartitionLane, SentBatch } from './partition-lane.ts';
 import type { CallControl, CallOutcome } from './peer-calls.ts';
+import type { SequenceWitness } from './sequence-witness.ts';
 
 /** Too few replicas or a full disk can persist, so report it about as soon as a broker without a gateway would. */
 const REJECTION_HOLD_MS = 2_000;
 /** Batches are grouped into calls of up to this size. A larger batch gets its own call. */
 const CALL_BYTES_MAX = 4 * 2 ** 20;
 const NOT_LEADER = failedProduce(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+const OFFLINE = failedProduce(ErrorCode.LEADER_NOT_AVAILABLE);
 
 /** What a request needs from its connection and from the other requests of its broker. */
 export interface ProduceSurroundings {
@@ -39,9 +41,11 @@ export interface ProduceSurroundings {
 
 interface Batch extends SentBatch {
   readonly topicId: string;
+  readonly placement: PartitionPlacement;
   readonly groupId: GroupId;
   readonly records: Uint8Array;
   readonly content: BatchContent | undefined;
+  readonly witness: SequenceWitness | undefined;
   /** False for non-idempotent batches of clients other than kafkajs: they decide whether to risk a duplicate. */
   readonly mayRetry: boolean;
   /** Its retry is stored as a new batch, after the later ones that were in flight with it. */
@@ -76,6 +80,7 @@ export class ForwardedProduce implements ProduceRoute {
   #calls: Call[] = [];
   #waiting = 0;
   #unanswered = 0;
+  #isChallenged = false;
 
   constructor(parts: GatewayParts, around: ProduceSurroundings, context: RequestContext, options: ProduceOptions) {
     this.#parts = parts;
@@ -93,18 +98,22 @@ export class ForwardedProduce implements ProduceRoute {
     return this.#waiting > 0;
   }
 
-  add(topic: TopicImage, { groupId }: PartitionPlacement, records: Uint8Array, done: Batch['done']): void {
+  add(topic: TopicImage, placement: PartitionPlacement, records: Uint8Array, done: Batch['done']): void {
     if (records.length > BATCH_BYTES_MAX) return done(failedProduce(ErrorCode.MESSAGE_TOO_LARGE));
+    const { groupId } = placement;
+    const { rewinds, random } = this.#parts;
     const lane = this.#around.laneOf(groupId);
     const isIdempotent = records.length >= BATCH_HEADER_BYTES && storedProducerId(records, 0) >= 0;
     const isFromKafkajs = isKafkajsBatch(records, this.#context);
-    const content =
-      isFromKafkajs && isIdempotent ? lane.witness.contentOf(records, this.arrivedMs, this.#parts.random) : undefined;
+    const witness = isFromKafkajs && isIdempotent ? lane.witnessOf(records) : undefined;
+    const { openedMs } = this.#context.connection;
     this.#batches.push({
       topicId: topic.topicId,
+      placement,
       groupId,
       records,
-      content,
+      content: witness?.contentOf(records, this.arrivedMs, rewinds.isConfirmed(groupId, records, openedMs), random),
+      witness,
       mayRetry: isFromKafkajs || isIdempotent,
       mayDuplicate: isFromKafkajs && !isIdempotent,
       lane,
@@ -121,11 +130,15 @@ export class ForwardedProduce implements ProduceRoute {
   }
 
   start(): void {
+    // kafkajs retries the whole request, and each retry would store its other batches again.
+    if (this.#options.acks !== 0 && this.#batches.some((batch) => batch.mayRetry && this.#isOffline(batch))) {
+      for (const batch of this.#batches) this.#answer(batch, OFFLINE);
+    }
     this.#around.sendWaiting();
   }
 
   acknowledged(): void {
-    for (const { content, lane } of this.#batches) if (content !== undefined) lane.witness.acknowledged();
+    for (const { content, witness } of this.#batches) witness?.acknowledged(content!);
   }
 
   /** Sends the batches that are due. Called for a connection's requests in order, all with the same `pass`. */
@@ -137,8 +150,9 @@ export class ForwardedProduce implements ProduceRoute {
     for (const batch of this.#batches) {
       if (batch.state !== 'waiting') continue;
       const target = reachableLeader(this.#parts, batch.groupId);
-      if (target === undefined && this.#parts.cluster.image.topicById(batch.topicId) === undefined) {
-        this.#answer(batch, failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+      const failure = this.#finalFailure(batch, target === undefined);
+      if (failure !== undefined) {
+        this.#answer(batch, failure);
         continue;
       }
       lacksLeader ||= target === undefined;
@@ -177,10 +191,25 @@ export class ForwardedProduce implements ProduceRoute {
     }
   }
 
+  /** The response to a waiting batch that is not worth sending. */
+  #finalFailure(batch: Batch, lacksLeader: boolean): ProduceResult | undefined {
+    // Its client has timed out. Stored again, it would hide the later batch with its sequence from the duplicate check.
+    if (batch.witness?.isAwaited(batch.content!) === false) return batch.lastFailure;
+    if (!lacksLeader) return undefined;
+    const isDeleted = this.#parts.cluster.image.topicById(batch.topicId) === undefined;
+    if (isDeleted) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    return this.#isOffline(batch) ? OFFLINE : undefined;
+  }
+
+  #isOffline({ placement }: Batch): boolean {
+    return isOffline(this.#parts, placement);
+  }
+
   /** With acks=0 the client never retries, so its batches are sent even if it has disconnected. */
   #isAbandoned(): boolean {
     if (this.#options.acks === 0) return false;
-    if (this.#around.mayPredatePause(this.arrivedMs)) closeClient(this.#parts, this.#context, 'paused');
+    const { waitingSinceMs = this.arrivedMs } = this.#options;
+    if (this.#around.mayPredatePause(waitingSinceMs)) closeClient(this.#parts, this.#context, 'paused');
     return this.#context.isClosed;
   }
 
@@ -221,13 +250,17 @@ export class ForwardedProduce implements ProduceRoute {
     // An earlier batch is being retried. Resend this one after it, or a key's old value could follow the new one.
     const isOvertaken = batch.mayDuplicate && batch.lane.hasFailure && result.errorCode === ErrorCode.NONE;
     if (isOvertaken) return this.#settle(batch, NOT_LEADER);
-    if (result.errorCode === ErrorCode.NONE) return this.#answer(batch, result);
+    if (result.errorCode === ErrorCode.NONE) {
+      batch.lane.rejectedSinceMs = undefined;
+      return this.#answer(batch, result);
+    }
     const nowMs = this.#parts.clock.monotonicMs();
     if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && batch.content !== undefined) {
-      batch.lane.witness.challenged(nowMs);
+      this.#parts.rewinds.challenge(batch.groupId, batch.records, nowMs);
+      this.#isChallenged = true;
       return this.#answer(batch, NOT_LEADER);
     }
-    const isRetried = batch.mayRetry && isWorthRetrying(result.errorCode, batch.lane, nowMs - this.arrivedMs);
+    const isRetried = batch.mayRetry && isWorthRetrying(result.errorCode, batch.lane, nowMs);
     if (!isRetried) return this.#answer(batch, result);
     batch.state = 'waiting';
     batch.retryAtMs = nowMs + RETRY_MS;
@@ -244,11 +277,13 @@ export class ForwardedProduce implements ProduceRoute {
     else this.#waiting--;
     this.#unanswered--;
     if (this.#unanswered === 0 || batch.lane.isIdle) this.#around.sendWaitingSoon();
+    // The other batches may be challenged too, and one retry should confirm them all.
+    if (this.#unanswered === 0 && this.#isChallenged) closeClient(this.#parts, this.#context, 'rewind');
     batch.done(result);
   }
 }
 
-function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, heldMs: number): boolean {
+function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, nowMs: number): boolean {
   switch (errorCode) {
     case ErrorCode.NOT_LEADER_OR_FOLLOWER:
     // The replica was reassigned. A deleted topic is detected before the next attempt.
@@ -256,7 +291,8 @@ function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, heldMs: numb
       return true;
     case ErrorCode.NOT_ENOUGH_REPLICAS:
     case ErrorCode.KAFKA_STORAGE_ERROR:
-      return heldMs < REJECTION_HOLD_MS;
+      lane.rejectedSinceMs ??= nowMs;
+      return nowMs - lane.rejectedSinceMs < REJECTION_HOLD_MS;
     case ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
       return lane.hasFailure;
     default:

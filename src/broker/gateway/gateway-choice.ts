@@ -60,6 +60,16 @@ export class GatewayChoice {
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
+  takesClients(broker: BrokerId): boolean {
+    return this.#reachOf(broker) > 0;
+  }
+
+  /** Whether no other broker would make a better gateway. */
+  isCandidate(broker: BrokerId): boolean {
+    const reach = this.#reachOf(broker);
+    return reach > 0 && this.#options.cluster.liveBrokers().every((other) => this.#reachOf(other) <= reach);
+  }
+
   /** Whether this broker has lost the majority of its cluster's hosts. */
   get isCutOff(): boolean {
     const { cluster } = this.#options;

@@ -1,5 +1,5 @@
 /** Why a gateway closed a client's connection. */
-export type CloseReason = 'paused' | 'cut_off' | 'empty_request';
+export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'new_home';
 
 export class GatewayMetrics {
   /** Requests sent to other brokers. */
@@ -8,5 +8,11 @@ export class GatewayMetrics {
   retriedBatches = 0;
   /** Produce requests of kafkajs clients that have no gateway: the feature level is too low, or they are exempt. */
   unprotectedRequests = 0;
-  readonly closedConnections: Record<CloseReason, number> = { paused: 0, cut_off: 0, empty_request: 0 };
+  readonly closedConnections: Record<CloseReason, number> = {
+    paused: 0,
+    cut_off: 0,
+    empty_request: 0,
+    rewind: 0,
+    new_home: 0,
+  };
 }

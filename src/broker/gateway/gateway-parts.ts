@@ -2,11 +2,14 @@ import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { LeaderAnnouncement } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Random } from '../../std/environment.ts';
+import type { PartitionPlacement } from '../cluster/metadata-image.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { GatewayChoice } from './gateway-choice.ts';
 import type { CloseReason, GatewayMetrics } from './gateway-metrics.ts';
+import type { OfflinePartitions } from './offline-partitions.ts';
 import type { PeerCalls } from './peer-calls.ts';
+import type { RewindChallenges } from './rewind-challenges.ts';
 
 /** Below kafkajs's request timeout of 30 s, so that the client receives the actual error. */
 export const HOLD_MS_MAX = 20_000;
@@ -16,6 +19,8 @@ const CLOSE_MESSAGES: Readonly<Record<CloseReason, string>> = {
   paused: 'This gateway was paused or cut off, so the client may have retried its request through another one',
   cut_off: 'This gateway cannot reach a partition leader, but another broker may be able to',
   empty_request: 'A Produce request has no partitions; after a response, kafkajs would skip this broker in its retry',
+  rewind: 'A batch may be a delayed copy of an old request; a client that still waits for it will send it again',
+  new_home: 'A partition has moved to a broker that this consumer may not know, so it must refresh its metadata',
 };
 
 /** What the forwarders of one broker share. */
@@ -24,6 +29,8 @@ export interface GatewayParts extends HandlerServices {
   readonly channel: ForwardChannel;
   readonly peers: PeerCalls;
   readonly choice: GatewayChoice;
+  readonly offline: OfflinePartitions;
+  readonly rewinds: RewindChallenges;
   readonly metrics: GatewayMetrics;
 }
 
@@ -33,6 +40,12 @@ export function reachableLeader(parts: GatewayParts, groupId: GroupId): LeaderAn
   if (announcement?.ready !== true) return undefined;
   const { leader } = announcement;
   return leader === parts.cluster.brokerId || parts.peers.canCall(leader) ? announcement : undefined;
+}
+
+/** Whether waiting for the partition's leader is pointless, here and at any other gateway. */
+export function isOffline(parts: GatewayParts, placement: PartitionPlacement): boolean {
+  if (reachableLeader(parts, placement.groupId) !== undefined) return false;
+  return !parts.choice.isBetterElsewhere && parts.offline.has(placement);
 }
 
 /** kafkajs then refreshes its metadata and sends the whole request again. */

@@ -1,43 +1,51 @@
 /**
- * A broker as the gateway of kafkajs clients, and as the leader that other gateways call (docs/kafkajs.md).
+ * A broker as the gateway of kafkajs clients, and as the leader that other gateways call (docs/internals/gateway.md).
  *
  * When kafkajs retries a send, it skips the brokers that have responded, although their partitions or its records may
  * have moved since. So it is told that one broker leads everything. A send is then one request, a retry repeats all of
- * it, and that broker forwards to the true leaders.
+ * it, and that broker forwards to the true leaders. Consumers are then redirected by a field that only they read.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
-import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
+import type { MetadataRequest, MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
+import type { Coordinator } from '../coordinator/coordinator.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
 import { fetchHandler } from '../handlers/fetch.ts';
+import { findCoordinatorHandler } from '../handlers/find-coordinator.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 import { listOffsetsHandler } from '../handlers/list-offsets.ts';
 import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
+import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
 import { batchService } from './forwarded-batches.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
 import { GatewayChoice } from './gateway-choice.ts';
 import type { GatewayMetrics } from './gateway-metrics.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
-import { isKafkajs, mayHaveGateway } from './kafkajs-fingerprint.ts';
+import { isKafkajs, isKafkajsFetch, mayHaveGateway } from './kafkajs-fingerprint.ts';
 import { leaderService } from './leader-requests.ts';
-import { LossPrompts } from './loss-prompts.ts';
+import { LossPrompts, strandedKeys } from './loss-prompts.ts';
+import { OfflinePartitions } from './offline-partitions.ts';
+import { PartitionHomes } from './partition-homes.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
+import { withPendingCoordinator } from './pending-coordinator.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
+import { RewindChallenges } from './rewind-challenges.ts';
 
 const TICK_MS = 250;
 
 export interface GatewayOptions {
   readonly channel: ForwardChannel;
+  readonly coordinators: readonly Coordinator[];
   readonly random: Random;
   readonly metrics: GatewayMetrics;
   /** Limits the batches that other gateways have pending here. */
@@ -54,19 +62,30 @@ export class Gateway {
   readonly #pauses: PauseWatch;
   readonly #produces: ProduceForwarder;
   readonly #prompts: LossPrompts;
+  readonly #coordinators: readonly Coordinator[];
+  readonly #homes: PartitionHomes;
+  readonly #consumers: ConsumerFetches;
+  /** How many brokers could be a gateway at the last review. */
+  #candidates = 0;
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, options: GatewayOptions) {
-    const { channel, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
+    const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
     const { cluster, raft, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
     for (const each of [fetch, ...offsets])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
-    const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking });
+    const onStatus = (): void => this.#reviewConsumers();
+    const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
-    this.#parts = { ...services, random, channel, peers, choice, metrics };
+    const offline = new OfflinePartitions(services);
+    this.#parts = { ...services, random, channel, peers, choice, offline, rewinds: new RewindChallenges(), metrics };
+    this.#coordinators = coordinators;
+    this.#homes = new PartitionHomes(this.#parts);
+    cluster.onImageChanged((image) => this.#homes.imageChanged(image));
+    this.#consumers = new ConsumerFetches(this.#parts, this.#homes, fetch);
     this.#pauses = new PauseWatch(
       clock,
       Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS),
@@ -78,16 +97,23 @@ export class Gateway {
       this.#metadata(),
       this.#produce(),
       this.#fetch(fetch),
+      withPendingCoordinator(findCoordinatorHandler(coordinators), cluster),
       ...offsets.map((each) => this.#offsets(each)),
     ];
   }
 
   /** Call once clients can connect, because other brokers may then name this one as a gateway. */
   start(): void {
-    const { peers, raft } = this.#parts;
+    const { peers, raft, offline } = this.#parts;
     peers.start();
     raft.onLeadersChanged(() => this.#produces.wake());
-    raft.onBrokerLivenessChanged((_, isLive) => isLive || this.#prompts.brokerLost());
+    raft.onBrokerLivenessChanged((broker, isLive) => {
+      if (isLive) return;
+      offline.brokerLost(broker);
+      this.#prompts.brokerLost();
+      this.#homes.review();
+      this.#consumers.hurry();
+    });
     // Noticed only at the next tick, the end of an isolation would close the connections that were opened since.
     raft.onLeadersChanged(() => this.#pauses.review());
     this.#tick();
@@ -108,7 +134,24 @@ export class Gateway {
     this.#pauses.review();
     this.#parts.peers.announce();
     this.#parts.choice.review();
+    this.#parts.offline.review();
+    this.#homes.review();
+    this.#reviewConsumers();
     this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
+  }
+
+  #reviewConsumers(): void {
+    const { cluster, peers, choice } = this.#parts;
+    const stranded = strandedKeys(this.#coordinators.flatMap((each) => each.strandedClients()));
+    this.#prompts.setStranded(peers.shareStranded(stranded));
+    const candidates = cluster.liveBrokers().filter((broker) => choice.isCandidate(broker)).length;
+    if (candidates < this.#candidates) this.#consumers.hurry();
+    this.#candidates = candidates;
+  }
+
+  /** An older broker would not suspend a consumer's preference for a home that is down. */
+  get #hasHomes(): boolean {
+    return this.#parts.cluster.image.featureLevel >= LEVEL.partitionHomes;
   }
 
   get #isEnabled(): boolean {
@@ -127,20 +170,21 @@ export class Gateway {
 
   #metadata(): AnyHandler {
     const ordinary = metadataHandler(this.#parts);
-    const nameGateway = (response: MetadataResponse, context: RequestContext): MetadataResponse | undefined => {
+    const nameGateway = async (request: MetadataRequest, context: RequestContext): Promise<unknown> => {
+      const response = (await ordinary.handle(request, context)) as MetadataResponse;
       if (!this.#isProtected(context)) return response;
+      // kafkajs asks only connected brokers for metadata, so this may be its only way to leave a silent gateway.
+      if (context.direct !== undefined) context.direct.mayIdle = true;
       const named = this.#parts.choice.nameGateway(response, context);
-      if (named === undefined) closeClient(this.#parts, context, 'cut_off');
-      return named;
+      if (named === undefined) return closeClient(this.#parts, context, 'cut_off');
+      const mayBeConsumer = this.#hasHomes && request.topics !== null;
+      return mayBeConsumer ? this.#homes.suspendPreferences(named, context.listener) : named;
     };
-    return {
-      ...ordinary,
-      handle(request, context) {
-        const response = ordinary.handle(request, context) as MetadataResponse | Promise<MetadataResponse>;
-        if (!isKafkajs(ApiKey.Metadata, context)) return response;
-        return Promise.resolve(response).then((ordinaryResponse) => nameGateway(ordinaryResponse, context));
-      },
-    };
+    const handle = (request: unknown, context: RequestContext): unknown =>
+      isKafkajs(ApiKey.Metadata, context)
+        ? nameGateway(request as MetadataRequest, context)
+        : ordinary.handle(request, context);
+    return { ...ordinary, handle };
   }
 
   #produce(): AnyHandler {
@@ -162,11 +206,9 @@ export class Gateway {
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as FetchRequest;
       if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
-      const { connection } = context;
-      const prompt = isKafkajs(ApiKey.Fetch, context) ? this.#prompts.forFetch(request, connection) : undefined;
-      if (prompt !== undefined) return prompt;
-      const fetch = new ForwardedFetch(this.#parts, ordinary, request, context);
-      return fetch.run().finally(() => this.#prompts.fetched(connection));
+      if (!isKafkajsFetch(request, context)) return new ForwardedFetch(this.#parts, ordinary, request, context).run();
+      const usesHomes = this.#hasHomes && this.#isProtected(context);
+      return this.#prompts.forFetch(request, context) ?? this.#consumers.serve(request, context, usesHomes);
     };
     return { ...ordinary, handle };
   }

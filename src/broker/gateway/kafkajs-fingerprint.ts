@@ -3,6 +3,7 @@
  * uses the API versions of Kafka 2.3. A few old clients also match; a gateway serves them correctly too.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import { BATCH_HEADER_BYTES, storedLeaderEpoch } from '../partition/log/stored-batch.ts';
 
@@ -12,14 +13,26 @@ const VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.Fetch]: 11,
   [ApiKey.ListOffsets]: 3,
   [ApiKey.Metadata]: 6,
+  [ApiKey.FindCoordinator]: 2,
   [ApiKey.ApiVersions]: 2,
   [ApiKey.DeleteRecords]: 1,
 };
 
-type Sender = Pick<RequestContext, 'apiVersion' | 'connection'>;
+/** The default ids of clients that send the same requests. Dashboards and alerts rely on the leaders that they see. */
+const OTHER_CLIENT_IDS: readonly (string | null)[] = ['sarama', 'kafka_exporter'];
+
+type Sender = Pick<RequestContext, 'apiVersion' | 'connection' | 'clientId'>;
 
 export function isKafkajs(apiKey: number, sender: Sender): boolean {
-  return sender.apiVersion === VERSIONS[apiKey] && mayHaveGateway(apiKey, sender);
+  const hasVersions = sender.apiVersion === VERSIONS[apiKey] && mayHaveGateway(apiKey, sender);
+  return hasVersions && !OTHER_CLIENT_IDS.includes(sender.clientId);
+}
+
+/** Other clients with the same versions open a session, or send a leader epoch or a log start offset. */
+export function isKafkajsFetch({ sessionEpoch, topics }: FetchRequest, sender: Sender): boolean {
+  const first = topics[0]?.partitions[0];
+  const isPlain = sessionEpoch === -1 && first?.currentLeaderEpoch === -1 && first.logStartOffset === -1;
+  return isPlain && isKafkajs(ApiKey.Fetch, sender);
 }
 
 /** Also true for older API versions: a client whose Metadata request resembled kafkajs's has a gateway too. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
-import { LossPrompts } from './loss-prompts.ts';
+import { LossPrompts, strandedKeys } from './loss-prompts.ts';
 
 const FETCH = { topics: [{ topic: 'orders', partitions: [{ partition: 3 }] }] } as unknown as FetchRequest;
 const produceOf = (transactionalId: string | null): ProduceRequest => ({
@@ -15,35 +15,34 @@ const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefine
 function brokerLostAt(lostMs: number) {
   let nowMs = lostMs;
   const prompts = new LossPrompts({ monotonicMs: () => nowMs, wallMs: () => 0 });
-  const connection = openedAt(0);
   const lose = () => prompts.brokerLost();
-  /** The error codes that a consumer gets for Fetches at these times. */
-  const fetchAt = (...times: number[]) =>
-    times.map((time) => {
-      nowMs = time;
-      const prompt = prompts.forFetch(FETCH, connection);
-      if (prompt === undefined) prompts.fetched(connection);
-      return prompt?.responses[0]?.partitions[0]?.errorCode ?? 0;
-    });
-  return { prompts, lose, fetchAt };
+  const strand = (...topicNames: string[]) => {
+    nowMs++;
+    prompts.setStranded(strandedKeys([{ clientHost: '/10.0.0.1', clientId: 'shop', topicNames }]));
+  };
+  const member = { connection: openedAt(0), clientHost: '10.0.0.1', clientId: 'shop' };
+  const fetch = (sender = {}) =>
+    prompts.forFetch(FETCH, { ...member, ...sender })?.responses[0]?.partitions[0]?.errorCode ?? 0;
+  return { prompts, lose, strand, fetch };
 }
 
 describe('after the loss of a broker', () => {
-  it('a consumer that pauses is prompted once, and one that fetches steadily is not', () => {
-    const { lose, fetchAt } = brokerLostAt(1_000);
-    expect(fetchAt(0, 1_000)).toEqual([0, 0]);
-    lose();
-    expect(fetchAt(1_100, 1_200, 6_000, 6_010, 12_000)).toEqual([0, 0, 6, 0, 0]);
+  it('a consumer is prompted once each time that it loses its coordinator', () => {
+    const { strand, fetch } = brokerLostAt(1_000);
+    const codes = [['orders'], ['orders'], [], ['orders']].map((topics) => {
+      strand(...topics);
+      return fetch();
+    });
+    expect(codes).toEqual([6, 0, 0, 6]);
   });
 
-  it('a consumer from another gateway is prompted, unless the loss is long past', () => {
-    const [soon, late] = [brokerLostAt(1_000), brokerLostAt(1_000)];
-    soon.lose();
-    late.lose();
-    expect([soon.fetchAt(4_000, 4_010), late.fetchAt(60_000, 70_000)]).toEqual([
-      [6, 0],
-      [0, 0],
-    ]);
+  it('a consumer with another address, client id or topic is not prompted', () => {
+    const { lose, strand, fetch } = brokerLostAt(1_000);
+    lose();
+    strand('clicks');
+    expect(fetch()).toBe(0);
+    strand('clicks', 'orders');
+    expect([fetch({ clientHost: '10.0.0.2' }), fetch({ clientId: 'mail' }), fetch()]).toEqual([0, 0, 6]);
   });
 
   it('only transactional producers that were already connected are prompted, once', () => {

@@ -6,19 +6,20 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';
+import { crc32c } from '../../std/crc32c.ts';
 import type { Clock } from '../../std/environment.ts';
-import type { ConnectionFacts } from '../network/dispatch.ts';
+import type { StrandedClient } from '../coordinator/coordinator.ts';
+import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 
-/** kafkajs waits longer than this before it retries. */
-const BACKOFF_MS_MIN = 200;
-/** A consumer that still fetches steadily this long after the loss has had its heartbeats answered. */
-const NOTICED_WITHIN_MS = 15_000;
+type Sender = Pick<RequestContext, 'connection' | 'clientHost' | 'clientId'>;
+
 const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
 export class LossPrompts {
   readonly #clock: Clock;
   readonly #promptedMs = new WeakMap<ConnectionFacts, number>();
-  readonly #fetchedMs = new WeakMap<ConnectionFacts, number>();
+  /** Since when each of the {@link strandedKeys} has been reported. */
+  #strandedMs: ReadonlyMap<number, number> = new Map();
   #lostMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -29,13 +30,19 @@ export class LossPrompts {
     this.#lostMs = this.#clock.monotonicMs();
   }
 
+  /** Takes the keys that all coordinators currently report. */
+  setStranded(keys: readonly number[]): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#strandedMs = new Map(keys.map((key) => [key, this.#strandedMs.get(key) ?? nowMs]));
+  }
+
   /**
    * A transactional producer asks a random broker for its coordinator twice per transaction, and would keep running
    * into the dead one until its metadata expires.
    */
   forProduce(request: ProduceRequest, connection: ConnectionFacts): ProduceResponse | undefined {
     const mayKnowLostBroker = request.transactionalId !== null && connection.openedMs < this.#lostMs;
-    if (!mayKnowLostBroker || request.acks === 0 || !this.#takeTurn(connection)) return undefined;
+    if (!mayKnowLostBroker || request.acks === 0 || !this.#takeTurn(connection, this.#lostMs)) return undefined;
     const responses = request.topicData.map(({ name, partitionData }) => ({
       name,
       partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, baseOffset: -1 })),
@@ -44,16 +51,18 @@ export class LossPrompts {
   }
 
   /**
-   * A consumer retries a dead coordinator until it crashes and restarts. That takes most of a minute, because each
-   * retry waits for the idle fetchers of the other brokers. A Fetch does not name its group, so the prompt goes to
-   * consumers that stop fetching for a moment after the loss, or that arrive from another gateway then.
+   * A consumer retries a dead coordinator until it crashes and restarts, which takes half a minute. The prompt makes it
+   * rejoin its group and forget its uncommitted positions, so it goes only to consumers that must rejoin anyway.
    */
-  forFetch(request: FetchRequest, connection: ConnectionFacts): FetchResponse | undefined {
-    const nowMs = this.#clock.monotonicMs();
-    const fetchedMs = this.#fetchedMs.get(connection);
-    const hasStumbled = fetchedMs === undefined || nowMs - fetchedMs >= BACKOFF_MS_MIN;
-    const followsLoss = (fetchedMs ?? nowMs) < this.#lostMs + NOTICED_WITHIN_MS;
-    if (!hasStumbled || !followsLoss || !this.#takeTurn(connection)) return undefined;
+  forFetch(request: FetchRequest, { connection, clientHost, clientId }: Sender): FetchResponse | undefined {
+    if (this.#strandedMs.size === 0) return undefined;
+    let sinceMs = Number.NEGATIVE_INFINITY;
+    for (const { topic } of request.topics) {
+      const strandedMs = this.#strandedMs.get(keyOf(`/${clientHost}`, clientId ?? '', topic));
+      if (strandedMs === undefined) return undefined;
+      sinceMs = Math.max(sinceMs, strandedMs);
+    }
+    if (!this.#takeTurn(connection, sinceMs)) return undefined;
     const responses = request.topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition }) => ({
@@ -66,13 +75,19 @@ export class LossPrompts {
     return { errorCode: ErrorCode.NONE, sessionId: 0, responses };
   }
 
-  fetched(connection: ConnectionFacts): void {
-    this.#fetchedMs.set(connection, this.#clock.monotonicMs());
-  }
-
-  #takeTurn(connection: ConnectionFacts): boolean {
-    if ((this.#promptedMs.get(connection) ?? Number.NEGATIVE_INFINITY) >= this.#lostMs) return false;
+  #takeTurn(connection: ConnectionFacts, sinceMs: number): boolean {
+    if ((this.#promptedMs.get(connection) ?? Number.NEGATIVE_INFINITY) >= sinceMs) return false;
     this.#promptedMs.set(connection, this.#clock.monotonicMs());
     return true;
   }
+}
+
+/** A Fetch does not name its group, so a consumer is recognized by its address, its client id and its topics. */
+export function strandedKeys(clients: readonly StrandedClient[]): number[] {
+  const keys = clients.flatMap((each) => each.topicNames.map((topic) => keyOf(each.clientHost, each.clientId, topic)));
+  return [...new Set(keys)];
+}
+
+function keyOf(clientHost: string, clientId: string, topic: string): number {
+  return crc32c(Buffer.from(`${clientHost} ${topic} ${clientId}`)) | 0;
 }

@@ -10,7 +10,9 @@ export interface SentBatch {
  * failure nothing is sent until all of them have completed, so that retries start with the oldest.
  */
 export class PartitionLane {
-  readonly witness = new SequenceWitness();
+  /** Since when the leader has rejected every batch for lack of replicas or space. */
+  rejectedSinceMs: number | undefined;
+  #witness: SequenceWitness | undefined;
   /** Oldest first. */
   readonly #inFlight: SentBatch[] = [];
   #term = -1;
@@ -24,6 +26,11 @@ export class PartitionLane {
   /** A batch waits for its retry while later ones are still in flight. */
   get hasFailure(): boolean {
     return this.#hasFailure;
+  }
+
+  witnessOf(batch: Uint8Array): SequenceWitness {
+    if (this.#witness?.isProducerOf(batch) !== true) this.#witness = new SequenceWitness(batch);
+    return this.#witness;
   }
 
   /** Counts a batch as sent to the leader of `term`, unless it would overtake an earlier one. */

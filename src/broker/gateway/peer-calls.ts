@@ -2,7 +2,7 @@
  * Calls between gateways and leaders on the forward channel, and what brokers tell each other about being a gateway.
  *
  *     message = kind int8 | body
- *     status  = reach int32 | epoch int32 | wants a status in return bool
+ *     status  = reach int32 | epoch int32 | wants a status in return bool | stranded consumers: optional int32 array
  *     call    = slot int32 | serial int64 | epoch int32 | API key int16 | request
  *     reply   = slot int32 | serial int64 | outcome int8 | response
  *     hurry, cancel = slot int32 | serial int64
@@ -49,7 +49,7 @@ interface OpenCall {
 
 /** State for one connection to a peer. Calls are in arrays: a long-lived Map would keep their records alive. */
 interface PeerLink {
-  status: { readonly reach: number; readonly epoch: number } | undefined;
+  status: { readonly reach: number; readonly epoch: number; readonly stranded: readonly number[] } | undefined;
   readonly calls: (OpenCall | undefined)[];
   readonly freeSlots: number[];
   readonly served: ({ readonly serial: number; readonly control: CallControl } | undefined)[];
@@ -61,6 +61,7 @@ export interface PeerCallsOptions {
   readonly services: ReadonlyMap<number, CallService>;
   /** False while this broker may be unable to apply metadata, and so would miss new topics. */
   readonly isFit: () => boolean;
+  readonly onStatus: () => void;
 }
 
 export class PeerCalls {
@@ -70,6 +71,7 @@ export class PeerCalls {
   #serial = 0;
   #isGateway = false;
   #announcedReach = 0;
+  #stranded: readonly number[] = [];
 
   constructor(options: PeerCallsOptions) {
     this.#options = options;
@@ -86,6 +88,14 @@ export class PeerCalls {
   /** The reach that another broker announced; 0 if it cannot be called. */
   reachOf(peer: BrokerId): number {
     return this.canCall(peer) ? this.#links.get(peer)!.status!.reach : 0;
+  }
+
+  /** Tells the other brokers which consumers this one reports as stranded, and returns what all brokers report. */
+  shareStranded(keys: readonly number[]): number[] {
+    const isSame = keys.length === this.#stranded.length && keys.every((key, at) => key === this.#stranded[at]);
+    this.#stranded = keys;
+    if (!isSame) for (const peer of this.#links.keys()) this.#sendStatus(peer, false);
+    return keys.concat([...this.#links].flatMap(([peer, { status }]) => (this.canCall(peer) ? status!.stranded : [])));
   }
 
   canCall(peer: BrokerId): boolean {
@@ -137,8 +147,11 @@ export class PeerCalls {
     const link = this.#linkTo(from);
     const kind = reader.int8();
     if (kind === KIND.status) {
-      link.status = { reach: reader.int32(), epoch: reader.int32() };
-      if (reader.bool()) this.#sendStatus(from, false);
+      const [reach, epoch, wantsStatus] = [reader.int32(), reader.int32(), reader.bool()];
+      const count = reader.remaining === 0 ? 0 : reader.int32();
+      link.status = { reach, epoch, stranded: Array.from({ length: count }, () => reader.int32()) };
+      if (wantsStatus) this.#sendStatus(from, false);
+      this.#options.onStatus();
       this.announce();
       return;
     }
@@ -207,6 +220,8 @@ export class PeerCalls {
     writer.int32(this.reach);
     writer.int32(this.#epochFor(peer));
     writer.bool(wantsStatus);
+    writer.int32(this.#stranded.length);
+    for (const key of this.#stranded) writer.int32(key);
     this.#options.channel.send(peer, writer.finish());
   }
 

@@ -1,53 +1,93 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { digestOf } from '../partition/batch-content.ts';
 import { SequenceWitness } from './sequence-witness.ts';
 
-const batchAt = (baseSequence: number, timestamp: number, producerEpoch = 0) =>
-  encodeRecordBatch([{ timestamp, value: Buffer.from('tick') }], { producerId: 1, producerEpoch, baseSequence });
-const PLAIN = { digest: digestOf(batchAt(0, 0)), mayRewind: false };
+const batchAt = (baseSequence: number, value: string, timestamp = 0, producerEpoch = 0) =>
+  encodeRecordBatch([{ timestamp, value: Buffer.from(value) }], { producerId: 1, producerEpoch, baseSequence });
+const plain = (value: string) => ({ digest: digestOf(batchAt(0, value)), mayRewind: false });
 
-function afterBatchFive() {
-  const witness = new SequenceWitness();
+function newConnection() {
+  const witness = new SequenceWitness(batchAt(0, ''));
   const random = new SeededRandom(1);
-  const see = (batch: Uint8Array, nowMs = 0) => witness.contentOf(batch, nowMs, random);
-  expect(see(batchAt(5, 1_000))).toEqual(PLAIN);
-  return { witness, see };
+  const fail = (sequence: number, value: string, nowMs = 0) =>
+    witness.contentOf(batchAt(sequence, value, nowMs), nowMs, false, random);
+  const store: typeof fail = (...batch) => {
+    const content = fail(...batch);
+    witness.acknowledged(content);
+    return content;
+  };
+  return { witness, fail, store };
 }
 
-describe('the same sequence and bytes on one connection', () => {
-  it('are a new send if they immediately follow an acknowledgement', () => {
-    const { witness, see } = afterBatchFive();
-    witness.acknowledged();
-    expect(see(batchAt(5, 1_020)).digest).not.toBe(PLAIN.digest);
+it('a producer that has used only one connection is deduplicated, whenever it retries and whatever it sends', () => {
+  const attempt = fc.record({ afterMs: fc.nat(40_000), isAcknowledged: fc.boolean() });
+  const send = fc.record({ value: fc.constantFrom('on', 'off'), attempts: fc.array(attempt, { minLength: 1 }) });
+  const property = fc.property(fc.array(send), (sends) => {
+    const { fail, store } = newConnection();
+    let nowMs = 0;
+    for (const [sequence, { value, attempts }] of sends.entries()) {
+      for (const { afterMs, isAcknowledged } of attempts) {
+        nowMs += afterMs;
+        expect((isAcknowledged ? store : fail)(sequence, value, nowMs)).toEqual(plain(value));
+      }
+    }
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+describe('after a change of gateway, the same sequence and bytes', () => {
+  it.each([0, 20, 31_000, 3_600_000])('are stored again %i ms after their acknowledgement', (nowMs) => {
+    const { store } = newConnection();
+    expect(store(5, 'tick')).toEqual(plain('tick'));
+    expect(store(5, 'tick', nowMs).digest).not.toBe(plain('tick').digest);
   });
 
   it('are a retry if the request failed in any partition', () => {
-    expect(afterBatchFive().see(batchAt(5, 1_300))).toEqual(PLAIN);
+    const { fail, store } = newConnection();
+    fail(5, 'tick');
+    expect(store(5, 'tick')).toEqual(plain('tick'));
   });
 
-  it.each([
-    ['after a request timeout', 31_000],
-    ["with the application's own timestamp", 1_000],
-  ])('are a retry %s, although a response was sent', (_, timestamp) => {
-    const { witness, see } = afterBatchFive();
-    witness.acknowledged();
-    expect(see(batchAt(5, timestamp))).toEqual(PLAIN);
+  it('are stored again only once, and keep their new digest in a retry', () => {
+    const { fail, store } = newConnection();
+    store(5, 'five');
+    const again = fail(5, 'five');
+    expect([store(5, 'five'), store(5, 'five')]).toEqual([again, again]);
+    expect([store(6, 'six'), store(6, 'six')]).toEqual([plain('six'), plain('six')]);
+  });
+
+  it('are a retry once the requests to the old gateway have ended, unless the producer sends equal batches', () => {
+    const isRetry = (value: string) => {
+      const { store } = newConnection();
+      store(5, 'tick');
+      return store(6, value, 200_000).digest === store(6, value, 200_020).digest;
+    };
+    expect([isRetry('other'), isRetry('tick')]).toEqual([true, false]);
   });
 });
 
-describe('a sequence rewind', () => {
-  it('is confirmed when it happens on one connection, within one epoch', () => {
-    expect(afterBatchFive().see(batchAt(2, 1_001)).mayRewind).toBe(true);
-    expect(afterBatchFive().see(batchAt(2, 1_001, 1))).toEqual(PLAIN);
-  });
+it('a rewind on one connection is confirmed, and no batch after it matches an earlier one', () => {
+  const { store } = newConnection();
+  for (const sequence of [5, 6, 7]) store(sequence, 'tick');
+  for (const sequence of [5, 6, 7]) {
+    const { digest, mayRewind } = store(sequence, 'tick');
+    expect([digest === plain('tick').digest, mayRewind]).toEqual([false, true]);
+  }
+  expect(store(8, 'tick')).toEqual(plain('tick'));
+});
 
-  it('is confirmed by a retry after the challenge, but not by one already in transit', () => {
-    const { witness, see } = afterBatchFive();
-    witness.challenged(50);
-    expect(see(batchAt(5, 31_000), 52)).toEqual(PLAIN);
-    expect(see(batchAt(5, 62_000), 350)).toEqual({ ...PLAIN, mayRewind: true });
-    expect(see(batchAt(6, 62_001), 360)).toEqual(PLAIN);
-  });
+it('the late success of a request that timed out does not count for its retry', () => {
+  const { witness, fail } = newConnection();
+  const [first, second] = [fail(5, 'tick'), fail(5, 'tick')];
+  expect([witness.isAwaited(first), witness.isAwaited(second)]).toEqual([false, true]);
+  witness.acknowledged(first);
+  expect(fail(5, 'tick')).toEqual(plain('tick'));
+});
+
+it('a new epoch is another producer', () => {
+  const { witness } = newConnection();
+  expect([0, 1].map((epoch) => witness.isProducerOf(batchAt(2, '', 0, epoch)))).toEqual([true, false]);
 });

@@ -72,6 +72,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   apiVersionsVersion: number | undefined;
   softwareName: string | undefined;
   withheldResponses = 0;
+  mayIdle = false;
   /** Address of the client, without its port. */
   readonly clientHost: string;
   /** On a SASL listener, ANONYMOUS until the client has authenticated. */
@@ -246,7 +247,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       const allowedMs = READ_GRACE_MS + this.#bufferedResponseBytes / READ_RATE_MIN_BYTES_PER_MS;
       return nowMs - this.#oldestUnwrittenMs > allowedMs ? 'The client is not reading its responses' : undefined;
     }
-    if (this.#inFlight.length > 0 || this.#isMuted) return undefined;
+    if (this.#inFlight.length > 0 || this.#isMuted || this.mayIdle) return undefined;
     return nowMs - this.#lastActiveMs > this.#environment.limits.idleMs
       ? 'The connection was idle (connections.max.idle.ms)'
       : undefined;

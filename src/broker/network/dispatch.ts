@@ -25,6 +25,8 @@ export interface ConnectionFacts {
 export interface DirectConnection {
   /** How many responses a quota has replaced with empty ones. */
   readonly withheldResponses: number;
+  /** Set to exempt the connection from connections.max.idle.ms. */
+  mayIdle: boolean;
   whenClosed(listener: () => void): void;
 }
 

@@ -2,7 +2,7 @@
 
 import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
 import { consumerGroupTimes } from '../../broker/config/group-config.ts';
-import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
+import type { CoordinatorCore, StrandedClient } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
@@ -74,6 +74,12 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
 
   protected expire(): void {
     for (const shard of this.shards()) shard.offsets.expire();
+  }
+
+  override strandedClients(): StrandedClient[] {
+    return [...this.shardsByPartition()].flatMap(([partition, shard]) =>
+      shard.availability() === ErrorCode.NONE && this.mayHaveLostLeader(partition) ? shard.unheard.list() : [],
+    );
   }
 
   /** Undefined if the topic or partition does not exist. */

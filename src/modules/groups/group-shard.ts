@@ -36,6 +36,7 @@ import type {
 } from './group-requests.ts';
 import type { GroupState } from './group-state.ts';
 import { RunningGroups } from './running-groups.ts';
+import { UnheardMembers } from './unheard-members.ts';
 
 export interface ShardOptions extends OffsetsOptions {
   readonly log: ReplicatedLog;
@@ -49,6 +50,7 @@ const MEMBER_ID_PREFIX_MAX = 249;
 
 export class GroupShard {
   readonly offsets: GroupOffsets;
+  readonly unheard: UnheardMembers;
   readonly #log: CoordinatorLog;
   readonly #state: GroupState;
   readonly #options: ShardOptions;
@@ -60,6 +62,7 @@ export class GroupShard {
     this.#options = options;
     this.#log = log;
     this.#state = options.state;
+    this.unheard = new UnheardMembers(options.state);
     this.#groups = new RunningGroups(options.state, {
       config,
       image,
@@ -81,7 +84,10 @@ export class GroupShard {
   /** To be called on every change of leadership or readiness of the partition. */
   leadershipChanged(): void {
     this.#log.leadershipChanged(
-      () => this.#groups.load(),
+      () => {
+        this.#groups.load();
+        this.unheard.load();
+      },
       () => this.#groups.close(),
     );
   }
@@ -94,6 +100,7 @@ export class GroupShard {
   join(request: JoinRequest, done: (result: JoinResult) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(joinError(unavailable, request.memberId));
+    this.unheard.heard(request.groupId, request.memberId);
     const group = this.#groups.find(request.groupId);
     if (group !== undefined) return group.join(request, done);
     if (request.memberId !== '') return done(joinError(ErrorCode.UNKNOWN_MEMBER_ID, request.memberId));
@@ -154,6 +161,7 @@ export class GroupShard {
       return known > generation ? ErrorCode.ILLEGAL_GENERATION : ErrorCode.NONE;
     }
     if (unavailable !== ErrorCode.NONE) return unavailable;
+    this.unheard.heard(groupId, identity.memberId);
     return this.#groups.find(groupId)?.heartbeat(identity, generation) ?? ErrorCode.UNKNOWN_MEMBER_ID;
   }
 

@@ -26,6 +26,8 @@ import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
+import { idleSeed, offlinePartition, strandedConsumer } from './kafkajs/bystanders.ts';
+import { failingHomes, formerHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -35,6 +37,7 @@ import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
+import { shortTimeouts } from './kafkajs/short-timeouts.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
@@ -112,7 +115,9 @@ export const STORIES = {
   emptiedFolder,
   evictedProducers,
   expiredObjects,
+  failingHomes,
   followerAhead,
+  formerHome,
   frozenLeader,
   fullVolume,
   gatewayFaults,
@@ -126,6 +131,7 @@ export const STORIES = {
   hostRenamed,
   unequalHosts,
   idleLane,
+  idleSeed,
   rackReturns,
   largeRecord,
   oversizedSegment,
@@ -138,6 +144,7 @@ export const STORIES = {
   movedWal,
   movedWhileRestored,
   officeLost,
+  offlinePartition,
   otherClients,
   overtakenBatch,
   overtakenRead,
@@ -177,6 +184,8 @@ export const STORIES = {
   stalledDataVolume,
   startWithoutSpace,
   replayWithoutSpace,
+  shortTimeouts,
+  strandedConsumer,
   supersededRows,
   swallowedUploads,
   takenOver,
@@ -186,6 +195,7 @@ export const STORIES = {
   trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,
+  unknownHome,
   wrongClocks,
   wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;

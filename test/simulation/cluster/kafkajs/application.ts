@@ -40,14 +40,16 @@ export class Application {
     this.options = options;
     this.view = options.newView();
     const { kind, isKeyed, concurrency, settings } = options.plan;
-    // A client that times out before its gateway does has two requests in flight.
-    const keepsOrder = concurrency === 1 && settings.requestTimeoutMs >= DEFAULT_SETTINGS.requestTimeoutMs;
     const isIdempotent = kind !== 'default';
+    const storesOnce = concurrency === 1 && isIdempotent && isKeyed;
+    // A client that times out before its gateway does has two requests in flight.
+    const keepsOrder =
+      storesOnce || (concurrency === 1 && settings.requestTimeoutMs >= DEFAULT_SETTINGS.requestTimeoutMs);
     this.promises = {
       name: `${options.name} (${kind}, ${isKeyed ? 'keyed' : 'keyless'}, ${concurrency} at a time)`,
       isIdempotent,
       keepsOrder,
-      storesOnce: keepsOrder && isIdempotent && isKeyed,
+      storesOnce,
     };
   }
 

@@ -11,6 +11,9 @@ const TRANSACTIONAL_ID = 1;
 export interface Routes {
   /** By topic, then by partition: the node id of the leader. */
   readonly leaders: ReadonlyMap<string, readonly number[]>;
+  /** The partitions whose leader is listed as offline, for which kafkajs ignores its preferred replica. */
+  readonly suspended: ReadonlySet<string>;
+  readonly listed: readonly number[];
   readonly controllerId: number;
   /** For the checks only: the broker that answered had to name a gateway. */
   readonly isPromised: boolean;
@@ -39,6 +42,10 @@ export class ClusterView {
 
   get isConnected(): boolean {
     return this.#seed?.isConnected === true || [...this.#brokers.values()].some(({ isConnected }) => isConnected);
+  }
+
+  get nodeIds(): number[] {
+    return [...this.#brokers.keys()].sort();
   }
 
   get knownRoutes(): Routes | undefined {
@@ -179,7 +186,13 @@ export class ClusterView {
         partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ leaderId }) => leaderId),
       ]),
     );
-    this.#routes = { leaders, controllerId, isPromised: answered(leaders) };
+    const suspended = topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ offlineReplicas, leaderId }) => offlineReplicas.includes(leaderId))
+        .map(({ partitionIndex }) => `${name}-${partitionIndex}`),
+    );
+    const listed = brokers.map(({ nodeId }) => nodeId);
+    this.#routes = { leaders, suspended: new Set(suspended), listed, controllerId, isPromised: answered(leaders) };
     this.#expiresMs = time.wallMs() + settings.metadataMaxAgeMs;
     return brokers;
   }

@@ -13,6 +13,7 @@ import { watchPromise } from './gateway-promise.ts';
 import { createTopic, exemptClients } from './kafkajs-admin.ts';
 import type { KafkajsPlan, SenderPlan } from './kafkajs-plan.ts';
 import { ModelConsumer } from './model-consumer.ts';
+import { runFetchers } from './model-fetchers.ts';
 import { ModelProducer } from './model-producer.ts';
 import { nameOf, ProducerSession, type TopicPartition } from './producer-session.ts';
 import { countSends } from './send-coverage.ts';
@@ -78,6 +79,14 @@ export class KafkajsWorkload {
     this.#spawn(this.#begin());
   }
 
+  /** Starts a consumer whose fetchers run independently, as in kafkajs. */
+  startFetchers(clientId: string, settings: ClientSettings, maxWaitMs: number) {
+    const view = this.#newView(clientId, { settings });
+    const consumer = this.#newConsumer(view, false);
+    this.#spawn(runFetchers(view, consumer, maxWaitMs));
+    return { consumer, exit: () => view.process.exit() };
+  }
+
   /** Once the faults are healed. Resolves when all clients have ended and no transaction is open. */
   async stop(): Promise<void> {
     this.#isActive = false;
@@ -111,7 +120,13 @@ export class KafkajsWorkload {
 
   addCoverage(coverage: Coverage): void {
     const recordsRead = this.#consumers.reduce((sum, consumer) => sum + consumer.recordsRead, 0);
-    for (const [name, count] of Object.entries({ ...countSends(this.ledger), ...this.#counts, recordsRead })) {
+    const redirects = this.#consumers.reduce((sum, consumer) => sum + consumer.redirects, 0);
+    for (const [name, count] of Object.entries({
+      ...countSends(this.ledger),
+      ...this.#counts,
+      recordsRead,
+      redirects,
+    })) {
       coverage[`kafkajs.${name}`] = count;
     }
   }

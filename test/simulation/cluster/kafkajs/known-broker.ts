@@ -36,6 +36,11 @@ export class KnownBroker {
     await Promise.all([...this.#connections.values()].map((connection) => connection.disconnect()));
   }
 
+  /** The connection that carried the last request other than Fetch. */
+  get lastConnection(): object | undefined {
+    return this.#connections.get('other');
+  }
+
   async request<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>): Promise<DecodedResponseOf<A>> {
     return (await this.exchange(api, version, body)).response;
   }

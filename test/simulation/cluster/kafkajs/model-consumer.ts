@@ -25,10 +25,16 @@ export interface ConsumerOptions {
 interface Cursor extends TopicPartition {
   readonly log: StoredLog;
   position: number;
+  preferred?: { readonly nodeId: number; readonly expiresMs: number };
 }
 
 export class ModelConsumer {
   recordsRead = 0;
+  redirects = 0;
+  /** Offsets that a fetcher got after another one had delivered them. */
+  repeatedRecords = 0;
+  /** Partition indexes. */
+  readonly paused = new Set<number>();
   readonly #options: ConsumerOptions;
   readonly #cursors: readonly Cursor[];
 
@@ -45,24 +51,66 @@ export class ModelConsumer {
     return this.#cursors.every(({ position, log }) => position === log.endOffset);
   }
 
-  /** One Fetch to each broker that is named as a leader. Rejects with the client's failure. */
+  /** The broker at which it reads each partition. */
+  get sources(): number[] {
+    return this.#cursors.map((cursor) => this.#sourceOf(cursor));
+  }
+
+  /** Returns a function that tells whether it has read everything that is stored now. */
+  markEnds(): () => boolean {
+    const ends = this.#cursors.map(({ log }) => log.endOffset);
+    return () => this.#cursors.every(({ position }, at) => position >= ends[at]!);
+  }
+
+  /** One Fetch to each broker at which it reads a partition. Rejects with the client's failure. */
   poll(maxWaitMs: number, partitionMaxBytes: number): Promise<void> {
-    return this.#askLeaders((broker, cursors) => this.#fetch(broker, cursors, maxWaitMs, partitionMaxBytes));
+    return this.#askEach(
+      (cursor) => this.#sourceOf(cursor),
+      (broker, cursors) => this.#fetch(broker, cursors, maxWaitMs, partitionMaxBytes),
+    );
+  }
+
+  /** False if it reads no partition at this broker. */
+  async fetchFrom(nodeId: number, maxWaitMs: number, partitionMaxBytes: number): Promise<boolean> {
+    const cursors = this.#cursors.filter((each) => !this.paused.has(each.partition) && this.#sourceOf(each) === nodeId);
+    if (cursors.length > 0)
+      await this.#fetch(await this.#options.view.broker(nodeId), cursors, maxWaitMs, partitionMaxBytes);
+    return cursors.length > 0;
   }
 
   /** The next Fetch then asks for an offset that a replica other than the leader may not have yet. */
   seekToEnd(): Promise<void> {
-    return this.#askLeaders((broker, cursors) => this.#listEnds(broker, cursors));
+    return this.#askEach(
+      (cursor) => this.#leaderOf(cursor),
+      (broker, cursors) => this.#listEnds(broker, cursors),
+    );
   }
 
-  async #askLeaders(ask: (broker: KnownBroker, cursors: readonly Cursor[]) => Promise<void>): Promise<void> {
+  #leaderOf({ topic, partition }: Cursor): number {
+    return this.#options.view.routes.leaders.get(topic)![partition]!;
+  }
+
+  #sourceOf(cursor: Cursor): number {
+    const { routes, process } = this.#options.view;
+    const { topic, partition, preferred, log } = cursor;
+    const isValid = preferred !== undefined && process.options.time.wallMs() < preferred.expiresMs;
+    if (!isValid || routes.suspended.has(`${topic}-${partition}`)) return this.#leaderOf(cursor);
+    if (routes.listed.includes(preferred.nodeId)) return preferred.nodeId;
+    if (!routes.isPromised) return this.#leaderOf(cursor);
+    throw new Violation(
+      `${log.name} stays unread: its consumer prefers broker ${preferred.nodeId}, and has no fetcher for it`,
+    );
+  }
+
+  async #askEach(
+    brokerOf: (cursor: Cursor) => number,
+    ask: (broker: KnownBroker, cursors: readonly Cursor[]) => Promise<void>,
+  ): Promise<void> {
     const { view } = this.#options;
     await view.refreshIfOld();
-    const { leaders } = view.routes;
-    const leaderOf = ({ topic, partition }: Cursor): number => leaders.get(topic)![partition]!;
     const outcomes = await Promise.all(
-      [...new Set(this.#cursors.map(leaderOf))].map((nodeId) => {
-        const cursors = this.#cursors.filter((cursor) => leaderOf(cursor) === nodeId);
+      [...new Set(this.#cursors.map(brokerOf))].map((nodeId) => {
+        const cursors = this.#cursors.filter((cursor) => brokerOf(cursor) === nodeId);
         return view
           .broker(nodeId)
           .then((broker) => ask(broker, cursors))
@@ -102,6 +150,7 @@ export class ModelConsumer {
 
   async #fetch(broker: KnownBroker, cursors: readonly Cursor[], maxWaitMs: number, partitionMaxBytes: number) {
     const { view, readsCommitted } = this.#options;
+    const asked = new Map(cursors.map((cursor) => [cursor, cursor.position]));
     const { errorCode, responses } = await broker.request(fetchApi, 11, {
       maxWaitMs,
       minBytes: 1,
@@ -120,16 +169,24 @@ export class ModelConsumer {
         return { cursor, ...result };
       }),
     );
-    for (const { cursor, errorCode, preferredReadReplica } of results) {
+    for (const { cursor, errorCode, preferredReadReplica, records } of results) {
       const { log, position } = cursor;
       if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         throw new Violation(`A consumer is told that ${log.name} has no offset ${position}`);
       }
-      // kafkajs would stay with that broker for five minutes after its death.
-      if (preferredReadReplica >= 0) throw new Violation(`A consumer of ${log.name} is sent to another replica`);
+      if (preferredReadReplica >= 0 && preferredReadReplica !== broker.nodeId && records?.length) {
+        throw new Violation(`A redirect has records of ${log.name}, which the next fetcher would deliver again`);
+      }
     }
     throwFirstError([errorCode, ...results.map((result) => result.errorCode)]);
-    for (const { cursor, records, highWatermark } of results) this.#take(cursor, records, highWatermark);
+    const { time, settings } = view.process.options;
+    for (const { cursor, records, highWatermark, preferredReadReplica: nodeId } of results) {
+      if (this.paused.has(cursor.partition)) continue;
+      if (nodeId >= 0) cursor.preferred = { nodeId, expiresMs: time.wallMs() + settings.metadataMaxAgeMs };
+      if (nodeId >= 0 && nodeId !== broker.nodeId) this.redirects++;
+      if (records?.length) this.repeatedRecords += cursor.position - asked.get(cursor)!;
+      this.#take(cursor, records, highWatermark);
+    }
   }
 
   #take(cursor: Cursor, bytes: Uint8Array | null, highWatermark: number): void {

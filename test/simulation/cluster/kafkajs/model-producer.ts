@@ -11,7 +11,7 @@ import { type BatchOptions, encodeRecordBatch } from '../../../../src/kafka-prot
 import { asFailure, type ClientFailure, throwFirstError } from './client-failure.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { KnownBroker } from './known-broker.ts';
-import { byTopic, type ProducerSession, type TopicPartition } from './producer-session.ts';
+import { byTopic, nameOf, type ProducerSession, type TopicPartition } from './producer-session.ts';
 
 const PRODUCE_TIMEOUT_MS = 30_000;
 /** Other levels give other bytes with other versions of zlib. */
@@ -34,6 +34,8 @@ export interface Batch extends TopicPartition {
 export interface SendWatch {
   /** `isPromised`: the gateway's guarantees apply to this attempt. */
   attempted(isPromised: boolean): void;
+  /** The gateway may be unable to tell this batch's retry from a new send. */
+  ambiguous(batch: Batch): void;
   acknowledged(batch: Batch, baseOffset: number, connection: object): void;
 }
 
@@ -54,6 +56,8 @@ export class ModelProducer {
   readonly #turns = new Map<string, number>();
   /** Requests to true leaders may outlast their send, and move the sequences under the next one. */
   #unpromisedRequests = 0;
+  /** By partition: the connections on which it has used sequence numbers. */
+  readonly #connections = new Map<string, Set<object | undefined>>();
 
   constructor(view: ClusterView, session: ProducerSession | undefined) {
     this.view = view;
@@ -122,7 +126,10 @@ export class ModelProducer {
       const sequences = batches.map((batch) => session?.advance(batch, batch.messages.length) ?? 0);
       try {
         await this.#produce(send, broker, batches, sequences);
+        this.#noteConnection(broker, batches);
       } catch (error) {
+        const moved = this.#noteConnection(broker, batches);
+        if (asFailure(error).kind === 'timeout') for (const batch of moved) send.watch.ambiguous(batch);
         for (const batch of batches) session?.advance(batch, -batch.messages.length);
         throw error;
       }
@@ -133,6 +140,15 @@ export class ModelProducer {
     } finally {
       release?.();
     }
+  }
+
+  /** Returns the batches whose partition it has also written through another connection. */
+  #noteConnection({ lastConnection }: KnownBroker, batches: readonly Batch[]): Batch[] {
+    return batches.filter((batch) => {
+      const used = this.#connections.get(nameOf(batch)) ?? new Set();
+      this.#connections.set(nameOf(batch), used);
+      return used.add(lastConnection).size > 1;
+    });
   }
 
   async #produce(send: Send, broker: KnownBroker, batches: readonly Batch[], sequences: number[]): Promise<void> {

@@ -34,6 +34,8 @@ export class SendLedger {
   /** By the id of a message. */
   readonly #copies = new Map<number, StoredRecord[]>();
   readonly #sendOf = new Map<number, Send>();
+  /** By the id of a message: how many of its attempts timed out after a change of connection. */
+  readonly #ambiguous = new Map<number, number>();
   /** By connection and partition: the last offset that was acknowledged. */
   readonly #acknowledged = new WeakMap<object, Map<string, number>>();
 
@@ -68,6 +70,9 @@ export class SendLedger {
       attempted: (isPromised) => {
         send.attempts++;
         send.isPromised &&= isPromised;
+      },
+      ambiguous: ({ messages }) => {
+        for (const { id } of messages) this.#ambiguous.set(id, (this.#ambiguous.get(id) ?? 0) + 1);
       },
       acknowledged: (batch, baseOffset, connection) => {
         if (send.isPromised) this.#checkAcknowledgement(send, batch, baseOffset, connection);
@@ -120,7 +125,7 @@ export class SendLedger {
       if (transaction?.outcome === 'committed' && offsets.length === 0) {
         throw new Violation(`${describe(send)} was committed, and a record of it is lost`);
       }
-      if (promises.storesOnce && offsets.length > 1) {
+      if (promises.storesOnce && offsets.length > 1 + (this.#ambiguous.get(message.id) ?? 0)) {
         throw new Violation(`${describe(send)} has a record that is stored more than once, at ${offsets}`);
       }
     }

@@ -3,6 +3,7 @@
  * checkpoint, from a snapshot transfer or from a restored backup.
  */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import type { BatchOptions } from '../../../../src/kafka-protocol/records.ts';
 import { MapObjectStore } from '../../../fakes/map-object-store.ts';
 import { writeBackup } from '../../../support/write-backup.ts';
@@ -55,7 +56,7 @@ async function delayedCopy(cluster: StoryCluster): Promise<void> {
     expectCode('A later batch', await client.produce(TOPIC, 'later', { ...batch, baseSequence }), ErrorCode.NONE);
   }
   const before = await client.listEnd(TOPIC);
-  await client.produce(TOPIC, 'original', batch);
+  await client.requestOrClose(produceApi, 7, client.produceRequest(TOPIC, 'original', batch));
   if ((await client.listEnd(TOPIC)).offset !== before.offset) throw new Violation('A delayed copy is stored again');
 }
 

@@ -43,15 +43,20 @@ export class WireClient {
     return response;
   }
 
-  /** On a connection of its own. Undefined if the broker closes it. */
-  requestOrClose<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>) {
+  async connect(): Promise<Connection> {
     const { clients, time, client } = this.#cluster;
     const { apiVersions, user, clientId = 'wire' } = this.#identity;
+    const socket = await clients.connect(this.#node.port, user, 'wire');
+    const connection = new Connection(socket, { timers: time, clientId, broken: client.options.broken });
+    const software = { clientSoftwareName: 'wire', clientSoftwareVersion: '1' };
+    if (apiVersions !== undefined) await connection.request(apiVersionsApi, apiVersions, software);
+    return connection;
+  }
+
+  /** On a connection of its own. Undefined if the broker closes it. */
+  requestOrClose<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>) {
     const ask = async (): Promise<DecodedResponseOf<A> | undefined> => {
-      const socket = await clients.connect(this.#node.port, user, 'wire');
-      const connection = new Connection(socket, { timers: time, clientId, broken: client.options.broken });
-      const software = { clientSoftwareName: 'wire', clientSoftwareVersion: '1' };
-      if (apiVersions !== undefined) await connection.request(apiVersionsApi, apiVersions, software);
+      const connection = await this.connect();
       const response = await connection.request(api, version, body).catch(() => undefined);
       connection.close();
       return response;
@@ -60,11 +65,15 @@ export class WireClient {
   }
 
   async produce(topic: string, value: string, batch: BatchOptions = {}, version = 7) {
+    const response = await this.request(produceApi, version, this.produceRequest(topic, value, batch));
+    return { ...response.responses[0]!.partitionResponses[0]!, throttleTimeMs: response.throttleTimeMs };
+  }
+
+  produceRequest(topic: string, value: string, batch: BatchOptions) {
     const record = { timestamp: this.#cluster.time.wallMs(), value: Buffer.from(value) };
     const records = encodeRecordBatch([record], { leaderEpoch: 0, ...batch });
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
-    const response = await this.request(produceApi, version, { acks: -1, timeoutMs: TIMEOUT_MS, topicData });
-    return { ...response.responses[0]!.partitionResponses[0]!, throttleTimeMs: response.throttleTimeMs };
+    return { acks: -1, timeoutMs: TIMEOUT_MS, topicData };
   }
 
   async fetch(topic: string, fetchOffset = 0) {

@@ -1,0 +1,63 @@
+/** Serves the Fetch requests of kafkajs consumers, and decides how long each may wait. */
+import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
+import type { AnyHandler, ConnectionFacts, RequestContext } from '../network/dispatch.ts';
+import { ForwardedFetch } from './forwarded-fetch.ts';
+import { closeClient, type GatewayParts } from './gateway-parts.ts';
+import { HomeRedirects } from './home-redirects.ts';
+import type { PartitionHomes } from './partition-homes.ts';
+
+/** Consumers notice the loss of a broker and recover from it within this time. */
+const RECOVERY_MS = 10_000;
+const RECOVERY_WAIT_MS_MAX = 200;
+
+interface Fetcher {
+  readonly redirects: HomeRedirects;
+  waiting: ForwardedFetch | undefined;
+}
+
+export class ConsumerFetches {
+  readonly #parts: GatewayParts;
+  readonly #homes: PartitionHomes;
+  readonly #ordinary: AnyHandler;
+  readonly #fetchers = new Map<ConnectionFacts, Fetcher>();
+  #hurriedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: GatewayParts, homes: PartitionHomes, ordinary: AnyHandler) {
+    this.#parts = parts;
+    this.#homes = homes;
+    this.#ordinary = ordinary;
+  }
+
+  /** Keeps waits short for a while. At each step of its recovery, kafkajs waits until all its fetchers have returned. */
+  hurry(): void {
+    this.#hurriedUntilMs = this.#parts.clock.monotonicMs() + RECOVERY_MS;
+    for (const { waiting } of this.#fetchers.values()) waiting?.hurry();
+  }
+
+  async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
+    const fetcher = this.#fetcherOf(context);
+    const plan = usesHomes ? fetcher.redirects.plan(request, context) : undefined;
+    if (plan?.kind === 'redirect') return plan.response;
+    if (plan?.kind === 'refresh') {
+      closeClient(this.#parts, context, 'new_home');
+      return undefined;
+    }
+    const waitMs = plan?.waitMsMax ?? request.maxWaitMs;
+    const isHurried = this.#parts.clock.monotonicMs() < this.#hurriedUntilMs;
+    const maxWaitMs = isHurried ? Math.min(waitMs, RECOVERY_WAIT_MS_MAX) : waitMs;
+    fetcher.waiting = new ForwardedFetch(this.#parts, this.#ordinary, { ...request, maxWaitMs }, context);
+    const response = await fetcher.waiting.run();
+    fetcher.waiting = undefined;
+    return usesHomes && response !== undefined ? fetcher.redirects.renew(response) : response;
+  }
+
+  #fetcherOf({ connection, direct }: RequestContext): Fetcher {
+    let fetcher = this.#fetchers.get(connection);
+    if (fetcher === undefined) {
+      fetcher = { redirects: new HomeRedirects(this.#parts, this.#homes), waiting: undefined };
+      this.#fetchers.set(connection, fetcher);
+      direct?.whenClosed(() => this.#fetchers.delete(connection));
+    }
+    return fetcher;
+  }
+}

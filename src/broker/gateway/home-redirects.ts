@@ -1,0 +1,96 @@
+/**
+ * Sends the partitions that a kafkajs consumer fetches on one connection to their homes.
+ *
+ * kafkajs runs a fetcher for each broker. The one at the home has just begun to sleep or to wait for other partitions,
+ * so this broker serves a partition for most of one `maxWaitMs` first. A wrong guess costs one such wait.
+ */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
+import type { BrokerId, GroupId } from '../../std/brands.ts';
+import type { RequestContext } from '../network/dispatch.ts';
+import { TOPIC } from '../security/rights.ts';
+import type { GatewayParts } from './gateway-parts.ts';
+import { byTopic } from './leader-requests.ts';
+import { METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
+
+/** A redirect comes this long before the other fetcher is expected to wake, or a quarter of its wait if that is less. */
+const MARGIN_MS = 1_000;
+/** A client whose preference is suspended comes back, and is served for at least this long between two redirects. */
+const SERVED_MS_MIN = 50;
+
+export type RedirectPlan =
+  | { readonly kind: 'serve'; readonly waitMsMax: number }
+  | { readonly kind: 'redirect'; readonly response: FetchResponse }
+  /** The client may not know a home, and must refresh its metadata first. */
+  | { readonly kind: 'refresh' };
+
+interface Redirect {
+  readonly topic: string;
+  readonly partition: number;
+  readonly home: BrokerId;
+}
+
+export class HomeRedirects {
+  readonly #parts: GatewayParts;
+  readonly #homes: PartitionHomes;
+  /** When each partition of the last request is due for its redirect. */
+  #dueMs: ReadonlyMap<GroupId, number> | undefined;
+
+  constructor(parts: GatewayParts, homes: PartitionHomes) {
+    this.#parts = parts;
+    this.#homes = homes;
+  }
+
+  plan({ topics, maxWaitMs }: FetchRequest, { rights, listener, connection }: RequestContext): RedirectPlan {
+    const { cluster, clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const wakesMs = (this.#dueMs === undefined ? connection.openedMs : nowMs) + maxWaitMs;
+    const newDueMs = Math.max(nowMs + SERVED_MS_MIN, wakesMs - Math.min(MARGIN_MS, maxWaitMs / 4));
+    const pending = new Map<GroupId, number>();
+    const redirects: Redirect[] = [];
+    let waitMsMax = maxWaitMs;
+    for (const { topic, partitions } of topics) {
+      const placements = rights.has(TOPIC.read, topic) ? cluster.image.topics.get(topic)?.partitions : undefined;
+      for (const { partition } of partitions) {
+        const placement = placements?.[partition];
+        const home = placement && this.#homes.usableHome(placement, listener);
+        if (placement === undefined || home === undefined || home === cluster.brokerId) continue;
+        const knownSinceMs = this.#homes.knownSinceMs(topic, placement);
+        if (nowMs - knownSinceMs < METADATA_AGE_MS) continue;
+        if (connection.openedMs < knownSinceMs) return { kind: 'refresh' };
+        const dueMs = this.#dueMs?.get(placement.groupId) ?? newDueMs;
+        if (dueMs <= nowMs) redirects.push({ topic, partition, home });
+        else pending.set(placement.groupId, dueMs);
+        waitMsMax = Math.min(waitMsMax, Math.ceil(dueMs - nowMs));
+      }
+    }
+    this.#dueMs = pending;
+    return redirects.length > 0 ? { kind: 'redirect', response: responseOf(redirects) } : { kind: 'serve', waitMsMax };
+  }
+
+  /** Renews the client's preference for the partitions whose home is this broker. */
+  renew(response: FetchResponse): FetchResponse {
+    const { image, brokerId } = this.#parts.cluster;
+    const responses = response.responses.map((each) => ({
+      ...each,
+      partitions: each.partitions.map((answer) => {
+        const home = image.topics.get(each.topic!)?.partitions[answer.partitionIndex]?.replicas[0]?.brokerId;
+        const isHome = home === brokerId && answer.errorCode === ErrorCode.NONE;
+        return isHome ? { ...answer, preferredReadReplica: home } : answer;
+      }),
+    }));
+    return { ...response, responses };
+  }
+}
+
+/** It has no records, because the home's fetcher would read them again while the application is still handling them. */
+function responseOf(redirects: readonly Redirect[]): FetchResponse {
+  const responses = byTopic(redirects, ({ partition, home }) => ({
+    partitionIndex: partition,
+    errorCode: ErrorCode.NONE,
+    highWatermark: -1,
+    preferredReadReplica: home,
+    records: [],
+  }));
+  return { errorCode: ErrorCode.NONE, sessionId: 0, responses };
+}
