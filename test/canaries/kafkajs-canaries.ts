@@ -235,7 +235,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'unknownHome',
     file: 'src/broker/gateway/home-redirects.ts',
-    find: 'connection.openedMs < knownSinceMs',
+    find: 'this.#refreshedMs < knownSinceMs',
     replace: 'false',
   },
   {

@@ -2,7 +2,7 @@
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { AnyHandler, ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
-import { closeClient, type GatewayParts } from './gateway-parts.ts';
+import type { GatewayParts } from './gateway-parts.ts';
 import { HomeRedirects } from './home-redirects.ts';
 import type { PartitionHomes } from './partition-homes.ts';
 
@@ -37,11 +37,7 @@ export class ConsumerFetches {
   async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
     const fetcher = this.#fetcherOf(context);
     const plan = usesHomes ? fetcher.redirects.plan(request, context) : undefined;
-    if (plan?.kind === 'redirect') return plan.response;
-    if (plan?.kind === 'refresh') {
-      closeClient(this.#parts, context, 'new_home');
-      return undefined;
-    }
+    if (plan?.kind === 'respond') return plan.response;
     const waitMs = plan?.waitMsMax ?? request.maxWaitMs;
     const isHurried = this.#parts.clock.monotonicMs() < this.#hurriedUntilMs;
     const maxWaitMs = isHurried ? Math.min(waitMs, RECOVERY_WAIT_MS_MAX) : waitMs;

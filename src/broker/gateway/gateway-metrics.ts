@@ -1,5 +1,5 @@
 /** Why a gateway closed a client's connection. */
-export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'new_home';
+export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind';
 
 export class GatewayMetrics {
   /** Requests sent to other brokers. */
@@ -13,6 +13,5 @@ export class GatewayMetrics {
     cut_off: 0,
     empty_request: 0,
     rewind: 0,
-    new_home: 0,
   };
 }

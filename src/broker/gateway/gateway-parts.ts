@@ -20,7 +20,6 @@ const CLOSE_MESSAGES: Readonly<Record<CloseReason, string>> = {
   cut_off: 'This gateway cannot reach a partition leader, but another broker may be able to',
   empty_request: 'A Produce request has no partitions; after a response, kafkajs would skip this broker in its retry',
   rewind: 'A batch may be a delayed copy of an old request; a client that still waits for it will send it again',
-  new_home: 'A partition has moved to a broker that this consumer may not know, so it must refresh its metadata',
 };
 
 /** What the forwarders of one broker share. */

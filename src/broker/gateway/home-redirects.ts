@@ -11,6 +11,7 @@ import type { RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { GatewayParts } from './gateway-parts.ts';
 import { byTopic } from './leader-requests.ts';
+import { fetchPrompt } from './loss-prompts.ts';
 import { METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
 
 /** A redirect comes this long before the other fetcher is expected to wake, or a quarter of its wait if that is less. */
@@ -20,9 +21,7 @@ const SERVED_MS_MIN = 50;
 
 export type RedirectPlan =
   | { readonly kind: 'serve'; readonly waitMsMax: number }
-  | { readonly kind: 'redirect'; readonly response: FetchResponse }
-  /** The client may not know a home, and must refresh its metadata first. */
-  | { readonly kind: 'refresh' };
+  | { readonly kind: 'respond'; readonly response: FetchResponse };
 
 interface Redirect {
   readonly topic: string;
@@ -35,14 +34,17 @@ export class HomeRedirects {
   readonly #homes: PartitionHomes;
   /** When each partition of the last request is due for its redirect. */
   #dueMs: ReadonlyMap<GroupId, number> | undefined;
+  /** When the client was last made to refresh its metadata. */
+  #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: GatewayParts, homes: PartitionHomes) {
     this.#parts = parts;
     this.#homes = homes;
   }
 
-  plan({ topics, maxWaitMs }: FetchRequest, { rights, listener, connection }: RequestContext): RedirectPlan {
-    const { cluster, clock } = this.#parts;
+  plan(request: FetchRequest, { rights, listener, connection }: RequestContext): RedirectPlan {
+    const { topics, maxWaitMs } = request;
+    const { cluster, raft, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
     const wakesMs = (this.#dueMs === undefined ? connection.openedMs : nowMs) + maxWaitMs;
     const newDueMs = Math.max(nowMs + SERVED_MS_MIN, wakesMs - Math.min(MARGIN_MS, maxWaitMs / 4));
@@ -56,8 +58,16 @@ export class HomeRedirects {
         const home = placement && this.#homes.usableHome(placement, listener);
         if (placement === undefined || home === undefined || home === cluster.brokerId) continue;
         const knownSinceMs = this.#homes.knownSinceMs(topic, placement);
-        if (nowMs - knownSinceMs < METADATA_AGE_MS) continue;
-        if (connection.openedMs < knownSinceMs) return { kind: 'refresh' };
+        if (this.#refreshedMs < knownSinceMs) {
+          if (connection.openedMs < knownSinceMs) {
+            // The client rejoins its group too, as it does on Kafka when the leader has moved.
+            if (raft.leaderOf(placement.groupId)?.leader !== home) continue;
+            this.#refreshedMs = nowMs;
+            return { kind: 'respond', response: fetchPrompt(request) };
+          }
+          // The client may be older than this connection.
+          if (nowMs - knownSinceMs < METADATA_AGE_MS) continue;
+        }
         const dueMs = this.#dueMs?.get(placement.groupId) ?? newDueMs;
         if (dueMs <= nowMs) redirects.push({ topic, partition, home });
         else pending.set(placement.groupId, dueMs);
@@ -65,7 +75,7 @@ export class HomeRedirects {
       }
     }
     this.#dueMs = pending;
-    return redirects.length > 0 ? { kind: 'redirect', response: responseOf(redirects) } : { kind: 'serve', waitMsMax };
+    return redirects.length > 0 ? { kind: 'respond', response: responseOf(redirects) } : { kind: 'serve', waitMsMax };
   }
 
   /** Renews the client's preference for the partitions whose home is this broker. */

@@ -62,17 +62,7 @@ export class LossPrompts {
       if (strandedMs === undefined) return undefined;
       sinceMs = Math.max(sinceMs, strandedMs);
     }
-    if (!this.#takeTurn(connection, sinceMs)) return undefined;
-    const responses = request.topics.map(({ topic, partitions }) => ({
-      topic,
-      partitions: partitions.map(({ partition }) => ({
-        partitionIndex: partition,
-        errorCode,
-        highWatermark: -1,
-        records: [],
-      })),
-    }));
-    return { errorCode: ErrorCode.NONE, sessionId: 0, responses };
+    return this.#takeTurn(connection, sinceMs) ? fetchPrompt(request) : undefined;
   }
 
   #takeTurn(connection: ConnectionFacts, sinceMs: number): boolean {
@@ -80,6 +70,19 @@ export class LossPrompts {
     this.#promptedMs.set(connection, this.#clock.monotonicMs());
     return true;
   }
+}
+
+export function fetchPrompt(request: FetchRequest): FetchResponse {
+  const responses = request.topics.map(({ topic, partitions }) => ({
+    topic,
+    partitions: partitions.map(({ partition }) => ({
+      partitionIndex: partition,
+      errorCode,
+      highWatermark: -1,
+      records: [],
+    })),
+  }));
+  return { errorCode: ErrorCode.NONE, sessionId: 0, responses };
 }
 
 /** A Fetch does not name its group, so a consumer is recognized by its address, its client id and its topics. */

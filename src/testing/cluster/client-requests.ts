@@ -1,3 +1,4 @@
+import { isKafkajsFetch } from '../../broker/gateway/kafkajs-fingerprint.ts';
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';
 import { assignedPartitions } from '../../client/groups.ts';
 import type { DecodedResponseOf, RequestOf } from '../../kafka-protocol/api.ts';
@@ -7,14 +8,14 @@ import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
-import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
+import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
 import type { joinGroupApi } from '../../kafka-protocol/messages/join-group.ts';
 import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts';
 import type { syncGroupApi } from '../../kafka-protocol/messages/sync-group.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { FirstFetches } from './first-fetches.ts';
-import { KafkajsMetadata } from './kafkajs-metadata.ts';
+import { KafkajsMetadata, withoutRedirects } from './kafkajs-metadata.ts';
 import { RequestFaults } from './request-faults.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { CLIENT_LISTENER } from './test-properties.ts';
@@ -34,18 +35,21 @@ export class ClientRequests {
     this.#metadata = new KafkajsMetadata(brokers);
   }
 
-  readonly wrap = (handler: AnyHandler): AnyHandler => ({
+  readonly wrap = (handler: AnyHandler, broker: number): AnyHandler => ({
     ...handler,
     handle: (request, context) =>
-      context.listener === CLIENT_LISTENER ? this.#handle(handler, request, context) : handler.handle(request, context),
+      context.listener === CLIENT_LISTENER
+        ? this.#handle(handler, request, context, broker)
+        : handler.handle(request, context),
   });
 
-  #handle(handler: AnyHandler, request: unknown, context: RequestContext): unknown {
+  #handle(handler: AnyHandler, request: unknown, context: RequestContext, broker: number): unknown {
+    this.#metadata.roles.note(handler.api.key, context);
     switch (handler.api.key) {
       case ApiKey.Fetch:
         return this.#fetch(handler, request as FetchRequest, context);
       case ApiKey.Metadata:
-        return this.#metadata.handle(handler, request as MetadataRequest, context);
+        return this.#metadata.handle(handler, request as MetadataRequest, context, broker);
       case ApiKey.SyncGroup:
         return this.#sync(handler, request as RequestOf<typeof syncGroupApi>, context);
       case ApiKey.ConsumerGroupHeartbeat:
@@ -69,14 +73,17 @@ export class ClientRequests {
     return images.flatMap((image) => image.topicById(topicId) ?? [])[0]?.name;
   }
 
-  #fetch(handler: AnyHandler, request: FetchRequest, context: RequestContext): unknown {
+  async #fetch(handler: AnyHandler, request: FetchRequest, context: RequestContext): Promise<unknown> {
     for (const { topic: name, topicId, partitions } of request.topics) {
       const topic = this.#topicName(name, topicId) ?? '';
       for (const { partition, fetchOffset } of partitions)
         this.fetches.fetched(context, { topic, partition }, fetchOffset);
     }
     const maxWaitMs = Math.min(request.maxWaitMs, FETCH_WAIT_MS_MAX);
-    return this.faults.handle(handler, { ...request, maxWaitMs }, context);
+    const response = (await this.faults.handle(handler, { ...request, maxWaitMs }, context)) as
+      | FetchResponse
+      | undefined;
+    return response && isKafkajsFetch(request, context) ? withoutRedirects(response) : response;
   }
 
   async #heartbeat(

@@ -23,7 +23,7 @@ export interface TestBrokersOptions {
   readonly port?: number | undefined;
   readonly directory?: string | undefined;
   readonly log: ((line: string) => void) | undefined;
-  wrapHandler(handler: AnyHandler): AnyHandler;
+  wrapHandler(handler: AnyHandler, broker: number): AnyHandler;
 }
 
 /** The brokers of a test cluster on their hosts, and which of them can reach each other. */
@@ -33,6 +33,7 @@ export class TestBrokers {
   readonly #options: TestBrokersOptions;
   readonly #hosts: readonly TestHost[];
   readonly #stopped = new AbortController();
+  #moving: Promise<unknown> | undefined;
 
   constructor(options: TestBrokersOptions) {
     const { brokers, port, directory, properties, users, log, wrapHandler } = options;
@@ -47,9 +48,12 @@ export class TestBrokers {
       properties: testProperties(properties, users),
       openMachine: (config) => this.host(config['node.id']).openMachine(config),
     });
-    const shared = { peers: this.peers, isInMemory: directory === undefined, wrapHandler };
+    const shared = { peers: this.peers, isInMemory: directory === undefined };
     const level = `${properties['log.level'] ?? 'info'}`;
-    this.#hosts = this.cluster.ids.map((id) => new TestHost({ ...shared, log: lineLog(id, level, log) }));
+    this.#hosts = this.cluster.ids.map(
+      (id) =>
+        new TestHost({ ...shared, wrapHandler: (handler) => wrapHandler(handler, id), log: lineLog(id, level, log) }),
+    );
   }
 
   async start(): Promise<void> {
@@ -105,9 +109,25 @@ export class TestBrokers {
   /** Resolves when elections are over, every broker knows their results, and replicas have what was committed. */
   async settle(): Promise<void> {
     await this.until(() => this.#unsettled());
+    await this.moveCoordinatorsOffSeed();
     await this.caughtUp();
     // The metadata may have brought new replicas.
     await this.until(() => this.#unsettled());
+  }
+
+  /** Clients bootstrap from broker 1, and kafkajs learns only of the coordinators, so it knows two brokers this way. */
+  moveCoordinatorsOffSeed(): Promise<unknown> {
+    const [seed, ...others] = this.mainSide();
+    const target = others.findLast(({ id, driver }) => !driver.diskFull && !this.host(id).diskFaults.isSlow);
+    if (seed?.id !== 1 || target === undefined) return Promise.resolve();
+    const led = seed.coordinators
+      .flatMap(({ definition }) => seed.stateMachine.image.topics.get(definition.topic)?.partitions ?? [])
+      .flatMap(({ groupId }) => seed.driver.get(groupId) ?? [])
+      .filter(({ isReady }) => isReady);
+    this.#moving ??= Promise.all(led.map((group) => group.transferLeadership(target.id))).finally(() => {
+      this.#moving = undefined;
+    });
+    return this.#moving;
   }
 
   /** Resolves when the replicas that can do so have applied what their leaders have now. */

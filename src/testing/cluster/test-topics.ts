@@ -28,12 +28,12 @@ export class TestTopics {
 
   /**
    * The internal topics are created too, so that no client's first request is told to try again. They get the same
-   * leader, because kafkajs would run an idle fetcher for a second one.
+   * leader, because kafkajs would run an idle fetcher for a second one. It is the last broker, which is nobody's seed.
    */
   createFirst(topics: Readonly<Record<string, Topic>>): Promise<void> {
     const { coordinators } = this.#brokers.majority()[0]!;
     const internal = coordinators.map(({ definition: { topic, partitionCount }, replicationFactor }) => {
-      const brokerIds = this.#brokers.cluster.ids.slice(0, replicationFactor);
+      const brokerIds = this.#brokers.cluster.ids.toReversed().slice(0, replicationFactor);
       const assignments = Array.from({ length: partitionCount }, (_, partition) => ({ partition, brokerIds }));
       return { ...newTopic(topic, {}), assignments };
     });

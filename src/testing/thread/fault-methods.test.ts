@@ -74,6 +74,30 @@ describe('faults of brokers', () => {
     expect([await valuesIn(cluster, 'orders'), [...new Set(values)]]).toEqual([[...'0123'], [...'0123']]);
   });
 
+  test.each([1, 2, 3])('kafkajs with only broker %i as its bootstrap server survives each kill', async (seed) => {
+    const cluster = await clusterForTest({ topics: { orders: 1 } });
+    const kafka = kafkaOf(cluster, { brokers: [cluster.brokers[seed - 1]!] });
+    const producer = await connected(kafka.producer());
+    await producer.send(order('0'));
+    for (const broker of [seed, 3, 1]) {
+      await cluster.kill(broker);
+      await producer.send(order(`${broker}`));
+      await cluster.restart(broker);
+    }
+    expect(await valuesIn(cluster, 'orders')).toEqual(['0', `${seed}`, '3', '1']);
+  });
+
+  test("kafkajs's admin reaches every broker after it has asked about a topic", async () => {
+    const cluster = await clusterForTest({ topics: { orders: 1 } });
+    const admin = await connected(kafkaOf(cluster).admin());
+    for (const name of '123123') {
+      await admin.fetchTopicOffsets('orders');
+      const resources = [{ type: 4, name, configNames: ['node.id'] }];
+      const described = await admin.describeConfigs({ resources, includeSynonyms: false });
+      expect(described.resources[0]!.configEntries).toMatchObject([{ configValue: name }]);
+    }
+  });
+
   test('without a majority nothing is acknowledged', async () => {
     const cluster = await clusterForTest({ topics: { orders: 1 } });
     const producer = await connected(kafkaOf(cluster, { ...ONCE, requestTimeout: 500 }).producer());

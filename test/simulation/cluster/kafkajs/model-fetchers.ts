@@ -2,6 +2,7 @@
  * The fetchers of a kafkajs consumer: one for each broker that it knows. A fetcher without partitions sleeps. After a
  * failure or a change of the brokers, all must return before any starts again.
  */
+import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { asFailure } from './client-failure.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { ModelConsumer } from './model-consumer.ts';
@@ -30,6 +31,7 @@ async function runUntilChange(view: ClusterView, consumer: ModelConsumer, maxWai
       while (isRunning && `${view.nodeIds}` === `${nodeIds}`) {
         const failure = await fetchOnce(nodeId).catch(asFailure);
         if (failure?.kind === 'closed') view.forget(failure.port);
+        else if (failure?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) await view.refresh();
         else if (failure !== undefined && failure.kind !== 'unknownBroker') throw failure;
       }
     } finally {

@@ -1,5 +1,4 @@
 /** A default kafkajs consumer reads each partition at its home, and keeps reading while homes fail and change. */
-import { METADATA_AGE_MS } from '../../../../src/broker/gateway/partition-homes.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { DEFAULT_SETTINGS } from '../../cluster/kafkajs/client-process.ts';
@@ -13,7 +12,6 @@ import { expectCode, WireClient } from './wire-client.ts';
 
 const MAX_WAIT_MS = 5_000;
 const CHECK_MS = 100;
-const SLOW_BEAT = { 'raft.heartbeat.interval.ms': '1000', 'raft.liveness.timeout.ms': '4000' };
 /** The longest time from the storing of a record to its delivery. */
 const DELAY_MS_MAX = { start: 1_500, kill: 3_000, stop: 3_000, isolate: 11_000 };
 
@@ -59,19 +57,17 @@ export async function formerHome(seed: number): Promise<void> {
   await expectDelivery(cluster, consumer, 7_000, MAX_WAIT_MS);
 }
 
-/** A partition moves to a new broker, which the consumers do not know. One of them keeps its metadata for an hour. */
+/** A partition moves to a new broker, which the consumer does not know. */
 export async function unknownHome(seed: number): Promise<void> {
-  const cluster = new StoryCluster(seed, undefined, SLOW_BEAT);
-  const workload = await startKafkajs(cluster, 3, { senders: [EXACTLY_ONCE], paceMs: 20_000 });
-  const consumers = [METADATA_AGE_MS, 3_600_000].map(
-    (metadataMaxAgeMs) =>
-      workload.startFetchers('reader', { ...DEFAULT_SETTINGS, metadataMaxAgeMs }, MAX_WAIT_MS).consumer,
-  );
+  const cluster = new StoryCluster(seed);
+  const workload = await startKafkajs(cluster, 3, { senders: [EXACTLY_ONCE], paceMs: 500 });
+  const { consumer } = workload.startFetchers('reader', DEFAULT_SETTINGS, MAX_WAIT_MS);
   await cluster.time.runFor(2 * MAX_WAIT_MS);
   const { brokerId } = await cluster.join();
   await reassign(cluster, workload, [brokerId, ...replicasOf(cluster, workload)[0]!.slice(1)]);
-  await expectDelivery(cluster, consumers[1]!, METADATA_AGE_MS + 8 * MAX_WAIT_MS, 3 * MAX_WAIT_MS);
-  for (const consumer of consumers) expectAtHomes(cluster, workload, consumer);
+  await cluster.moveLeader(workload.topics[0]!, cluster.nodes[brokerId - 1]!);
+  await expectDelivery(cluster, consumer, 3 * MAX_WAIT_MS, MAX_WAIT_MS + CHECK_MS);
+  expectAtHomes(cluster, workload, consumer);
 }
 
 async function expectDelivery(cluster: StoryCluster, consumer: ModelConsumer, forMs: number, delayMsMax: number) {
