@@ -74,6 +74,12 @@ export class KillableCluster {
     await this.#brokers.heal();
   }
 
+  /** Stops a broker gracefully, and starts it again. */
+  async restart(id: number): Promise<void> {
+    await this.#brokers.stop(id);
+    await this.#brokers.heal();
+  }
+
   /** Exactly once, whatever happens to the brokers. */
   write(topic: string, partition: number, records: readonly (readonly [key: string, value: string])[]): Promise<void> {
     return this.#withRouter(async (router) => {

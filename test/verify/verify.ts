@@ -89,6 +89,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
+  /** Five minutes. Needs Java 17, Maven and Python 3. */
+  kafkajs: {
+    tests: ['kafkajs/kafkajs.verify.ts'],
+    programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
   /** Two minutes. Needs Java 17, Maven, Go and Python 3. */
   fetch: {
     tests: ['fetch.verify.ts'],

@@ -19,11 +19,11 @@ export class KillableKafka {
   readonly #running = new Map<number, ChildProcess>();
   #addresses: string[] = [];
 
-  constructor() {
+  constructor(properties: readonly string[] = []) {
     beforeAll(async () => {
       const { ports, release } = await claimPorts(2 * IDS.length);
       this.#addresses = ports.map((port) => `127.0.0.1:${port}`);
-      for (const id of IDS) await this.#format(id);
+      for (const id of IDS) await this.#format(id, properties);
       await this.#start(IDS);
       return release;
     }, 300_000);
@@ -48,11 +48,16 @@ export class KillableKafka {
     await this.#start(ids);
   }
 
+  async restart(id: number): Promise<void> {
+    await this.#kill([id], 'SIGTERM');
+    await this.#start([id]);
+  }
+
   #fileOf(id: number): string {
     return join(this.#directory, `${id}.properties`);
   }
 
-  async #format(id: number): Promise<void> {
+  async #format(id: number, more: readonly string[]): Promise<void> {
     const controllerOf = (each: number): string => this.#addresses[IDS.length + each - 1]!;
     const properties = [
       'process.roles=broker,controller',
@@ -64,6 +69,7 @@ export class KillableKafka {
       'log.cleaner.dedupe.buffer.size=2000000',
       'min.insync.replicas=2',
       'offsets.topic.num.partitions=6',
+      ...more,
     ];
     writeFileSync(this.#fileOf(id), properties.join('\n'));
     const format = ['kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAAAAAAAAAAAAAAQ', '-c', this.#fileOf(id)];
@@ -86,8 +92,8 @@ export class KillableKafka {
     await vi.waitFor(async () => expect(await isWhole()).toBe(true), PATIENTLY);
   }
 
-  async #kill(ids: readonly number[]): Promise<void> {
-    const killed = ids.map((id) => this.#running.get(id)!).filter((child) => child.kill('SIGKILL'));
+  async #kill(ids: readonly number[], signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const killed = ids.map((id) => this.#running.get(id)!).filter((child) => child.kill(signal));
     await Promise.all(killed.map((child) => once(child, 'exit')));
   }
 }
