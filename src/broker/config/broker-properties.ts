@@ -268,7 +268,8 @@ export const BROKER_PROPERTIES = {
   'connections.max.idle.ms': long({
     default: 600_000,
     min: 1000,
-    documentation: 'Time without a request after which a connection is closed.',
+    documentation:
+      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open.',
   }),
   ...CONNECTION_PROPERTIES,
   ...FETCH_PROPERTIES,
