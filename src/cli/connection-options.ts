@@ -1,6 +1,7 @@
 /** The connection options that all commands share, and the client built from them. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { TOOL_CLIENT_ID } from '../admin-api/tool-client-id.ts';
 import { CLOSED } from '../client/connection.ts';
 import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
 import { PACKAGE_ROOT } from '../node/built-program.ts';
@@ -120,7 +121,7 @@ export function createClient(
     login: credentials && { credentials, random: nodeRandom },
     timers: nodeTimers,
     clock: nodeClock,
-    clientId: 'flotilla',
+    clientId: TOOL_CLIENT_ID,
     timeoutMs: Math.ceil(options.timeout * 1000),
     onUnanswered,
   });

@@ -393,6 +393,7 @@ export class FakeBroker {
 
   #cluster(): Cluster {
     const level = (): number => this.featureLevel;
+    const { live } = this;
     const security = (): SecurityState => this.security;
     const image = {
       clusterId: 'cluster-1',
@@ -421,6 +422,16 @@ export class FakeBroker {
       listedTopics: () => [...this.topics.values()],
       controllerId: brokerId(2),
       liveBrokers: () => [...this.live].map(brokerId),
+      routes: {
+        isReachable: (broker) => live.has(broker),
+        leaderOf: (id) => this.leaders.get(id),
+        onLeadersChanged: () => undefined,
+        clientAddressesOf: () => undefined,
+        request: unused,
+      },
+      get isInMinority() {
+        return 2 * live.size <= image.brokers.size;
+      },
       addressOf: (broker) => {
         const { host, port, rack } = image.brokers.get(broker)!;
         return { host, port, rack };

@@ -4,14 +4,16 @@
  * Success means that every live broker has applied the change and that new partitions have leaders, so the client can
  * use any broker next. A timeout gives REQUEST_TIMED_OUT (may still take effect) or NOT_CONTROLLER (nothing written).
  */
+
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
-import type { BrokerId, GroupId } from '../../std/brands.ts';
+import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { type Authorizer, NO_AUTHORIZER } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
+import { BrokerRoutes } from './broker-routes.ts';
 import { ChangeClient, type Executed, SERVICE } from './change-client.ts';
 import { ChangeExecutor, type ClusterDefaults, type JudgeStore } from './change-executor.ts';
 import type { Outcome } from './change-outcomes.ts';
@@ -20,6 +22,7 @@ import type { ConfigChange, NewTopic, NewTopicOutcome } from './change-requests.
 import type { NewPartitions } from './changes/create-partitions.ts';
 import type { BrokerAddress, Changed, ChangeOptions, Cluster } from './cluster.ts';
 import { ConditionWaiters } from './condition-waiters.ts';
+import { hasLiveQuorum } from './election-advice.ts';
 import { type ChangeKind, type ChangeOf, decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { MetadataState } from './metadata-state.ts';
@@ -64,6 +67,7 @@ export class ClusterController implements Cluster {
   readonly brokerId: BrokerId;
   /** For the broker's own changes: registration, removals, reassignment and cluster time. */
   readonly changes: ChangeClient;
+  readonly routes: BrokerRoutes;
   readonly #options: ClusterControllerOptions;
   readonly #waiters: ConditionWaiters;
   readonly #producerIds: ProducerIdAllocator;
@@ -75,6 +79,7 @@ export class ClusterController implements Cluster {
     this.brokerId = options.brokerId;
     const { brokerId, raft, stateMachine, registry, clock, timers, random, defaults } = options;
     this.#waiters = new ConditionWaiters(timers);
+    this.routes = new BrokerRoutes(options);
     const executor = new ChangeExecutor({
       raft,
       stateMachine,
@@ -106,7 +111,7 @@ export class ClusterController implements Cluster {
       this.#waiters.check();
     });
     stateMachine.leadershipChanged = () => this.#waiters.check();
-    raft.onLeadersChanged(() => {
+    this.routes.onLeadersChanged(() => {
       this.#topicList.noteFinished();
       this.#waiters.check();
     });
@@ -122,6 +127,7 @@ export class ClusterController implements Cluster {
   /** Opens the local partitions and starts following the image. Call after the local replicas are recovered. */
   start(): void {
     this.#isStarted = true;
+    this.routes.start();
     this.#options.registry.reconcile(this.image);
     this.#topicList = this.#newTopicList();
   }
@@ -138,11 +144,16 @@ export class ClusterController implements Cluster {
     return this.changes.leader;
   }
 
+  get isInMinority(): boolean {
+    const membership = this.#options.raft.get(METADATA_GROUP_ID)?.membership;
+    return membership !== undefined && !hasLiveQuorum(membership, (broker) => this.routes.isReachable(broker));
+  }
+
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined {
     const registration = this.image.brokers.get(broker);
     if (registration === undefined) return undefined;
     const { rack } = registration;
-    const addresses = this.#options.raft.clientAddressesOf(broker);
+    const addresses = this.routes.clientAddressesOf(broker);
     // A first-release broker announces no addresses, and has one listener.
     const address = addresses === undefined ? registration : addresses.find(({ name }) => name === listener);
     return address === undefined ? undefined : { host: address.host, port: address.port, rack };
@@ -334,6 +345,7 @@ export class ClusterController implements Cluster {
   }
 
   close(): void {
+    this.routes.stop();
     this.#waiters.close();
   }
 
@@ -419,7 +431,7 @@ export class ClusterController implements Cluster {
     const { raft } = this.#options;
     const group = raft.get(groupId);
     if (group?.role === 'leader') return group.isReady;
-    return raft.leaderOf(groupId)?.ready ?? false;
+    return this.routes.leaderOf(groupId)?.ready ?? false;
   }
 
   #isLive(broker: BrokerId): boolean {

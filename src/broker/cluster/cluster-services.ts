@@ -112,7 +112,7 @@ export class ClusterServices {
       quotas: options.quotas,
       beforeDeletion: async (topicIds, timeoutMs) => options.beforeDeletion?.(topicIds, timeoutMs),
     });
-    const { changes } = this.controller;
+    const { changes, routes } = this.controller;
     const removals = new RemovalReporter({ changes, stateMachine, timers, fail });
     const reassignment = new Reassignment({ cluster: this.controller, raft, changes, timers, fail });
     const standings = new BrokerStandings({
@@ -138,6 +138,7 @@ export class ClusterServices {
     });
     const balancer = new LeaderBalancer({ brokerId, raft, registry, stateMachine, clock, timers, fail });
     const handover = new ControllerHandover({ brokerId, raft, stateMachine, timers, log: options.log, fail });
+    routes.onCut = () => handover.task.trigger();
     const clusterClock = new ClusterClock({
       raft,
       stateMachine,
@@ -149,7 +150,7 @@ export class ClusterServices {
       isNeeded: (image) => options.needsClusterTime(image),
       fail,
     });
-    this.elections = new PreferredLeaders({ brokerId, raft, registry, stateMachine, clock });
+    this.elections = new PreferredLeaders({ brokerId, raft, routes, registry, stateMachine, clock });
     this.registrar = new BrokerRegistrar({
       broker,
       replaces: options.replaces,

@@ -1,5 +1,7 @@
 /** The interface that request handlers use to read metadata, change it and find local partitions. */
+
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Client } from '../security/authorizer.ts';
@@ -26,6 +28,11 @@ export type Changed<Kind extends ChangeKind> =
   | { readonly kind: 'done'; readonly result: ChangeResults[Kind] }
   | { readonly kind: 'failed'; readonly outcome: Outcome };
 
+/** Like their namesakes in {@link RaftGroups}, but they also reach a broker whose link is cut, through a third one. */
+export interface Routes extends Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'clientAddressesOf' | 'request'> {
+  isReachable(broker: BrokerId): boolean;
+}
+
 export interface Cluster {
   readonly brokerId: BrokerId;
   readonly image: MetadataImage;
@@ -35,6 +42,9 @@ export interface Cluster {
   readonly controllerId: BrokerId | undefined;
   /** Brokers registered with a live session, this one included. */
   liveBrokers(): readonly BrokerId[];
+  readonly routes: Routes;
+  /** True if this broker reaches no majority of the metadata voters, so that the others may be working without it. */
+  readonly isInMinority: boolean;
   /** The advertised address. Undefined if the broker is not registered or has no such listener. */
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined;
 

@@ -79,9 +79,10 @@ export class ControllerHandover {
 
   /** The brokers that respond, which shows that their links work in both directions. */
   async #reached(brokers: readonly BrokerId[]): Promise<BrokerId[]> {
-    const { brokerId } = this.#options;
-    const answers = await Promise.all(brokers.map((id) => (id === brokerId ? [] : this.#ask(id, [], TIMEOUT_MS))));
-    return brokers.filter((_, at) => answers[at] !== undefined);
+    const { brokerId, raft } = this.#options;
+    const live = brokers.filter((id) => id === brokerId || raft.isBrokerLive(id));
+    const answers = await Promise.all(live.map((id) => (id === brokerId ? [] : this.#ask(id, [], TIMEOUT_MS))));
+    return live.filter((_, at) => answers[at] !== undefined);
   }
 
   /** Asks `broker` which of `brokers` it reaches. Undefined if it does not respond. */

@@ -10,6 +10,7 @@ import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
+import type { Routes } from './cluster.ts';
 import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PartitionRegistry } from './partition-registry.ts';
@@ -20,7 +21,8 @@ const MARGIN_MS = 100;
 
 export interface PreferredLeadersOptions {
   readonly brokerId: BrokerId;
-  readonly raft: Pick<RaftGroups, 'leaderOf' | 'request' | 'serve' | 'isBrokerLive'>;
+  readonly raft: Pick<RaftGroups, 'serve' | 'isBrokerLive'>;
+  readonly routes: Pick<Routes, 'leaderOf' | 'request'>;
   readonly registry: PartitionRegistry;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
@@ -43,8 +45,8 @@ export class PreferredLeaders {
 
   /** Per group: NONE, ELECTION_NOT_NEEDED, or an error such as PREFERRED_LEADER_NOT_AVAILABLE (offline or lagging). */
   async elect(groupIds: readonly GroupId[], timeoutMs: number): Promise<ReadonlyMap<GroupId, ErrorCode>> {
-    const { brokerId, raft } = this.#options;
-    const byLeader = groupBy(new Set(groupIds), (groupId) => raft.leaderOf(groupId)?.leader);
+    const { brokerId, routes } = this.#options;
+    const byLeader = groupBy(new Set(groupIds), (groupId) => routes.leaderOf(groupId)?.leader);
     const codes = new Map<GroupId, ErrorCode>();
     await Promise.all(
       [...byLeader].map(async ([leader, led]) => {
@@ -61,7 +63,7 @@ export class PreferredLeaders {
     const all = (errorCode: ErrorCode) => question.groupIds.map(() => errorCode);
     if (leader === undefined) return all(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE);
     try {
-      const payload = await this.#options.raft.request(leader, SERVICE, encodeMessage(question), timeoutMs);
+      const payload = await this.#options.routes.request(leader, SERVICE, encodeMessage(question), timeoutMs);
       return decodeMessage<{ errorCodes: readonly ErrorCode[] }>(payload).errorCodes;
     } catch {
       return all(ErrorCode.REQUEST_TIMED_OUT);

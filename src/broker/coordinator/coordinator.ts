@@ -142,7 +142,7 @@ export abstract class Coordinator<
 
   leaderOf(key: string): BrokerId | undefined {
     const placement = this.#placementOf(key);
-    return placement && this.core.raft.leaderOf(placement.groupId)?.leader;
+    return placement && this.core.cluster.routes.leaderOf(placement.groupId)?.leader;
   }
 
   /** The broker that coordinates a key, at its address on a listener. */
@@ -151,7 +151,7 @@ export abstract class Coordinator<
     if (this.#topic === undefined && !(await this.#createOnce())) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
     const leader = this.leaderOf(key);
     // A client that is sent to a dead broker retries much later, so the leader must also be listed in Metadata.
-    if (leader === undefined || !cluster.liveBrokers().includes(leader)) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    if (leader === undefined || !cluster.routes.isReachable(leader)) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
     const address = cluster.addressOf(leader, listener);
     return address === undefined ? ErrorCode.COORDINATOR_NOT_AVAILABLE : { brokerId: leader, ...address };
   }

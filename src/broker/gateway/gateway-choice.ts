@@ -76,7 +76,8 @@ export class GatewayChoice {
     const nodeId = others[this.#turn++ % others.length];
     const address = nodeId === undefined ? undefined : cluster.addressOf(nodeId, listener);
     if (nodeId === undefined || address === undefined) return undefined;
-    return withLeader({ ...response, brokers: [...response.brokers, { nodeId, ...address }] }, nodeId);
+    const rest = response.brokers.filter((listed) => listed.nodeId !== nodeId);
+    return withLeader({ ...response, brokers: [...rest, { nodeId, ...address }] }, nodeId);
   }
 
   #reachOf(broker: BrokerId): number {

@@ -136,9 +136,14 @@ export class Gateway {
     return {
       ...ordinary,
       handle(request, context) {
-        const response = ordinary.handle(request, context) as MetadataResponse | Promise<MetadataResponse>;
+        const response = ordinary.handle(request, context) as
+          | MetadataResponse
+          | undefined
+          | Promise<MetadataResponse | undefined>;
         if (!isKafkajs(ApiKey.Metadata, context)) return response;
-        return Promise.resolve(response).then((ordinaryResponse) => nameGateway(ordinaryResponse, context));
+        return Promise.resolve(response).then(
+          (ordinaryResponse) => ordinaryResponse && nameGateway(ordinaryResponse, context),
+        );
       },
     };
   }

@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (60). Lists the live brokers. v2 can add those that are registered but offline, which Kafka calls
- * fenced. There are no controller endpoints (type 2) for clients.
+ * DescribeCluster (60). Lists the same brokers as Metadata. v2 can add those that are registered but offline, which
+ * Kafka calls fenced. There are no controller endpoints (type 2) for clients.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClusterApi } from '../../kafka-protocol/messages/describe-cluster.ts';
@@ -18,7 +18,8 @@ export function describeClusterHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: describeClusterApi,
     access: [CLUSTER.describe],
-    handle({ endpointType, includeClusterAuthorizedOperations, includeFencedBrokers }, { listener, rights }) {
+    handle({ endpointType, includeClusterAuthorizedOperations, includeFencedBrokers }, context) {
+      const { listener, rights } = context;
       const { clusterId } = cluster.image;
       if (endpointType !== ENDPOINT_BROKERS) {
         return {
@@ -31,13 +32,16 @@ export function describeClusterHandler(services: HandlerServices): AnyHandler {
         };
       }
       return whenRegistered(services, () => {
-        const { brokers, controllerId } = listedBrokers(cluster, listener);
+        const listed = listedBrokers(services, context);
+        if (listed === undefined) return undefined;
+        const { brokers, controllerId } = listed;
+        const online = brokers.filter(({ brokerId }) => cluster.routes.isReachable(brokerId));
         return {
           throttleTimeMs: 0,
           errorCode: ErrorCode.NONE,
           clusterId,
           controllerId,
-          brokers: includeFencedBrokers ? [...brokers, ...fencedBrokers(services, listener)] : brokers,
+          brokers: includeFencedBrokers ? [...online, ...fencedBrokers(services, listener)] : brokers,
           ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
         };
       });
@@ -47,10 +51,9 @@ export function describeClusterHandler(services: HandlerServices): AnyHandler {
 
 /** A registration has the address of the first listener only, and clients of another one must not be given that. */
 function fencedBrokers({ cluster, config }: HandlerServices, listener: string) {
-  const live = new Set(cluster.liveBrokers());
   const isRegistered = listener === config.advertised[0]!.name;
   return [...cluster.image.brokers.values()]
-    .filter(({ brokerId }) => !live.has(brokerId))
+    .filter(({ brokerId }) => !cluster.routes.isReachable(brokerId))
     .map(({ brokerId, host, port, rack }) => ({
       brokerId,
       ...(isRegistered ? { host, port } : NO_ADDRESS),

@@ -21,7 +21,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.REQUEST_TIMED_OUT]: 'The leader did not respond in time.',
 };
 
-export function electLeadersHandler({ cluster, raft, elections, audit }: HandlerServices): AnyHandler {
+export function electLeadersHandler({ cluster, elections, audit }: HandlerServices): AnyHandler {
   return defineHandler({
     api: electLeadersApi,
     access: [CLUSTER.alter],
@@ -45,7 +45,7 @@ export function electLeadersHandler({ cluster, raft, elections, audit }: Handler
           : new Map(
               known.map((groupId) => [
                 groupId,
-                raft.leaderOf(groupId) === undefined
+                cluster.routes.leaderOf(groupId) === undefined
                   ? ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
                   : ErrorCode.ELECTION_NOT_NEEDED,
               ]),

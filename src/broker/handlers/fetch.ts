@@ -123,7 +123,7 @@ function addWaysBack(rack: RackReads, targets: readonly FetchTarget[], answers: 
 
 /** Returns the leaders that it named, if any. */
 function addLeaderHints(
-  { cluster, raft }: HandlerServices,
+  { cluster }: HandlerServices,
   targets: readonly FetchTarget[],
   answers: PartitionResponse[],
 ): Set<number> | undefined {
@@ -134,7 +134,7 @@ function addLeaderHints(
       continue;
     }
     const { topicImage, partition } = targets[position]!;
-    const currentLeader = leaderHint(cluster, raft, topicImage, partition);
+    const currentLeader = leaderHint(cluster, topicImage, partition);
     if (currentLeader === undefined || currentLeader.leaderId === cluster.brokerId) continue;
     hinted ??= new Set();
     hinted.add(currentLeader.leaderId);

@@ -1,20 +1,57 @@
 /** The brokers that are listed to a listener's clients. */
+import { TOOL_CLIENT_ID } from '../../admin-api/tool-client-id.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { Cluster } from '../cluster/cluster.ts';
+import type { BrokerAddress, Cluster } from '../cluster/cluster.ts';
+import type { RequestContext } from '../network/dispatch.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 const REGISTRATION_WAIT_MS = 2_000;
 
-/** The live brokers, followed by those of `offline`. */
-export function listedBrokers(cluster: Cluster, listener: string, offline: readonly BrokerId[] = []) {
-  const addressed = (brokerId: BrokerId) => {
-    const address = cluster.addressOf(brokerId, listener);
-    return address === undefined ? [] : { brokerId, ...address };
+export interface ListedBrokers {
+  readonly brokers: readonly (BrokerAddress & { readonly brokerId: BrokerId })[];
+  readonly controllerId: BrokerId;
+}
+
+export function reachableBrokers({ image, routes }: Cluster): BrokerId[] {
+  return [...image.brokers.keys()].filter((broker) => routes.isReachable(broker)).sort((a, b) => a - b);
+}
+
+/**
+ * The reachable brokers, followed by those of `lingering`.
+ *
+ * Clients forget the brokers that are not listed, so a broker in the minority lists all. If it lacks an address for
+ * that, it closes the connection and returns undefined, and the client asks another broker.
+ */
+export function listedBrokers(
+  services: HandlerServices,
+  context: RequestContext,
+  lingering: readonly BrokerId[] = [],
+): ListedBrokers | undefined {
+  const { cluster } = services;
+  const addressed = (brokerId: BrokerId): ListedBrokers['brokers'] => {
+    const address = cluster.addressOf(brokerId, context.listener);
+    return address === undefined ? [] : [{ brokerId, ...address }];
   };
-  const live = cluster.liveBrokers().flatMap(addressed);
+  const listsAll = cluster.isInMinority && context.clientId !== TOOL_CLIENT_ID;
+  const others = (listsAll ? [...cluster.image.brokers.keys()] : lingering).filter(
+    (id) => !cluster.routes.isReachable(id),
+  );
+  if (listsAll && others.some((broker) => !isAddressKnown(services, broker, context.listener))) {
+    context.closeConnection('This broker reaches no majority, and does not know the addresses of the other brokers');
+    return undefined;
+  }
+  const reachable = reachableBrokers(cluster).flatMap(addressed);
   // Any broker forwards controller requests, so this one stands in if clients cannot reach the controller.
-  const controller = live.find(({ brokerId }) => brokerId === cluster.controllerId);
-  return { brokers: [...live, ...offline.flatMap(addressed)], controllerId: controller?.brokerId ?? cluster.brokerId };
+  const controller = reachable.find(({ brokerId }) => brokerId === cluster.controllerId);
+  return {
+    brokers: [...reachable, ...others.flatMap(addressed)],
+    controllerId: controller?.brokerId ?? cluster.brokerId,
+  };
+}
+
+/** A registration has the address of the first listener only. The others are learned from the broker itself. */
+function isAddressKnown({ cluster, config }: HandlerServices, broker: BrokerId, listener: string): boolean {
+  return listener === config.advertised[0]!.name || cluster.routes.clientAddressesOf(broker) !== undefined;
 }
 
 /** A new broker starts listening just before it is registered, and clients fail on a broker list without it. */

@@ -58,7 +58,7 @@ function describe(
   services: HandlerServices,
   request: MetadataRequest,
   context: RequestContext,
-): MetadataResponse | Promise<MetadataResponse> {
+): MetadataResponse | undefined | Promise<MetadataResponse | undefined> {
   const { topics } = request;
   const describeTopic = topicDescriber(services, request, context);
   const all = topics === null || (context.apiVersion === 0 && topics.length === 0);
@@ -86,7 +86,7 @@ async function describeWithUnknown(
   context: RequestContext,
   /** Neither refreshed nor created, so that their existence is not revealed. */
   forbidden: ReadonlySet<RequestedTopic>,
-): Promise<MetadataResponse> {
+): Promise<MetadataResponse | undefined> {
   const { apiVersion } = context;
   const { cluster, config } = services;
   const topics = request.topics ?? [];
@@ -164,19 +164,21 @@ function unknownTopic(errorCode: ErrorCode, name: string | null, topicId: string
 }
 
 function respond(
-  { cluster, lingering }: HandlerServices,
+  services: HandlerServices,
   { includeClusterAuthorizedOperations }: MetadataRequest,
   context: RequestContext,
   topics: TopicResponse[],
-): MetadataResponse {
-  const { listener, rights } = context;
-  const { brokers, controllerId } = listedBrokers(cluster, listener, lingering.listedTo(context));
+): MetadataResponse | undefined {
+  const { cluster, lingering } = services;
+  const listed = listedBrokers(services, context, lingering.listedTo(context));
+  if (listed === undefined) return undefined;
+  const { brokers, controllerId } = listed;
   return {
     brokers: brokers.map(({ brokerId, ...address }) => ({ nodeId: brokerId, ...address })),
     clusterId: cluster.image.clusterId,
     controllerId,
     topics,
-    ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
+    ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(context.rights) } : {}),
   };
 }
 

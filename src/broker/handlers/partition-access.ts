@@ -1,11 +1,12 @@
 /** Resolves a requested partition to its local replica, or to Kafka's error code. */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicImage } from '../cluster/metadata-image.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
+import { reachableBrokers } from './listed-brokers.ts';
 
 /** How long a request waits for a leader that is not ready. */
 export const NOT_READY_PARK_MS = 500;
@@ -69,14 +70,13 @@ export function confirmed(log: PartitionLog): Promise<boolean> {
 /** The leader hint for NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH (KIP-951), if the leader is known. */
 export function leaderHint(
   cluster: Cluster,
-  raft: RaftGroups,
   topic: TopicImage | undefined,
   partition: number,
 ): { leaderId: number; leaderEpoch: number } | undefined {
   const placement = topic?.partitions[partition];
   if (placement === undefined) return undefined;
-  const announcement = raft.leaderOf(placement.groupId);
-  if (announcement === undefined || !cluster.liveBrokers().includes(announcement.leader)) return undefined;
+  const announcement = cluster.routes.leaderOf(placement.groupId);
+  if (announcement === undefined || !reachableBrokers(cluster).includes(announcement.leader)) return undefined;
   return { leaderId: announcement.leader, leaderEpoch: announcement.term };
 }
 

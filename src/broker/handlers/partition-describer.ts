@@ -3,7 +3,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
 import type { HandlerServices } from './handler-services.ts';
-import { listedBrokers } from './listed-brokers.ts';
+import { reachableBrokers } from './listed-brokers.ts';
 
 type PartitionResponse = MetadataResponse['topics'][number]['partitions'][number];
 
@@ -13,8 +13,9 @@ export function partitionDescriber(
   listener: string,
   errorCode: ErrorCode,
 ): (placement: PartitionPlacement) => PartitionResponse {
-  const live = new Set<number>(services.cluster.liveBrokers());
-  const listed = new Set<number>(listedBrokers(services.cluster, listener).brokers.map(({ brokerId }) => brokerId));
+  const { cluster } = services;
+  const live = new Set(reachableBrokers(cluster));
+  const listed = new Set<number>([...live].filter((broker) => cluster.addressOf(broker, listener) !== undefined));
   const reachable = (partition: PartitionResponse): PartitionResponse =>
     partition.leaderId === -1 || listed.has(partition.leaderId) ? partition : { ...partition, errorCode, leaderId: -1 };
   return (placement) => reachable(describePartition(services, placement, live));
@@ -34,11 +35,11 @@ function presumedInSync(
 }
 
 function describePartition(
-  { raft, cluster }: HandlerServices,
+  { cluster }: HandlerServices,
   placement: PartitionPlacement,
   live: ReadonlySet<number>,
 ): PartitionResponse {
-  const announcement = raft.leaderOf(placement.groupId);
+  const announcement = cluster.routes.leaderOf(placement.groupId);
   const leader = announcement !== undefined && live.has(announcement.leader) ? announcement : undefined;
   const replicaNodes = placement.replicas.map((replica) => replica.brokerId);
   const isrNodes = leader?.inSync ?? presumedInSync(cluster.image, placement, live);

@@ -185,7 +185,7 @@ function toResponse(
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
-  const currentLeader = leaderHint(services.cluster, services.raft, topic, index);
+  const currentLeader = leaderHint(services.cluster, topic, index);
   if (currentLeader === undefined || currentLeader.leaderId === services.cluster.brokerId) return response;
   hinted.add(currentLeader.leaderId);
   return { ...response, currentLeader };

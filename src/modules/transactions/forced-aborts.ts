@@ -22,8 +22,8 @@ interface AbortRequest extends TransactionKey {
 }
 
 export interface ForcedAbortsOptions {
-  readonly cluster: Pick<Cluster, 'image'>;
-  readonly raft: Pick<RaftGroups, 'request' | 'serve' | 'leaderOf' | 'featureLevelOf'>;
+  readonly cluster: Pick<Cluster, 'image' | 'routes'>;
+  readonly raft: Pick<RaftGroups, 'serve' | 'featureLevelOf'>;
   readonly shards: ReadonlyMap<number, Pick<TransactionShard, 'forceAbort'>>;
 }
 
@@ -40,10 +40,10 @@ export class ForcedAborts {
 
   /** NONE once the abort is durable. Java's client retries REPLICA_NOT_AVAILABLE, but no coordinator error. */
   async abort({ producerId, number }: TransactionKey): Promise<ErrorCode> {
-    const { cluster, raft } = this.#options;
+    const { cluster } = this.#options;
     const placements = cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
     const asked = Array.from(
-      groupBy(placements, ({ groupId }) => raft.leaderOf(groupId)?.leader),
+      groupBy(placements, ({ groupId }) => cluster.routes.leaderOf(groupId)?.leader),
       ([broker, led]) => this.#ask(broker, { producerId, number, shards: led.map(({ partition }) => partition) }),
     );
     const outcomes = new Set((await Promise.all(asked)).flat());
@@ -55,10 +55,10 @@ export class ForcedAborts {
   }
 
   async #ask(broker: BrokerId | undefined, request: AbortRequest): Promise<readonly (AbortOutcome | 'tooOld')[]> {
-    const { raft } = this.#options;
+    const { cluster, raft } = this.#options;
     if (broker === undefined) return ['unavailable'];
     if ((raft.featureLevelOf(broker) ?? LEVEL.consumerGroups) < LEVEL.consumerGroups) return ['tooOld'];
-    return raft.request(broker, ABORT_SERVICE, encodeMessage(request), TIMEOUT_MS).then(
+    return cluster.routes.request(broker, ABORT_SERVICE, encodeMessage(request), TIMEOUT_MS).then(
       (payload) => decodeMessage<AbortOutcome[]>(payload),
       () => ['unavailable'],
     );

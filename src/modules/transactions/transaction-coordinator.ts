@@ -70,8 +70,8 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     this.#deletionTime = new DeletionTime(() => time.agreedMs(), clock);
     this.connections = new ConnectionOrder(config['transaction.connection.order.enable']);
     this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
-    this.markers = new MarkerSender({ cluster, raft, timers, log });
-    this.ask = new CoordinatorClient({ raft, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
+    this.markers = new MarkerSender({ cluster, raft: cluster.routes, timers, log });
+    this.ask = new CoordinatorClient({ raft: cluster.routes, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
     this.forcedAborts = new ForcedAborts({ cluster, raft, shards: this.shardsByPartition() });
     serveCommitHolds(raft, this.shardsByPartition());
     raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeLookups(payload))));

@@ -16,6 +16,8 @@ import type { RecentPeak } from './recent-peak.ts';
 
 /** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
+/** A peer that is heard but acknowledges nothing looks healthy while requests to it vanish, so its link closes sooner. */
+const ONE_WAY_LINK_TIMEOUTS = 1.5;
 /**
  * These channels have their own connections and may be idle for hours. Heartbeats would not reveal that one is stuck,
  * for example on a corrupt length or a window that never reopens. So they carry periodic empty messages, and silence on
@@ -119,6 +121,7 @@ export class Liveness {
   }
 
   heartbeat(peer: Peer, heartbeat: Heartbeat): void {
+    peer.unacknowledgedSinceMs ??= this.#context.nowMs;
     peer.wallMs = heartbeat.wallMs;
     // Not driver time, which stands still while the process does.
     peer.wallHeardMs = this.#context.clock.monotonicMs();
@@ -184,6 +187,13 @@ export class Liveness {
 
   #checkChannels(peer: Peer): void {
     const { nowMs, config } = this.#context;
+    const unacknowledgedMs =
+      nowMs - (peer.unacknowledgedSinceMs ?? nowMs) - Math.max(peer.sentDelayMs, peer.heardDelayMs);
+    if (unacknowledgedMs > ONE_WAY_LINK_TIMEOUTS * config.livenessTimeoutMs) {
+      peer.unacknowledgedSinceMs = undefined;
+      this.#context.resetLink(peer, 'The peer does not hear this broker, although its heartbeats arrive');
+      return;
+    }
     for (const channel of quietChannelsOf(peer)) {
       if (nowMs - peer.channelHeardMs[channel] <= config.channelSilenceMaxMs) continue;
       peer.channelHeardMs.fill(nowMs);
@@ -195,6 +205,7 @@ export class Liveness {
   #died(peer: Peer): void {
     if (!peer.live) return;
     peer.live = false;
+    peer.unacknowledgedSinceMs = undefined;
     this.#context.metrics.peersDied++;
     this.#table.touchPeer(peer);
     this.#leading.peerChanged(peer);

@@ -1,3 +1,4 @@
+import { TOOL_CLIENT_ID } from '../../admin-api/tool-client-id.ts';
 import type { Endpoint } from '../../client/kafka-client.ts';
 import { KafkaClient } from '../../client/kafka-client.ts';
 import { connectSocket } from '../../node/net/node-network.ts';
@@ -25,7 +26,7 @@ export class ControlClient {
       connect: (endpoint, timeoutMs) => this.#connect(endpoint, timeoutMs),
       timers: nodeTimers,
       clock: nodeClock,
-      clientId: 'flotilla-testing',
+      clientId: TOOL_CLIENT_ID,
       timeoutMs: WAIT_MS,
     });
   }

@@ -112,7 +112,7 @@ export class ReplicaSelector {
    */
   #wayBack(topic: TopicImage, partition: number, ownRack: string | undefined): number {
     const { cluster, raft } = this.#services;
-    const leader = leaderHint(cluster, raft, topic, partition)?.leaderId;
+    const leader = leaderHint(cluster, topic, partition)?.leaderId;
     if (leader !== undefined) return leader === cluster.brokerId ? NO_REPLICA : leader;
     if (ownRack === undefined || !this.#isEnabled) return NO_REPLICA;
     const others = (topic.partitions[partition]?.replicas ?? []).filter(
