@@ -6,6 +6,7 @@
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
+import { CUT_CANARIES } from './cut-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
@@ -1568,6 +1569,7 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (false) await',
   },
   ...TRANSACTION_CANARIES,
+  ...CUT_CANARIES,
   ...FETCH_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,

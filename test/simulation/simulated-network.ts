@@ -219,6 +219,13 @@ export class SimulatedNetwork {
     return true;
   }
 
+  /** Brokers take 30 s to notice a muted channel themselves. */
+  breakMutedLinks(): void {
+    for (const { low, high, life } of this.#pairs.values()) {
+      if (life?.lanes.some(({ muted }) => muted.includes(true))) this.breakLink(low, high);
+    }
+  }
+
   // -------------------------------------------------------------- links
 
   dial(some: BrokerId, other: BrokerId): void {

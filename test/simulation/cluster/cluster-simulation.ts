@@ -3,6 +3,7 @@
  * or a majority, are healed. The cluster must become available and settle in bounded time, and all data is read and
  * checked.
  */
+
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
@@ -36,6 +37,8 @@ import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
 import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
+import { ProgressCheck } from './progress/progress-check.ts';
+import { drawProgress } from './progress/progress-plan.ts';
 import { checkRestored } from './restored-point.ts';
 import { REGISTRY_PROPERTIES, SchemaWorkload } from './schemas/schema-workload.ts';
 import { SimulatedBackup } from './simulated-backup.ts';
@@ -48,6 +51,7 @@ import { Tempo } from './tempo.ts';
 import { TierOracle } from './tier-oracle.ts';
 import { TopicRestorer } from './topic-restorer.ts';
 import { OFTEN_COMPACTED, TransactionalTopic } from './transactions/transactional-topic.ts';
+import { ADMIN_USER } from './users-plan.ts';
 import type { VirtualClientOptions } from './virtual-client.ts';
 import { NOT_COMPACTED, whyUnsettled } from './why-unsettled.ts';
 
@@ -90,6 +94,8 @@ const EXPORT_MS = 180_000;
 const REPLAY_MS = 900_000;
 /** Allows for upload timeouts, and for uploading an existing log one object at a time. */
 const BACKUP_MS = 600_000;
+/** The bounds of the single operations end a stalled check long before this. */
+const PROGRESS_MS = 3_600_000;
 const QUIET_MS = 4_000;
 const STEP_MS = 50;
 /** The slowdown during a calm period. */
@@ -444,6 +450,7 @@ export class ClusterSimulation {
       );
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
+    await this.#progressDuringFault(core);
     for (const node of this.#nodes) this.#collect(node);
     this.#lake?.addCoverage(this.#coverage);
     this.#fleet?.addCoverage(this.#coverage);
@@ -580,6 +587,28 @@ export class ClusterSimulation {
       throw new Violation(`${limitMs} ms after everything healed, ${fleet.problem()}`);
     }
     await this.#settle(fleet.stop(), limitMs, 'Closing the consumers');
+  }
+
+  /** Comes last, because the fault never ends. */
+  async #progressDuringFault(core: readonly SimulatedNode[]): Promise<void> {
+    const drawn = drawProgress(
+      this.#seed,
+      this.plan,
+      core.filter((node) => !this.#faults.isDamaged(node)),
+    );
+    if (drawn === undefined) return;
+    this.#faults.restartsCore = false;
+    this.#network.breakMutedLinks();
+    const check = new ProgressCheck({
+      ...drawn,
+      time: this.#time,
+      network: this.#network,
+      client: { ...this.#clientOptions(), user: ADMIN_USER },
+      oracle: this.#oracle,
+      log: (line) => this.#log(line),
+    });
+    await this.#settle(check.run(), PROGRESS_MS, 'The check of progress');
+    this.#coverage[`held ${drawn.fault}`] = 1;
   }
 
   async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {

@@ -1,10 +1,12 @@
 /** Runs cluster seeds, and prints progress, coverage, and each failure's timeline and replay command. */
+
 import type { RunRange } from '../run-range.ts';
 import { CLUSTER_FAULTS } from './cluster-plan.ts';
 import { ClusterSimulation } from './cluster-simulation.ts';
 import { CONFLICT, RECOVERY_EVENTS, RESUMPTION, ROLE_CHANGES } from './coverage.ts';
 import { FAILPOINTS } from './failpoints.ts';
 import { optionsOf, type PlanLimits } from './plan-limits.ts';
+import { HELD_FAULT_NAMES } from './progress/held-faults.ts';
 import { RunTotals, type TotalsData } from './run-totals.ts';
 import { runSeed, type SeedOutcome, type SeedTask } from './seed-outcome.ts';
 import { runInProcesses } from './seed-workers.ts';
@@ -116,6 +118,10 @@ function printCoverage({ data }: RunTotals): void {
     'disk operations in which a broker was killed': some(
       FAILPOINTS.map((name) => `kill at ${name}`),
       faults,
+    ),
+    'faults during which progress was checked': some(
+      HELD_FAULT_NAMES.map((name) => `held ${name}`),
+      coverage,
     ),
     'observed role changes': some(ROLE_CHANGES, coverage),
     'recovery paths': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),

@@ -12,6 +12,7 @@ import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
+import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -89,6 +90,7 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  ...CUT_STORIES,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,

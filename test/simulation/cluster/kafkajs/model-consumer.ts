@@ -41,6 +41,10 @@ export class ModelConsumer {
     }));
   }
 
+  get positions(): readonly number[] {
+    return this.#cursors.map(({ position }) => position);
+  }
+
   get isAtEnd(): boolean {
     return this.#cursors.every(({ position, log }) => position === log.endOffset);
   }

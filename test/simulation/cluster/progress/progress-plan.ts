@@ -1,0 +1,54 @@
+/** Which seeds end with a held fault, and what their clients can expect. */
+import { HIGHEST_FEATURE_LEVEL } from '../../../../src/std/feature-level.ts';
+import { SeededRandom } from '../../../../src/std/seeded-random.ts';
+import type { ClusterPlan } from '../cluster-plan.ts';
+import { imageOf } from '../node-image.ts';
+import type { SimulatedNode } from '../simulated-node.ts';
+import { HELD_FAULT_NAMES, HELD_FAULTS, type HeldFault } from './held-faults.ts';
+import type { ProgressCheckOptions } from './progress-check.ts';
+
+/** Keeps this stream apart from the one that draws the rest of the seed. */
+const STREAM = 0x5eed_0000;
+/** The share of the seeds that meet the preconditions. */
+const SHARE = 0.4;
+const BOUND_MS = 20_000;
+/** An election comes first, and kafkajs's backoff can double the wait. A transaction is a dozen writes in a row. */
+const FLUSHES = { send: 30, other: 80 };
+/** With more, heartbeats can miss the shortest liveness timeouts in a healthy cluster. */
+const CLOCK_DRIFT_MAX = 0.1;
+
+export type ProgressPlan = Pick<
+  ProgressCheckOptions,
+  'random' | 'fault' | 'victim' | 'others' | 'flushMs' | 'bounds' | 'hasKafkajs'
+>;
+
+/** `healthy` are the brokers that run on undamaged disks. */
+export function drawProgress(
+  seed: number,
+  plan: ClusterPlan,
+  healthy: readonly SimulatedNode[],
+): ProgressPlan | undefined {
+  const random = new SeededRandom(seed ^ STREAM);
+  if (!random.chance(SHARE) || !canHoldFault(plan, healthy)) return undefined;
+  const fault = random.pick(HELD_FAULT_NAMES);
+  const [victim, ...others] = random.shuffle(healthy);
+  // A write also waits for the flush before its own, so all but the first of these exceed the limit.
+  const flushMs = random.pick([0.2, 0.6, 0.8]) * Number(plan.properties['raft.disk.stall.limit.ms']);
+  const { hasSlowFlushes }: HeldFault = HELD_FAULTS[fault];
+  const boundMs = (flushes: number): number => BOUND_MS + (hasSlowFlushes ? flushes * flushMs : 0);
+  const bounds = { sendMs: boundMs(FLUSHES.send), otherMs: boundMs(FLUSHES.other) };
+  // The switch may have been left so that no client gets a gateway.
+  return { random, fault, victim: victim!, others, flushMs, bounds, hasKafkajs: plan.kafkajs?.turnsSwitch !== true };
+}
+
+/** The held fault must be the only reason to wait. Seeds with a calm period have four times the default timeouts. */
+function canHoldFault(plan: ClusterPlan, healthy: readonly SimulatedNode[]): boolean {
+  return (
+    plan.brokers >= 3 &&
+    healthy.length === plan.brokers &&
+    healthy.every((node) => imageOf(node)?.featureLevel === HIGHEST_FEATURE_LEVEL) &&
+    Number(plan.properties['raft.liveness.timeout.ms']) <= 1_000 &&
+    plan.clockRates.every((rate) => Math.abs(rate - 1) <= CLOCK_DRIFT_MAX) &&
+    plan.users?.quota === undefined
+  );
+}
