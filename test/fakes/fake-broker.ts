@@ -432,6 +432,7 @@ export class FakeBroker {
       get isInMinority() {
         return 2 * live.size <= image.brokers.size;
       },
+      isDegraded: () => false,
       addressOf: (broker) => {
         const { host, port, rack } = image.brokers.get(broker)!;
         return { host, port, rack };

@@ -45,6 +45,8 @@ export interface Cluster {
   readonly routes: Routes;
   /** True if this broker reaches no majority of the metadata voters, so that the others may be working without it. */
   readonly isInMinority: boolean;
+  /** Whether a slow disk or a lack of CPU has lately made a broker, perhaps this one, much slower than the others. */
+  isDegraded(broker: BrokerId): boolean;
   /** The advertised address. Undefined if the broker is not registered or has no such listener. */
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined;
 
