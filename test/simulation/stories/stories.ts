@@ -27,6 +27,8 @@ import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
+import { idleSeed, offlinePartition, strandedConsumer } from './kafkajs/bystanders.ts';
+import { failingHomes, formerHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -36,6 +38,7 @@ import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
+import { shortTimeouts } from './kafkajs/short-timeouts.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
@@ -116,7 +119,9 @@ export const STORIES = {
   emptiedFolder,
   evictedProducers,
   expiredObjects,
+  failingHomes,
   followerAhead,
+  formerHome,
   frozenLeader,
   fullVolume,
   gatewayFaults,
@@ -130,6 +135,7 @@ export const STORIES = {
   hostRenamed,
   unequalHosts,
   idleLane,
+  idleSeed,
   rackReturns,
   largeRecord,
   oversizedSegment,
@@ -142,6 +148,7 @@ export const STORIES = {
   movedWal,
   movedWhileRestored,
   officeLost,
+  offlinePartition,
   otherClients,
   overtakenBatch,
   overtakenRead,
@@ -181,6 +188,8 @@ export const STORIES = {
   stalledDataVolume,
   startWithoutSpace,
   replayWithoutSpace,
+  shortTimeouts,
+  strandedConsumer,
   supersededRows,
   swallowedUploads,
   takenOver,
@@ -190,6 +199,7 @@ export const STORIES = {
   trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,
+  unknownHome,
   wrongClocks,
   wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
