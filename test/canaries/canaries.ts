@@ -6,11 +6,11 @@
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
-import { CUT_CANARIES } from './cut-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
 import { SLOW_CANARIES } from './slow-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
@@ -1570,7 +1570,7 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (false) await',
   },
   ...TRANSACTION_CANARIES,
-  ...CUT_CANARIES,
+  ...PROGRESS_CANARIES,
   ...FETCH_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,

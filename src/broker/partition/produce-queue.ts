@@ -235,9 +235,16 @@ export class ProduceQueue {
   /** Whether the batch at `from` can be proposed now. If not, arranges to resume later. */
   #hasRoom(from: number): boolean {
     const isTailFull = this.#tail.isOverfull;
-    if (!isTailFull && this.#group.hasRoomFor(entryBytesAtMost(this.#waiting[from]!.batch))) return true;
+    if (!isTailFull && this.#group.hasRoomFor(this.#entryBytesAtMost(from))) return true;
     this.#resume((callback) => (isTailFull ? this.#tail.whenRoom(callback) : this.#group.whenRoom(callback)));
     return false;
+  }
+
+  /** Under a small limit, room for a full entry exists only while nothing is in flight, which may be never. */
+  #entryBytesAtMost(from: number): number {
+    const allBytes = this.#waitingBytes + (this.#waiting.length - from) * DIGESTED_ROW_BYTES;
+    const firstBytes = this.#waiting[from]!.batch.sizeBytes;
+    return Math.max(firstBytes, Math.min(allBytes, ENTRY_BYTES_MAX)) + COMMAND_OVERHEAD_BYTES_MAX;
   }
 
   /** Pauses the queue until `whenPossible` calls back. */
@@ -388,10 +395,6 @@ function headerOf(batches: readonly Waiting[], timeMs: number, isResuming: boole
 /** The batch's transaction number, or 0. */
 function numberOf({ batch: { transaction } }: Waiting): number {
   return transaction?.number ?? 0;
-}
-
-function entryBytesAtMost(first: QueuedBatch): number {
-  return Math.max(first.sizeBytes, ENTRY_BYTES_MAX) + COMMAND_OVERHEAD_BYTES_MAX;
 }
 
 const UNKNOWN: readonly [ErrorCode, string] = [

@@ -74,6 +74,7 @@ import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
 import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
+import { smallProposalLimit } from './small-proposal-limit.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
@@ -179,6 +180,7 @@ export const STORIES = {
   rolledBackVolume,
   shrunkOntoLagging,
   slowEndings,
+  smallProposalLimit,
   staleCoordinator,
   staleLeader,
   staleConfigs,

@@ -1,6 +1,6 @@
 import type { Canary } from './canaries.ts';
 
-export const CUT_CANARIES: readonly Canary[] = [
+export const PROGRESS_CANARIES: readonly Canary[] = [
   {
     name: 'isolated-broker-lists-itself',
     bug: 'An isolated broker says that it is the whole cluster, and librdkafka forgets the others',
@@ -80,5 +80,14 @@ export const CUT_CANARIES: readonly Canary[] = [
     file: 'src/broker/cluster/broker-routes.ts',
     find: 'return this.#setDetour(broker, undefined);',
     replace: 'return;',
+  },
+  {
+    name: 'small-batch-reserves-full-entry',
+    bug: 'A small batch waits for the room of a full entry, and starves on slow disks',
+    harness: 'story',
+    story: 'smallProposalLimit',
+    file: 'src/broker/partition/produce-queue.ts',
+    find: 'Math.min(allBytes, ENTRY_BYTES_MAX)',
+    replace: 'ENTRY_BYTES_MAX',
   },
 ];
