@@ -10,7 +10,9 @@ import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
+import { SLOW_CANARIES } from './slow-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 import { VOLUME_CANARIES } from './volume-canaries.ts';
 
@@ -1568,11 +1570,13 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (false) await',
   },
   ...TRANSACTION_CANARIES,
+  ...PROGRESS_CANARIES,
   ...FETCH_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,
+  ...SLOW_CANARIES,
   ...VOLUME_CANARIES,
 ];

@@ -39,6 +39,7 @@ import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { withPendingCoordinator } from './pending-coordinator.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
+import { ProducerShedding } from './producer-shedding.ts';
 import { RewindChallenges } from './rewind-challenges.ts';
 
 const TICK_MS = 250;
@@ -171,8 +172,8 @@ export class Gateway {
   #metadata(): AnyHandler {
     const ordinary = metadataHandler(this.#parts);
     const nameGateway = async (request: MetadataRequest, context: RequestContext): Promise<unknown> => {
-      const response = (await ordinary.handle(request, context)) as MetadataResponse;
-      if (!this.#isProtected(context)) return response;
+      const response = (await ordinary.handle(request, context)) as MetadataResponse | undefined;
+      if (response === undefined || !this.#isProtected(context)) return response;
       // kafkajs asks only connected brokers for metadata, so this may be its only way to leave a silent gateway.
       if (context.direct !== undefined) context.direct.mayIdle = true;
       const named = this.#parts.choice.nameGateway(response, context);
@@ -190,6 +191,7 @@ export class Gateway {
   #produce(): AnyHandler {
     const ordinary = produceHandler(this.#parts);
     const forwarding = produceHandler(this.#parts, (context, options) => this.#produces.route(context, options));
+    const shedding = new ProducerShedding(this.#parts);
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as ProduceRequest;
       const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
@@ -197,6 +199,8 @@ export class Gateway {
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
       if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
+      const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
+      if (redirect !== undefined) return redirect;
       return this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
     };
     return { ...ordinary, handle };

@@ -12,6 +12,7 @@ import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
+import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -71,7 +72,9 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
+import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
+import { smallProposalLimit } from './small-proposal-limit.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
@@ -92,10 +95,12 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  ...CUT_STORIES,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
   ...GROUP_STORIES,
+  ...SLOW_STORIES,
   abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,
@@ -175,6 +180,7 @@ export const STORIES = {
   rolledBackVolume,
   shrunkOntoLagging,
   slowEndings,
+  smallProposalLimit,
   staleCoordinator,
   staleLeader,
   staleConfigs,

@@ -1,0 +1,15 @@
+import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
+import { noisyMachines, oneHangingDisk, oneSlowDisk, oneStarvedBroker, slowQuorums } from './one-slow-broker.ts';
+
+export const SLOW_STORIES = {
+  allDisksSlow,
+  noisyMachines,
+  oneHangingDisk,
+  oneSlowDisk,
+  oneStarvedBroker,
+  slowElections,
+  slowInSync,
+  slowProducerIds,
+  slowQuorums,
+  slowTransactions,
+};
