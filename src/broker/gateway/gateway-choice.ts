@@ -56,6 +56,16 @@ export class GatewayChoice {
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
+  takesClients(broker: BrokerId): boolean {
+    return this.#reachOf(broker) > 0;
+  }
+
+  /** Whether no other broker would make a better gateway. */
+  isCandidate(broker: BrokerId): boolean {
+    const reach = this.#reachOf(broker);
+    return reach > 0 && this.#options.cluster.liveBrokers().every((other) => this.#reachOf(other) <= reach);
+  }
+
   /** Whether this broker has lost the majority of its cluster's hosts. */
   get isCutOff(): boolean {
     const { cluster } = this.#options;
@@ -72,7 +82,8 @@ export class GatewayChoice {
     const nodeId = others[this.#turn++ % others.length];
     const address = nodeId === undefined ? undefined : cluster.addressOf(nodeId, listener);
     if (nodeId === undefined || address === undefined) return undefined;
-    return withLeader({ ...response, brokers: [...response.brokers, { nodeId, ...address }] }, nodeId);
+    const rest = response.brokers.filter((listed) => listed.nodeId !== nodeId);
+    return withLeader({ ...response, brokers: [...rest, { nodeId, ...address }] }, nodeId);
   }
 
   /** Whether this broker is degraded, and a healthy one on the listener can take its clients. */

@@ -91,6 +91,8 @@ function produce(
       return;
     }
     resolve(undefined);
+    // New metadata would not help a gateway's client, whose requests for other topics would be lost with the connection.
+    if (route !== undefined && failure?.errorCode === ErrorCode.LEADER_NOT_AVAILABLE) return;
     if (failure !== undefined) context.closeConnection(`Produce with acks 0 failed with error ${failure.errorCode}`);
   };
 
@@ -185,7 +187,7 @@ function toResponse(
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
-  const currentLeader = leaderHint(services.cluster, services.raft, topic, index);
+  const currentLeader = leaderHint(services.cluster, topic, index);
   if (currentLeader === undefined || currentLeader.leaderId === services.cluster.brokerId) return response;
   hinted.add(currentLeader.leaderId);
   return { ...response, currentLeader };

@@ -12,6 +12,7 @@ import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
+import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -26,6 +27,8 @@ import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
+import { idleSeed, offlinePartition, strandedConsumer } from './kafkajs/bystanders.ts';
+import { failingHomes, formerHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -35,6 +38,7 @@ import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
+import { shortTimeouts } from './kafkajs/short-timeouts.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
@@ -70,6 +74,7 @@ import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
 import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
+import { smallProposalLimit } from './small-proposal-limit.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
@@ -90,6 +95,7 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  ...CUT_STORIES,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
@@ -114,7 +120,9 @@ export const STORIES = {
   emptiedFolder,
   evictedProducers,
   expiredObjects,
+  failingHomes,
   followerAhead,
+  formerHome,
   frozenLeader,
   fullVolume,
   gatewayFaults,
@@ -128,6 +136,7 @@ export const STORIES = {
   hostRenamed,
   unequalHosts,
   idleLane,
+  idleSeed,
   rackReturns,
   largeRecord,
   oversizedSegment,
@@ -140,6 +149,7 @@ export const STORIES = {
   movedWal,
   movedWhileRestored,
   officeLost,
+  offlinePartition,
   otherClients,
   overtakenBatch,
   overtakenRead,
@@ -170,6 +180,7 @@ export const STORIES = {
   rolledBackVolume,
   shrunkOntoLagging,
   slowEndings,
+  smallProposalLimit,
   staleCoordinator,
   staleLeader,
   staleConfigs,
@@ -179,6 +190,8 @@ export const STORIES = {
   stalledDataVolume,
   startWithoutSpace,
   replayWithoutSpace,
+  shortTimeouts,
+  strandedConsumer,
   supersededRows,
   swallowedUploads,
   takenOver,
@@ -188,6 +201,7 @@ export const STORIES = {
   trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,
+  unknownHome,
   wrongClocks,
   wrongVolumes,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
