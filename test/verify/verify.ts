@@ -136,7 +136,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Two minutes. Needs micromamba, openssl and systemd's tools. */
   deployment: {
-    tests: ['deployment.verify.ts'],
+    tests: ['deployment.verify.ts', 'watchdog.verify.ts'],
     programs: {
       etcd: KUBERNETES,
       'kube-apiserver': KUBERNETES,

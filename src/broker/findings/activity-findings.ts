@@ -48,7 +48,24 @@ export function* activityFindings({
     ...clientFindings(activity, brokerId),
   ];
   for (const finding of own) yield { ...finding, broker: brokerId };
+  yield* degradedPeers(cluster);
   yield* unprotectedProducers(activity, cluster.image.featureLevel);
+}
+
+/** A starved broker may be too slow to answer doctor itself. */
+function* degradedPeers(cluster: Sources['cluster']): Generator<Finding> {
+  for (const id of cluster.image.brokers.keys()) {
+    if (id === cluster.brokerId || !cluster.isDegraded(id)) continue;
+    yield {
+      code: 'broker-degraded',
+      severity: 'notice',
+      broker: id,
+      problem: `Broker ${id} is much slower than the other brokers`,
+      cause: 'It is starved of CPU or has a slow disk. The event broker-degraded in its log says which',
+      consequence: HANDED_OVER,
+      remedy: 'Check its CPU and memory (vmstat 1), the limits of its container, and its disk (iostat -x 1)',
+    };
+  }
 }
 
 /** Every broker uses the same text, so that `flotilla doctor` prints it once. */

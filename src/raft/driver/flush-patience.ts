@@ -30,7 +30,10 @@ function longestWaitMs(context: DriverServices, replica: ReplicaView): number {
   let waitMs = 0;
   for (const { brokerId } of allVoters(replica.membership)) {
     const peer = context.peers.get(brokerId);
-    if (peer?.live === true && !isMuchSlower(peer.flushWaitMs, quorumMs)) waitMs = Math.max(waitMs, peer.flushWaitMs);
+    if (peer?.live !== true) continue;
+    // Idle disks take a moment to find out that they are as slow.
+    const isOutlier = peer.flushWaitMs > context.config.electionTimeoutMs && isMuchSlower(peer.flushWaitMs, quorumMs);
+    if (!isOutlier) waitMs = Math.max(waitMs, peer.flushWaitMs);
   }
   return waitMs;
 }

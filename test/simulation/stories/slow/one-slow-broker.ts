@@ -57,6 +57,7 @@ async function oneSlowBroker(
   await wait(cluster, startMs + HAND_OVER_MS - time.now);
   await expectSends(cluster, workload, 10, 50);
   await expectFinding(cluster, victim, findings);
+  await expectFinding(cluster, victim, ['broker-degraded'], nodes[victim.brokerId % nodes.length]);
   await judgeKafkajs(cluster, workload);
   await wait(cluster, Math.max(0, startMs + FAULT_MS - time.now));
   if (driver.metrics.leadershipsWon > won) throw new Violation('A leadership returns to a slow broker');

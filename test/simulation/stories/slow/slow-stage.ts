@@ -42,9 +42,9 @@ export function total(
 export async function expectFinding(
   cluster: StoryCluster,
   node: SimulatedNode,
-  codes: readonly string[],
+  codes: readonly string[], asked = node,
 ): Promise<void> {
-  const findings = await cluster.step(findingsOf(cluster.client, node.port));
+  const findings = await cluster.step(findingsOf(cluster.client, asked.port));
   if (findings.some(({ code, broker }) => broker === node.brokerId && codes.includes(code))) return;
   throw new Violation(`Doctor does not name broker ${node.brokerId}, and finds: ${findings.map(({ code }) => code)}`);
 }
