@@ -175,6 +175,7 @@ export class ClientFront {
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
+      isStarved: () => raft.degradedBy === 'cpu',
       isDiskWorking: () => !raft.diskFull && !(raft.isDiskStalled && raft.degradedBy !== undefined),
       onFailure,
     });

@@ -301,4 +301,13 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     find: 'batch.witness?.isAwaited(batch.content!) === false',
     replace: 'false',
   },
+  {
+    name: 'starved-home-keeps-consumers',
+    bug: 'A consumer keeps fetching through a broker that is starved of CPU',
+    harness: 'story',
+    story: 'starvedHome',
+    file: 'src/broker/gateway/consumer-fetches.ts',
+    find: '!isStarved()',
+    replace: 'true',
+  },
 ];

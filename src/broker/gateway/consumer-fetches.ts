@@ -2,13 +2,15 @@
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { AnyHandler, ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
-import type { GatewayParts } from './gateway-parts.ts';
+import { closeClient, type GatewayParts } from './gateway-parts.ts';
 import { HomeRedirects } from './home-redirects.ts';
 import type { PartitionHomes } from './partition-homes.ts';
 
 /** Consumers notice the loss of a broker and recover from it within this time. */
 const RECOVERY_MS = 10_000;
 const RECOVERY_WAIT_MS_MAX = 200;
+/** kafkajs reconnects without a backoff, and a broker that has not yet heard of the starvation can send it back. */
+const SHED_AFTER_MS = 1_000;
 
 interface Fetcher {
   readonly redirects: HomeRedirects;
@@ -35,6 +37,10 @@ export class ConsumerFetches {
   }
 
   async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
+    if (usesHomes && this.#isShed(request, context)) {
+      closeClient(this.#parts, context, 'starved');
+      return undefined;
+    }
     const fetcher = this.#fetcherOf(context);
     const plan = usesHomes ? fetcher.redirects.plan(request, context) : undefined;
     if (plan?.kind === 'respond') return plan.response;
@@ -45,6 +51,16 @@ export class ConsumerFetches {
     const response = await fetcher.waiting.run();
     fetcher.waiting = undefined;
     return usesHomes && response !== undefined ? fetcher.redirects.renew(response) : response;
+  }
+
+  /** A broker with a slow disk keeps its consumers, because forwarding needs no disk. */
+  #isShed({ topics }: FetchRequest, { connection, listener }: RequestContext): boolean {
+    const { cluster, choice, clock, isStarved } = this.#parts;
+    if (!isStarved() || clock.monotonicMs() - connection.openedMs < SHED_AFTER_MS) return false;
+    const forwards = topics.some(({ topic, partitions }) =>
+      partitions.some(({ partition }) => cluster.partition(topic, partition)?.isLeader !== true),
+    );
+    return forwards && choice.shedsClientsOf(listener);
   }
 
   #fetcherOf({ connection, direct }: RequestContext): Fetcher {

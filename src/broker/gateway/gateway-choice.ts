@@ -62,8 +62,7 @@ export class GatewayChoice {
 
   /** Whether no other broker would make a better gateway. */
   isCandidate(broker: BrokerId): boolean {
-    const reach = this.#reachOf(broker);
-    return reach > 0 && this.#options.cluster.liveBrokers().every((other) => this.#reachOf(other) <= reach);
+    return this.takesClients(broker) && this.#bestOf(this.#options.cluster.liveBrokers()).includes(broker);
   }
 
   /** Whether this broker has lost the majority of its cluster's hosts. */

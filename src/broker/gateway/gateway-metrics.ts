@@ -1,5 +1,5 @@
 /** Why a gateway closed a client's connection. */
-export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind';
+export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'starved';
 
 export class GatewayMetrics {
   /** Requests sent to other brokers. */
@@ -13,5 +13,6 @@ export class GatewayMetrics {
     cut_off: 0,
     empty_request: 0,
     rewind: 0,
+    starved: 0,
   };
 }

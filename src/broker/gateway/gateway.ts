@@ -53,6 +53,7 @@ export interface GatewayOptions {
   readonly forwardedMemory: MemoryBudget;
   /** A broker with a full or stalled disk may be unable to apply metadata, so it is not chosen as a gateway. */
   readonly isDiskWorking: () => boolean;
+  readonly isStarved: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -71,7 +72,7 @@ export class Gateway {
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, options: GatewayOptions) {
-    const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
+    const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, isStarved, onFailure } = options;
     const { cluster, raft, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
@@ -82,7 +83,17 @@ export class Gateway {
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     const offline = new OfflinePartitions(services);
-    this.#parts = { ...services, random, channel, peers, choice, offline, rewinds: new RewindChallenges(), metrics };
+    this.#parts = {
+      ...services,
+      random,
+      channel,
+      peers,
+      choice,
+      offline,
+      rewinds: new RewindChallenges(),
+      isStarved,
+      metrics,
+    };
     this.#coordinators = coordinators;
     this.#homes = new PartitionHomes(this.#parts);
     cluster.onImageChanged((image) => this.#homes.imageChanged(image));

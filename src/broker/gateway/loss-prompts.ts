@@ -43,11 +43,7 @@ export class LossPrompts {
   forProduce(request: ProduceRequest, connection: ConnectionFacts): ProduceResponse | undefined {
     const mayKnowLostBroker = request.transactionalId !== null && connection.openedMs < this.#lostMs;
     if (!mayKnowLostBroker || request.acks === 0 || !this.#takeTurn(connection, this.#lostMs)) return undefined;
-    const responses = request.topicData.map(({ name, partitionData }) => ({
-      name,
-      partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, baseOffset: -1 })),
-    }));
-    return { responses };
+    return producePrompt(request);
   }
 
   /**
@@ -70,6 +66,14 @@ export class LossPrompts {
     this.#promptedMs.set(connection, this.#clock.monotonicMs());
     return true;
   }
+}
+
+export function producePrompt(request: ProduceRequest): ProduceResponse {
+  const responses = request.topicData.map(({ name, partitionData }) => ({
+    name,
+    partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, baseOffset: -1 })),
+  }));
+  return { responses };
 }
 
 export function fetchPrompt(request: FetchRequest): FetchResponse {

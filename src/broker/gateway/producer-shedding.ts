@@ -2,14 +2,13 @@
  * Moves kafkajs producers off a degraded gateway. One request is rejected before anything of it is written, so kafkajs
  * refreshes its metadata and sends it to its new gateway.
  */
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';
 import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import type { GatewayParts } from './gateway-parts.ts';
+import { producePrompt } from './loss-prompts.ts';
 
 /** Another broker may name this gateway again. The producer is then served, so that it does not run out of retries. */
 const AGAIN_AFTER_MS = 30_000;
-const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
 export class ProducerShedding {
   readonly #parts: GatewayParts;
@@ -25,10 +24,6 @@ export class ProducerShedding {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs < (this.#redirectedMs.get(connection) ?? Number.NEGATIVE_INFINITY) + AGAIN_AFTER_MS) return undefined;
     this.#redirectedMs.set(connection, nowMs);
-    const responses = request.topicData.map(({ name, partitionData }) => ({
-      name,
-      partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, baseOffset: -1 })),
-    }));
-    return { responses };
+    return producePrompt(request);
   }
 }

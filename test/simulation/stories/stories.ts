@@ -28,7 +28,7 @@ import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
 import { idleSeed, offlinePartition, strandedConsumer } from './kafkajs/bystanders.ts';
-import { failingHomes, formerHome, unknownHome } from './kafkajs/consumer-homes.ts';
+import { failingHomes, formerHome, starvedHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -191,6 +191,7 @@ export const STORIES = {
   startWithoutSpace,
   replayWithoutSpace,
   shortTimeouts,
+  starvedHome,
   strandedConsumer,
   supersededRows,
   swallowedUploads,

@@ -40,6 +40,23 @@ export async function failingHomes(seed: number): Promise<void> {
   await judgeKafkajs(cluster, workload);
 }
 
+/** A home runs for a twentieth of each half second. */
+export async function starvedHome(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const workload = await startKafkajs(cluster, 3, { senders: [EXACTLY_ONCE], paceMs: 500 });
+  const { consumer } = workload.startFetchers('reader', DEFAULT_SETTINGS, MAX_WAIT_MS);
+  await expectDelivery(cluster, consumer, 6_000, DELAY_MS_MAX.start);
+  const node = cluster.random.pick(cluster.nodes);
+  const starve = (): void => {
+    node.pause();
+    cluster.time.after(475, () => node.resume());
+    cluster.time.after(500, starve);
+  };
+  starve();
+  await expectDelivery(cluster, consumer, 12_000, MAX_WAIT_MS);
+  if (consumer.sources.includes(node.brokerId)) throw new Violation('A consumer stays with a starved broker');
+}
+
 /** A paused partition gets a new home, and the old one, which the consumer still prefers, goes away. */
 export async function formerHome(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
