@@ -38,6 +38,12 @@ function longestWaitMs(context: DriverServices, replica: ReplicaView): number {
   return waitMs;
 }
 
+/** Extends the core's pledge to a candidate, which lasts half an election timeout, until the votes are flushed. */
+export function ignoresPreVotes(context: DriverServices, replica: ReplicaView): boolean {
+  const pledgedUntilMs = (replica.openVote?.flushedMs ?? context.nowMs) + context.config.electionTimeoutMs / 2;
+  return context.nowMs >= pledgedUntilMs && awaitsFlushes(context, replica);
+}
+
 /** Whether the replica's timeout must be put off, because voters are still flushing what it waits for. */
 export function awaitsFlushes(context: DriverServices, replica: ReplicaView): boolean {
   const marginMs = context.config.electionTimeoutMs / 2;

@@ -11,6 +11,7 @@ import type { CatchUpReceiver } from './catch-up-receiver.ts';
 import type { CatchUpSender } from './catch-up-sender.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact } from './entry-checksum.ts';
+import { ignoresPreVotes } from './flush-patience.ts';
 import type { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
 import type { Leading } from './leading.ts';
@@ -127,6 +128,7 @@ export class MessageDispatch {
     if (member !== undefined && (member.brokerId !== peer.brokerId || member.storeId !== peer.link?.storeId))
       return true;
     replica.heardFrom(message.from, peer.brokerId);
+    if (message.kind === 'preVote' && ignoresPreVotes(this.#context, replica)) return true;
     if (message.kind === 'appendEntries') return this.#appendEntries(peer, replica, message);
     this.#context.step(replica, { kind: 'message', nowMs: this.#context.nowMs, message });
     if (message.kind === 'appendEntriesResponse') {
