@@ -41,6 +41,7 @@ const NULL_NAME_FROM_VERSION = 12;
 export function metadataHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: metadataApi,
+    mayRunEarly: true,
     access: [TOPIC.describe, TOPIC.create, CLUSTER.create, CLUSTER.describe],
     handle(request, context) {
       const topics = request.topics && distinctBy(request.topics, keyOf);

@@ -1,8 +1,8 @@
 /**
  * One client connection.
  *
- * - Requests are dispatched and answered in order of arrival. Only pipelined APIs (Produce) are dispatched while
- *   earlier pipelined requests are pending. Dispatch has no await, so arrival order is append order.
+ * - Requests are dispatched and answered in order of arrival. Only pipelined APIs (Produce) and Metadata are
+ *   dispatched while pipelined requests are pending. Dispatch has no await, so arrival order is append order.
  * - Request bytes count against the connection's and the broker's limits as soon as they are read. Reading pauses above
  *   a limit, or while the client is not reading its responses.
  * - Malformed input closes only this connection, with one log line.
@@ -37,6 +37,8 @@ const FRAME_SIZE_FIELD_BYTES = 4;
 /** After the grace period, a client that reads more slowly than this is disconnected. */
 const READ_RATE_MIN_BYTES_PER_MS = 64;
 const READ_GRACE_MS = 60_000;
+/** No request runs early while this many bytes of responses wait for their turn. */
+const EARLY_RESPONSE_BYTES_MAX = 64 * 1024;
 
 export interface ConnectionLimits {
   readonly frameBytesMax: number;
@@ -285,15 +287,22 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     return this.#inFlight.length < limits.inFlightRequestsMax && this.#inFlightBytes < limits.inFlightBytesMax;
   }
 
+  #mayStart(handler: InFlightRequest['handler'] | undefined): boolean {
+    const earlier = this.#inFlight.at(-1);
+    if (earlier === undefined) return true;
+    if (!earlier.handler.isPipelined && earlier.answer === undefined) return false;
+    if (handler?.mayRunEarly !== true) return handler?.isPipelined === true;
+    return this.#inFlight.reduce((sum, { answer = [] }) => sum + sizeOf(answer), 0) < EARLY_RESPONSE_BYTES_MAX;
+  }
+
   /** Returns false if the request must wait for earlier ones. Throws {@link ProtocolError} if it is malformed. */
   #dispatch(frame: Uint8Array): boolean {
     const isBareToken = this.session?.takesBareToken === true;
     const { apiKey, apiVersion, correlationId } = isBareToken ? BARE_TOKEN : decodeRequestPrefix(frame);
     const handler = this.#environment.handlers.find(apiKey, apiVersion);
-    const earlier = this.#inFlight.at(-1);
     const isPipelined = handler?.isPipelined === true;
     // After a disconnect, there is no need to wait for earlier responses.
-    if (!this.#isClosed && earlier !== undefined && !(earlier.handler.isPipelined && isPipelined)) return false;
+    if (!this.#isClosed && !this.#mayStart(handler)) return false;
     const refusal = this.session?.refuse(apiKey);
     if (refusal !== undefined) throw new ProtocolError(refusal);
     this.#backlog[this.#backlogHead++] = EMPTY;

@@ -70,6 +70,11 @@ export interface Handler<A extends AnyApi> {
    * request waits for all earlier responses on its connection, as Kafka clients expect.
    */
   readonly isPipelined?: boolean;
+  /**
+   * The response does not depend on pending pipelined requests, so it is prepared without waiting for them. Otherwise
+   * each such request would hold up the later ones for a whole commit.
+   */
+  readonly mayRunEarly?: boolean;
   handle(request: RequestOf<A>, context: RequestContext): HandlerResult<A>;
 }
 
@@ -77,6 +82,7 @@ export interface AnyHandler {
   readonly api: AnyApi;
   readonly access: readonly Right[];
   readonly isPipelined: boolean;
+  readonly mayRunEarly: boolean;
   handle(request: unknown, context: RequestContext): unknown;
 }
 
@@ -86,6 +92,7 @@ export function defineHandler<A extends AnyApi>(handler: Handler<A>): AnyHandler
     api: handler.api,
     access: handler.access,
     isPipelined: handler.isPipelined ?? false,
+    mayRunEarly: handler.mayRunEarly ?? false,
     handle: (request, context) => handler.handle(request as RequestOf<A>, context),
   };
 }

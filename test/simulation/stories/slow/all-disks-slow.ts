@@ -1,6 +1,7 @@
 /** All disks are slow. Nobody can do better than the leaders, so the cluster is slow and keeps working. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
+import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { Violation } from '../../raft-oracle.ts';
@@ -70,7 +71,10 @@ export async function slowTransactions(seed: number): Promise<void> {
   await judgeKafkajs(cluster, workload);
 }
 
-/** Flushes outlast replica.lag.time.max.ms, and min.insync.replicas must still be met. */
+/**
+ * Flushes outlast replica.lag.time.max.ms, and min.insync.replicas must still be met. The producer asks for metadata
+ * between its pipelined sends, as librdkafka does during an election.
+ */
 export async function slowInSync(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
@@ -78,15 +82,16 @@ export async function slowInSync(seed: number): Promise<void> {
   await wait(cluster, 1_000);
   const flushMs = 25_000;
   slowDown(cluster, flushMs);
+  const connection = (await cluster.step(cluster.client.connect(cluster.leaderOf('orders')!.port)))!;
   const send = async (afterMs: number): Promise<number> => {
     await cluster.client.sleep(afterMs);
-    const connection = (await cluster.client.connect(cluster.leaderOf('orders')!.port))!;
+    connection.request(metadataApi, 4, { topics: null, allowAutoTopicCreation: false }, 4 * flushMs).catch(() => {});
     const records = encodeRecordBatch([{ timestamp: cluster.time.wallMs(), value: Buffer.from('x') }]);
     const body = { acks: -1, timeoutMs: 4 * flushMs, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
     const { responses } = await connection.request(produceApi, 7, body, 4 * flushMs);
     return responses[0]!.partitionResponses[0]!.errorCode;
   };
-  const codes = await cluster.step(Promise.all([0, 12_000].map(send)));
+  const codes = await cluster.step(Promise.all([0, 2_000, 4_000, 6_000, 8_000, 10_000, 12_000].map(send)));
   if (codes.some((code) => code !== ErrorCode.NONE)) throw new Violation(`Sends to slow disks end with ${codes}`);
 }
 
