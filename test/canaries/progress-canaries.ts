@@ -90,4 +90,12 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     find: 'Math.min(allBytes, ENTRY_BYTES_MAX)',
     replace: 'ENTRY_BYTES_MAX',
   },
+  {
+    name: 'slow-quorum-given-up',
+    bug: 'Leaders step down whenever a disk of their only quorum is slow, and nothing is written until the fault ends',
+    harness: 'cluster',
+    file: 'src/raft/driver/in-sync.ts',
+    find: 'peer !== undefined && isCountedOn(context, replica, peer)',
+    replace: 'peer !== undefined && peer.fit',
+  },
 ];
