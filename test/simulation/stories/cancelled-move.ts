@@ -17,6 +17,8 @@ export async function cancelledMove(seed: number): Promise<void> {
   cluster.cut(leader, target);
   await topic.move([target.brokerId]);
   await time.runFor(500);
+  // Another controller would bring the metadata up to date.
+  controller.driver!.get(METADATA_GROUP_ID)!.transferLeadership = async () => false;
   for (const node of [stale, target]) cluster.cut(controller, node);
   await topic.move(null);
   await topic.expectRest('A cancelled reassignment continues');

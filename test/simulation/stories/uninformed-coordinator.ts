@@ -48,6 +48,8 @@ async function oldMetadata(scene: TransactionScene): Promise<void> {
   const controller = nodes.find(({ driver }) => driver!.get(METADATA_GROUP_ID)!.isReady)!;
   const [coordinator, third] = nodes.filter((node) => node !== controller);
   await scene.moveLeader(TRANSACTION_STATE_TOPIC, coordinator!);
+  // Another controller would bring the metadata up to date.
+  controller.driver!.get(METADATA_GROUP_ID)!.transferLeadership = async () => false;
   network.block(brokerId(controller.brokerId), brokerId(coordinator!.brokerId));
   const assignments = [{ partitionIndex: 0, brokerIds: [third!.brokerId] }];
   const topics = [{ name: topic, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }];
