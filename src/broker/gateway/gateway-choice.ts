@@ -28,7 +28,8 @@ export interface GatewayChoiceOptions {
 export class GatewayChoice {
   readonly #options: GatewayChoiceOptions;
   #turn = 0;
-  #worseSinceMs: number | undefined;
+  /** Since when each live broker has reached fewer brokers than another one. */
+  #worseSinceMs: ReadonlyMap<BrokerId, number> = new Map();
 
   constructor(options: GatewayChoiceOptions) {
     this.#options = options;
@@ -36,15 +37,18 @@ export class GatewayChoice {
 
   /** Whether a client that waits here for a leader is better served by another broker. */
   get isBetterElsewhere(): boolean {
-    return this.#worseSinceMs !== undefined && this.#options.clock.monotonicMs() - this.#worseSinceMs >= SETTLING_MS;
+    return this.#isWorse(this.#options.cluster.brokerId);
   }
 
   /** Keeps {@link isBetterElsewhere} current; called several times a second. */
   review(): void {
-    const { cluster, peers, clock } = this.#options;
-    const { reach } = peers;
-    const isWorse = this.isCutOff || cluster.liveBrokers().some((broker) => peers.reachOf(broker) > reach);
-    this.#worseSinceMs = isWorse ? (this.#worseSinceMs ?? clock.monotonicMs()) : undefined;
+    const { cluster, clock } = this.#options;
+    const live = [cluster.brokerId, ...cluster.liveBrokers()];
+    const reachMax = Math.max(...live.map((broker) => this.#reachOf(broker)));
+    const worse = this.isCutOff ? live : live.filter((broker) => this.#reachOf(broker) < reachMax);
+    this.#worseSinceMs = new Map(
+      worse.map((broker) => [broker, this.#worseSinceMs.get(broker) ?? clock.monotonicMs()]),
+    );
   }
 
   /** The response with one broker as the leader of every partition; undefined if no broker can be named. */
@@ -60,9 +64,9 @@ export class GatewayChoice {
     return this.#reachOf(broker) > 0;
   }
 
-  /** Whether no other broker would make a better gateway. */
+  /** Whether a broker forwards as well as any other. */
   isCandidate(broker: BrokerId): boolean {
-    return this.takesClients(broker) && this.#bestOf(this.#options.cluster.liveBrokers()).includes(broker);
+    return this.takesClients(broker) && !this.#isWorse(broker) && !this.#options.cluster.isDegraded(broker);
   }
 
   /** Whether this broker has lost the majority of its cluster's hosts. */
@@ -99,6 +103,11 @@ export class GatewayChoice {
     const reaching = brokers.filter((broker) => this.#reachOf(broker) === reachMax);
     const healthy = reaching.filter((broker) => !this.#options.cluster.isDegraded(broker));
     return healthy.length > 0 ? healthy : reaching;
+  }
+
+  #isWorse(broker: BrokerId): boolean {
+    const sinceMs = this.#worseSinceMs.get(broker);
+    return sinceMs !== undefined && this.#options.clock.monotonicMs() - sinceMs >= SETTLING_MS;
   }
 
   #reachOf(broker: BrokerId): number {

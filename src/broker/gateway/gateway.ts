@@ -189,8 +189,9 @@ export class Gateway {
       if (context.direct !== undefined) context.direct.mayIdle = true;
       const named = this.#parts.choice.nameGateway(response, context);
       if (named === undefined) return closeClient(this.#parts, context, 'cut_off');
-      const mayBeConsumer = this.#hasHomes && request.topics !== null;
-      return mayBeConsumer ? this.#homes.suspendPreferences(named, context.listener) : named;
+      if (!this.#hasHomes || request.topics === null) return named;
+      const coordinatorTopics = this.#coordinators.map(({ definition }) => definition.topic);
+      return this.#homes.suspendPreferences(this.#homes.withoutIdleBrokers(named, coordinatorTopics), context.listener);
     };
     const handle = (request: unknown, context: RequestContext): unknown =>
       isKafkajs(ApiKey.Metadata, context)
