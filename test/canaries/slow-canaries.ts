@@ -118,6 +118,13 @@ export const SLOW_CANARIES: readonly Canary[] = [
     find: 'slowPercent >= SLOW_DISK_PERCENT_MIN',
     replace: 'false',
   },
-{
-name:'metadata-holds-up-sends',bug:'Each Metadata request makes the later sends of its connection wait for a commit',harness:'story',story:'slowInSync',file:'src/broker/handlers/metadata.ts',find:'mayRunEarly: true',replace:'mayRunEarly: false'},
+  {
+    name: 'metadata-holds-up-sends',
+    bug: 'Each Metadata request makes the later sends of its connection wait for a commit',
+    harness: 'story',
+    story: 'slowInSync',
+    file: 'src/broker/handlers/metadata.ts',
+    find: 'mayRunEarly: true',
+    replace: 'mayRunEarly: false',
+  },
 ];

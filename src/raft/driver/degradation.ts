@@ -72,7 +72,8 @@ export class Degradation {
     const successors = faster.filter(({ brokerId }) => replica.isKeepingUp(brokerId));
     const successor = successors[replica.groupId % successors.length];
     // A transfer takes several turns of the event loop, and may need entries from the disk.
-    if (this.#meter.isStarved || this.#meter.sustainedMs > config.flushWaitMaxMs) replica.step({ kind: 'resign', nowMs });
+    if (this.#meter.isStarved || this.#meter.sustainedMs > config.flushWaitMaxMs)
+      replica.step({ kind: 'resign', nowMs });
     else if (successor !== undefined) LeadershipTransfer.start(this.#context, replica, successor.brokerId, () => {});
   }
 

@@ -2,8 +2,9 @@
  * Votes and acknowledgements wait for flushes, so no fixed timeout suits every disk. Heartbeats say how long each
  * broker's oldest write has waited, which shows whether a response can have been sent yet.
  */
-import { quorumValue } from '../core/quorum.ts';
+
 import { allVoters } from '../core/membership.ts';
+import { quorumValue } from '../core/quorum.ts';
 import { isMuchSlower } from './delay-meter.ts';
 import type { DriverServices } from './driver-services.ts';
 import type { Peer } from './peer.ts';

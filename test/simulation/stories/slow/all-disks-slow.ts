@@ -87,7 +87,11 @@ export async function slowInSync(seed: number): Promise<void> {
     await cluster.client.sleep(afterMs);
     connection.request(metadataApi, 4, { topics: null, allowAutoTopicCreation: false }, 4 * flushMs).catch(() => {});
     const records = encodeRecordBatch([{ timestamp: cluster.time.wallMs(), value: Buffer.from('x') }]);
-    const body = { acks: -1, timeoutMs: 4 * flushMs, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
+    const body = {
+      acks: -1,
+      timeoutMs: 4 * flushMs,
+      topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
+    };
     const { responses } = await connection.request(produceApi, 7, body, 4 * flushMs);
     return responses[0]!.partitionResponses[0]!.errorCode;
   };

@@ -42,7 +42,8 @@ export function total(
 export async function expectFinding(
   cluster: StoryCluster,
   node: SimulatedNode,
-  codes: readonly string[], asked = node,
+  codes: readonly string[],
+  asked = node,
 ): Promise<void> {
   const findings = await cluster.step(findingsOf(cluster.client, asked.port));
   if (findings.some(({ code, broker }) => broker === node.brokerId && codes.includes(code))) return;
