@@ -314,7 +314,7 @@ export class GroupReplica implements ReplicaView, Deadline {
     const { deadlines, config } = this.#context;
     if (awaitsFlushes(this.#context, this)) return deadlines.schedule(this, nowMs + config.heartbeatIntervalMs);
     this.openVote = undefined;
-this.step({ kind: 'time', nowMs });
+    this.step({ kind: 'time', nowMs });
   }
 
   /** This replica has appended a vote to the WAL, at or before `lsn`. */
