@@ -58,7 +58,7 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     name: 'cut-controller-hands-over-late',
     bug: 'A broker that is cut off from the controller has no producer ids for ten seconds',
     harness: 'story',
-    story: 'cutLink',
+    story: 'cutController',
     file: 'src/broker/cluster/broker-routes.ts',
     find: 'if (probes >= PROBES_FOR_CUT) this.onCut();',
     replace: '',
@@ -92,10 +92,11 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
   },
   {
     name: 'slow-quorum-given-up',
-    bug: 'Leaders step down whenever a disk of their only quorum is slow, and nothing is written until the fault ends',
+    bug: 'Leaders step down whenever their disk is slow, and nothing is written until the fault ends',
     harness: 'cluster',
-    file: 'src/raft/driver/in-sync.ts',
-    find: 'peer !== undefined && isCountedOn(context, replica, peer)',
-    replace: 'peer !== undefined && peer.fit',
+    file: 'src/raft/driver/liveness.ts',
+    find: 'if (stalled) metrics.diskStalls++;',
+    replace:
+      "if (stalled) for (const replica of this.#context.replicas.values()) if (replica.role === 'leader') replica.step({ kind: 'resign', nowMs });",
   },
 ];

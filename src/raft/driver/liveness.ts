@@ -16,7 +16,7 @@ import { type Heartbeat, startPeerMessage } from './peer-codec.ts';
 
 /** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
-/** A peer that is heard but acknowledges nothing looks healthy while requests to it vanish, so its link closes sooner. */
+/** A link closes sooner if the peer is heard but acknowledges nothing: it looks healthy, yet requests to it vanish. */
 const ONE_WAY_LINK_TIMEOUTS = 1.5;
 /**
  * These channels have their own connections and may be idle for hours. Heartbeats would not reveal that one is stuck,

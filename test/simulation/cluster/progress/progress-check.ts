@@ -54,7 +54,7 @@ interface Prober {
   readonly name: string;
   readonly probe: Probe;
   readonly boundMs: number;
-  /** A broker reserves producer ids in blocks, and a topic is created once, so these must not happen before the fault. */
+  /** Set if the first operation is the hard one: it creates the topic, or reserves a block of producer ids. */
   readonly waitsForFault?: true;
 }
 

@@ -2,6 +2,7 @@
  * Links between brokers are cut for good, while clients reach all brokers. With default timeouts, a send takes at most
  * 5 s and any other operation 11 s, and doctor names the link. Even seeds have five brokers.
  */
+
 import { TOOL_CLIENT_ID } from '../../../../src/admin-api/tool-client-id.ts';
 import { diagnoseCluster } from '../../../../src/client/diagnose-cluster.ts';
 import { KafkaClient } from '../../../../src/client/kafka-client.ts';
@@ -9,7 +10,9 @@ import { describeClusterApi } from '../../../../src/kafka-protocol/messages/desc
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
 import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import type { HeldFaultName } from '../../cluster/progress/held-faults.ts';
+import { producerIdProbe } from '../../cluster/progress/probes.ts';
 import { ProgressCheck } from '../../cluster/progress/progress-check.ts';
+import { TrustingClient } from '../../cluster/progress/trusting-client.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { StoryCluster } from '../story-cluster.ts';
@@ -21,6 +24,7 @@ export const CUT_STORIES = {
   cutLink: (seed: number) => holdFault(seed, 'cut'),
   oneWayCut: (seed: number) => holdFault(seed, 'oneWayCut'),
   oneWayIsolation: (seed: number) => holdFault(seed, seed % 4 < 2 ? 'mute' : 'deaf'),
+  cutController,
   listedBrokers,
 };
 
@@ -34,8 +38,7 @@ async function holdFault(seed: number, fault: HeldFaultName): Promise<void> {
   const { time, random, network, oracle, nodes } = cluster;
   await cluster.form();
   while (nodes.length < brokers) await cluster.join();
-  const controller = nodes.find(({ driver }) => driver?.get(METADATA_GROUP_ID)?.isReady)!;
-  const victim = seed % 3 === 0 ? random.pick(nodes) : controller;
+  const victim = seed % 3 === 0 ? random.pick(nodes) : controllerOf(cluster);
   const others = random.shuffle(nodes.filter((node) => node !== victim));
   const scene = { time, random, network, victim, others, flushMs: 0 };
   const clients = { client: cluster.client.options, oracle, hasKafkajs: true, log: () => undefined };
@@ -58,6 +61,21 @@ async function expectDiagnosis(cluster: StoryCluster, victim: SimulatedNode, oth
   if (critical.length !== 1 || !critical[0]!.includes(`${other.brokerId} does not hear from ${victim.brokerId}`)) {
     throw new Violation(`Doctor does not name just the link: ${critical.join('. ')}`);
   }
+}
+
+/** A broker that has reserved no producer ids yet loses its link to the controller. */
+async function cutController(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const controller = controllerOf(cluster);
+  const asked = cluster.nodes.find((node) => node !== controller)!;
+  cluster.cut(controller, asked);
+  const probe = producerIdProbe(new TrustingClient(cluster.client.options, asked.port, true));
+  await cluster.retry(async () => (await probe()) || undefined, BOUNDS.sendMs, 'A producer gets no id');
+}
+
+function controllerOf({ nodes }: StoryCluster): SimulatedNode {
+  return nodes.find(({ driver }) => driver?.get(METADATA_GROUP_ID)?.isReady)!;
 }
 
 /** A broker restarts in isolation, and gets one link back. Then the broker behind the remaining cut dies. */
