@@ -1,9 +1,9 @@
 /** The connection options that all commands share, and the client built from them. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { TOOL_CLIENT_ID } from '../admin-api/tool-client-id.ts';
 import { CLOSED } from '../client/connection.ts';
 import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
+import { TOOL_CLIENT_ID } from '../kafka-protocol/tool-client-id.ts';
 import { PACKAGE_ROOT } from '../node/built-program.ts';
 import { localClusterPorts } from '../node/local-cluster.ts';
 import { connectSocket } from '../node/net/node-network.ts';

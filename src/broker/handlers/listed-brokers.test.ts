@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import { TOOL_CLIENT_ID } from '../../admin-api/tool-client-id.ts';
+import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import { describeClusterHandler } from './describe-cluster.ts';
 import { metadataHandler } from './metadata.ts';
 

@@ -1,7 +1,9 @@
 /** The brokers that are listed to a listener's clients. */
-import { TOOL_CLIENT_ID } from '../../admin-api/tool-client-id.ts';
+
+import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { BrokerAddress, Cluster } from '../cluster/cluster.ts';
+import type { BrokerAddress } from '../cluster/cluster.ts';
+import { reachableBrokers } from '../cluster/reachable-brokers.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { HandlerServices } from './handler-services.ts';
 
@@ -10,10 +12,6 @@ const REGISTRATION_WAIT_MS = 2_000;
 export interface ListedBrokers {
   readonly brokers: readonly (BrokerAddress & { readonly brokerId: BrokerId })[];
   readonly controllerId: BrokerId;
-}
-
-export function reachableBrokers({ image, routes }: Cluster): BrokerId[] {
-  return [...image.brokers.keys()].filter((broker) => routes.isReachable(broker)).sort((a, b) => a - b);
 }
 
 /**

@@ -5,8 +5,8 @@ import { brokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicImage } from '../cluster/metadata-image.ts';
+import { reachableBrokers } from '../cluster/reachable-brokers.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { reachableBrokers } from './listed-brokers.ts';
 
 /** How long a request waits for a leader that is not ready. */
 export const NOT_READY_PARK_MS = 500;

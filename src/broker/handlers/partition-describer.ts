@@ -2,8 +2,8 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
+import { reachableBrokers } from '../cluster/reachable-brokers.ts';
 import type { HandlerServices } from './handler-services.ts';
-import { reachableBrokers } from './listed-brokers.ts';
 
 type PartitionResponse = MetadataResponse['topics'][number]['partitions'][number];
 

@@ -1,6 +1,6 @@
-import { TOOL_CLIENT_ID } from '../../admin-api/tool-client-id.ts';
 import type { Endpoint } from '../../client/kafka-client.ts';
 import { KafkaClient } from '../../client/kafka-client.ts';
+import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import { connectSocket } from '../../node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Socket } from '../../std/network.ts';

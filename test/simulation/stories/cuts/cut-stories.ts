@@ -3,11 +3,11 @@
  * 5 s and any other operation 11 s, and doctor names the link. Even seeds have five brokers.
  */
 
-import { TOOL_CLIENT_ID } from '../../../../src/admin-api/tool-client-id.ts';
 import { diagnoseCluster } from '../../../../src/client/diagnose-cluster.ts';
 import { KafkaClient } from '../../../../src/client/kafka-client.ts';
 import { describeClusterApi } from '../../../../src/kafka-protocol/messages/describe-cluster.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
+import { TOOL_CLIENT_ID } from '../../../../src/kafka-protocol/tool-client-id.ts';
 import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import type { HeldFaultName } from '../../cluster/progress/held-faults.ts';
 import { producerIdProbe } from '../../cluster/progress/probes.ts';
