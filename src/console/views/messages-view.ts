@@ -15,10 +15,10 @@ export function messagesView(context: ViewContext) {
     topic: topic?.name,
     partitionCount: topic?.partitions.length ?? 0,
     /** The records at which groups are stuck or have stopped. */
-    stops: [...history.groups].flatMap(([group, track]) =>
-      track.positions
-        .filter((each) => each.topic === topic?.name && each.lag > 0 && (each.isStuck || !track.group.isRunning))
-        .map(({ partition, next, isStuck }) => ({ group, partition, offset: next, isStuck })),
+    stops: [...history.groups].flatMap(([group, { stops }]) =>
+      stops
+        .filter((each) => each.topic === topic?.name)
+        .map(({ partition, next, isStuck }) => ({ group, partition, offset: next, isStuck, others: stops.length - 1 })),
     ),
   };
 }

@@ -1,15 +1,17 @@
 /** Groups that are stuck, fall behind, have stopped, or are about to lose records. */
-import { counted, DAY_MS, duration, MINUTE_MS, whole } from '../format.ts';
+import { counted, DAY_MS, duration, listed, MINUTE_MS, whole } from '../format.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
 import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
 import type { Problem } from './problem.ts';
 
 export const LOSS_WARNING_MS = DAY_MS;
+const RECORD_BUTTONS_MAX = 12;
 const FAR_BEHIND_MS = 5 * MINUTE_MS;
 
 export function groupProblems(track: GroupTrack): Problem[] {
   const { name } = track.group;
+  const { stops } = track;
   const outlook = track.outlook();
   const behindMs = behindOf(track.positions) ?? 0;
   const lag = sum(track.positions, (each) => each.lag);
@@ -20,7 +22,8 @@ export function groupProblems(track: GroupTrack): Problem[] {
     level: 'watch',
     buttons: [{ text: 'View the group', href: groupLink(name) }],
   } as const;
-  if (outlook.kind === 'stuck') return [{ ...about, ...stuck(track, outlook.at, outlook.count) }];
+  if (outlook.kind === 'stuck')
+    return [{ ...about, ...(stops.length > 1 ? stuckOnSeveral(track) : stuck(track, outlook.at)) }];
   if (outlook.kind === 'falls-behind' && behindMs > FAR_BEHIND_MS) {
     return [
       {
@@ -58,23 +61,55 @@ export function groupProblems(track: GroupTrack): Problem[] {
       consequence: 'They stay unprocessed',
       remedy: 'Start its application. If that fails on this record, open the record and skip it',
       buttons: [{ text: 'See the record it stopped at', href: recordLink(oldest, oldest.next) }],
+      ...(stops.length > 1 && {
+        cause: `It stopped in ${stops.length} partitions. The oldest unread record was written ${duration(behindMs)} ago`,
+        remedy:
+          "Start its application. If that fails on a record, find it in the application's log and skip it on the group's page",
+        buttons: nextRecords(track),
+      }),
     },
   ];
 }
 
-function stuck({ group, positions }: GroupTrack, at: Position, count: number): Omit<Problem, 'key'> {
-  const { topic, partition, next, lag, behindMs = 0, losesInMs } = at;
-  const reader = group.isRunning ? 'Its consumer is connected but not committing' : 'Its consumer stopped there';
-  const guess =
-    count > 1 && count === positions.length
-      ? 'No partition advances, so the application may be hung'
-      : 'Most likely it fails on that record';
+function nextRecords({ group, stops }: GroupTrack): Problem['buttons'] {
+  const hasOneTopic = stops.every(({ topic }) => topic === stops[0]!.topic);
+  return [
+    { text: 'View the group', href: groupLink(group.name) },
+    ...stops.slice(0, RECORD_BUTTONS_MAX).map((each) => ({
+      text: `${hasOneTopic ? 'Partition' : `${each.topic}, partition`} ${each.partition}, offset ${whole(each.next)}`,
+      href: recordLink(each, each.next),
+    })),
+  ];
+}
+
+function blocked(stops: readonly Position[]): string {
+  const lag = sum(stops, (each) => each.lag);
+  const [losesInMs] = stops.flatMap((each) => each.losesInMs ?? []).sort((a, b) => a - b);
   const loss = losesInMs === undefined ? '' : `, and in about ${duration(losesInMs, 1)} the first is deleted unread`;
+  return `${lag === 1 ? '1 record is' : `Up to ${counted(lag, 'record')} are`} blocked${loss}`;
+}
+
+function stuckOnSeveral(track: GroupTrack): Omit<Problem, 'key'> {
+  const { group, stops } = track;
+  const topics = listed([...new Set(stops.map(({ topic }) => `\`${topic}\``))]);
   return {
     level: 'act',
-    title: `\`${group.name}\` has been stuck on ${count === 1 ? 'one partition' : `${count} partitions`} for ${duration(behindMs)}`,
-    cause: `Partition ${partition} of \`${topic}\`, at offset ${whole(next)}. ${reader}. ${guess}`,
-    consequence: `${lag === 1 ? '1 record is' : `Up to ${counted(lag, 'record')} are`} blocked${loss}`,
+    title: `\`${group.name}\` has been stuck on ${stops.length} partitions for ${duration(behindOf(stops) ?? 0)}`,
+    cause: `The application may be hung, or one record of ${topics} may hold up the others. Commits do not show which`,
+    consequence: blocked(stops),
+    remedy: "Compare the application's log with each partition's next record before you skip one on the group's page",
+    buttons: nextRecords(track),
+  };
+}
+
+function stuck({ group }: GroupTrack, at: Position): Omit<Problem, 'key'> {
+  const { topic, partition, next, behindMs = 0 } = at;
+  const reader = group.isRunning ? 'Its consumer is connected but not committing' : 'Its consumer stopped there';
+  return {
+    level: 'act',
+    title: `\`${group.name}\` has been stuck on one partition for ${duration(behindMs)}`,
+    cause: `Partition ${partition} of \`${topic}\`, at offset ${whole(next)}. ${reader}. Most likely it fails on that record`,
+    consequence: blocked([at]),
     buttons: [
       { text: 'See the record it is stuck on', href: recordLink(at, next) },
       { text: 'Skip it…', href: skipLink(group.name, at, next), changes: true },

@@ -8,21 +8,27 @@ import type { Head } from './position-track.ts';
 const START_MS = 1000 * DAY_MS;
 const anHourOld = (offset: number): Head => ({ kind: 'record', offset, timeMs: START_MS - HOUR_MS });
 
-/** Polls a group with one partition every 5 s. */
+/** Polls a group every 5 s. */
 function watch(
   seconds: number,
-  at: (second: number) => { committed: number; end: number; isRunning?: boolean },
+  at: (second: number, partition: number) => { committed: number; end: number; isRunning?: boolean },
   headAt = anHourOld,
+  partitionCount = 1,
 ) {
   const group = { name: 'g', coordinator: 1, isRunning: true, members: 1, offsets: [] };
   const track = new GroupTrack(group);
   const kinds = new Set<string>();
   for (let second = 0; second <= seconds; second += 5) {
-    const { committed, end, isRunning = true } = at(second);
-    const partitions = [{ topic: 't', partition: 0, leader: 1, epoch: 0, replicas: [1], inSync: [1], end }];
+    const states = Array.from({ length: partitionCount }, (_, partition) => ({
+      topic: 't',
+      partition,
+      ...at(second, partition),
+    }));
+    const { isRunning = true } = states[0]!;
+    const partitions = states.map((each) => ({ ...each, leader: 1, epoch: 0, replicas: [1], inSync: [1] }));
     const topics: Poll['topics'] = new Map([['t', { name: 't', isInternal: false, partitions }]]);
     track.see(
-      { ...group, isRunning, offsets: [{ topic: 't', partition: 0, offset: committed }] },
+      { ...group, isRunning, offsets: states.map((each) => ({ ...each, offset: each.committed })) },
       { atMs: START_MS + 1000 * second, topics },
     );
     for (const wanted of track.wantedHeads().flat()) wanted.track.learn(headAt(wanted.track.next));
@@ -87,3 +93,22 @@ it('counts records consumed between polls, but not an offset reset', () => {
   expect(read((second) => second)).toEqual([0, 1, 1]);
   expect(read((second) => (second < 10 ? 0 : 50))).toEqual([0, 0, 0]);
 });
+
+it.each([true, false])(
+  'shows every next record and offers no skip when several partitions stop (members: %s)',
+  (isRunning) => {
+    // Only partition 0 has passed the threshold of a minute.
+    const at = (second: number, partition: number) => ({
+      committed: Math.min(second, 10 + 5 * partition),
+      end: second,
+      isRunning,
+    });
+    const [problem] = groupProblems(watch(70, at, anHourOld, 2).track);
+    expect(problem!.buttons.map(({ href }) => href)).toEqual([
+      '/group?name=g',
+      '/messages?topic=t&partition=0&from=offset&at=10',
+      '/messages?topic=t&partition=1&from=offset&at=15',
+    ]);
+    expect(problem!.command).toBeUndefined();
+  },
+);

@@ -106,6 +106,11 @@ export class GroupTrack {
   judge({ retentions }: Pick<Storage, 'retentions'>, stuckAfterMs: number): void {
     const wasStuck = new Map(this.positions.filter(({ isStuck }) => isStuck).map((each) => [nameOf(each), each.next]));
     const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
+    // Partitions that stopped together pass the threshold in different polls, and the first must not get the blame.
+    const hasStuck = [...this.#partitions.values()].some(
+      ({ track, isCurrent }) => isCurrent && track.standsFor(stuckAfterMs),
+    );
+    const limitMs = hasStuck ? stuckAfterMs / 2 : stuckAfterMs;
     this.positions = [...this.#partitions].map(([name, { topic, partition, track, isCurrent }]) => {
       const { committed, next, lag } = track;
       const behindMs = this.isCurrent && isCurrent ? track.behindMs : undefined;
@@ -119,12 +124,18 @@ export class GroupTrack {
         next,
         lag,
         behindMs,
-        isStuck: isTried && behindMs !== undefined && track.standsFor(stuckAfterMs),
+        isStuck: isTried && behindMs !== undefined && track.standsFor(limitMs),
         losesInMs,
       };
     });
     const behindMs = behindOf(this.positions);
     if (behindMs !== undefined) this.behind.add(this.#atMs, behindMs);
+  }
+
+  /** Where the group is stuck or has stopped. If there are several, commits do not show which record is to blame. */
+  get stops(): Position[] {
+    const stuck = this.positions.filter(({ isStuck }) => isStuck);
+    return this.group.isRunning || stuck.length > 0 ? stuck : this.positions.filter(({ lag }) => lag > 0);
   }
 
   outlook(positions = this.positions): Outlook {

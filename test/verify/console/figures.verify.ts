@@ -60,7 +60,7 @@ describe('speed', () => {
     await sees(page, '10,000 new records');
   });
 
-  it('first paint', () => firstPaint('/', /Writes are safe/));
+  it('first paint', () => firstPaint('/', /Writes are safe|have only one copy/));
 
   it('a value of 1 MB', async () => {
     const value = Buffer.from(`[${'{"sku":"SKU-100007"},'.repeat(47_700)}"the end"]`);
@@ -142,7 +142,7 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
       await commitOffsets(stage.client, topic, [{ topic, partition: 0, offset: 1 }]);
     }
     const page = await stage.open('/');
-    await sees(page, 'Writes are safe');
+    await sees(page, 'have only one copy');
     // Wait for the brokers' JIT compilation and startup cleanup.
     await sleep(WINDOW_MS);
     // Measure the baseline before and after, because the brokers' CPU use keeps falling.

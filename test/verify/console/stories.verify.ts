@@ -1,6 +1,7 @@
 /** End-to-end console workflows, driven by keyboard. */
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
+import { Kafka } from 'kafkajs';
 import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
@@ -23,6 +24,39 @@ async function find(page: Page, text: string): Promise<void> {
   await page.getByRole('option', { selected: true, name: new RegExp(`^${text}`) }).waitFor();
   await page.keyboard.press('Enter');
 }
+
+describe('a cluster with a hung consumer', () => {
+  const stage = new Stage('offsets.topic.num.partitions=3');
+
+  it('blames no single record, and has a headline that matches its problems', async () => {
+    await createTopic(stage.client, 'mail', { partitions: 6, replicationFactor: 1 });
+    await (await Producer.open(stage.client, 'mail')).send(
+      Array.from({ length: 60 }, (_, i) => order(i, Date.now() - HOUR_MS)),
+    );
+    const offsets = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 'mail', partition, offset: 0 }));
+    for (const group of ['mailer', 'archive', 'audit']) await commitOffsets(stage.client, group, offsets);
+    const brokers = (await stage.client.metadata([])).brokers.map(({ host, port }) => `${host}:${port}`);
+    const consumer = new Kafka({ brokers, logLevel: 0 }).consumer({ groupId: 'mailer', sessionTimeout: 120_000 });
+    const hung = new Promise<void>((resolve) =>
+      onTestFinished(() => {
+        resolve();
+        return consumer.disconnect();
+      }),
+    );
+    await consumer.connect();
+    await consumer.subscribe({ topic: 'mail' });
+    await consumer.run({ eachMessage: () => hung });
+    const page = await stage.open('/');
+    await sees(page, 'mailer has been stuck on 6 partitions');
+    await sees(page, 'Some writes have only one copy. Two things need you, two to watch.');
+    await sees(page, '1 more problem');
+    await screenshot(page, 'hung-overview');
+    await press(page, 'Partition 4, offset 0');
+    await sees(page, 'mailer is stuck here, and in 5 other partitions');
+    await screenshot(page, 'hung-record');
+    expect(await page.getByRole('link', { name: 'Skip it' }).count()).toBe(0);
+  });
+});
 
 describe('an open cluster', () => {
   const stage = new Stage('offsets.topic.num.partitions=3');

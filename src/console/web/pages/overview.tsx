@@ -21,9 +21,17 @@ export function Overview({ data }: PageProps<'overview'>) {
     ? 'The cluster is unreachable.'
     : data.stopsWrites
       ? `${data.stopsAllWrites ? 'All' : 'Some'} writes are failing.`
-      : 'Writes are safe.';
+      : data.unreplicated > 0
+        ? `${data.unreplicated < data.partitions ? 'Some writes' : 'Writes'} have only one copy.`
+        : 'Writes are safe.';
   const needs = counts.problems ? (
-    <em>{needYou(counts.problems)}.</em>
+    <>
+      <em>
+        {needYou(counts.problems)}
+        {data.watched === 0 ? '.' : ','}
+      </em>
+      {data.watched > 0 && <span class="calm"> {spelled(data.watched).toLowerCase()} to watch.</span>}
+    </>
   ) : (
     <span class="calm">
       {data.isChecking
@@ -60,6 +68,11 @@ export function Overview({ data }: PageProps<'overview'>) {
           {problems.length > 0 && (
             <Section title="What to do" aside={<a href="/problems">All problems</a>}>
               <ProblemList problems={problems} />
+              {data.otherProblems > 0 && (
+                <p class="note below">
+                  <a href="/problems">{counted(data.otherProblems, 'more problem')}</a>
+                </p>
+              )}
             </Section>
           )}
           <Section title="Consumer lag" aside={<a href="/groups">All groups</a>}>

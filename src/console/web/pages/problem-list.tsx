@@ -33,8 +33,8 @@ export function ProblemList({ problems, isFull }: { problems: readonly Problem[]
               {remedy && line('What to do', remedy)}
               {offered.length > 0 && (
                 <div class="row">
-                  {offered.map(({ text, href }, i) => (
-                    <a key={text} class={i === 0 && level === 'act' ? 'b go' : 'b'} href={href}>
+                  {offered.map(({ text, href }) => (
+                    <a key={text} class={href === buttons[0]!.href && level === 'act' ? 'b go' : 'b'} href={href}>
                       {text}
                     </a>
                   ))}

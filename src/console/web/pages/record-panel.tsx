@@ -2,7 +2,7 @@ import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { sizeText } from '../../../std/size-text.ts';
 import { counted, whole } from '../../format.ts';
-import { link, skipLink } from '../../links.ts';
+import { groupLink, link, skipLink } from '../../links.ts';
 import { indentJson } from '../../records/indent-json.ts';
 import type { Excerpt, RecordRow } from '../../records/record-row.ts';
 import { call, useAnswer } from '../api.ts';
@@ -23,8 +23,8 @@ interface Props {
   row: RecordRow;
   outcome: Outcome | undefined;
   sought: string;
-  /** Groups that are stuck or stopped at this record, or shortly before it. */
-  groups: readonly { group: string; offset: number; isStuck: boolean }[];
+  /** Groups that are stuck or stopped at this record, or shortly before it, and in how many other partitions. */
+  groups: readonly { group: string; offset: number; isStuck: boolean; others: number }[];
   close(): void;
 }
 
@@ -83,13 +83,19 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
       {groups
         .toSorted((a, b) => Number(b.isStuck) - Number(a.isStuck))
         .slice(0, 3)
-        .map(({ group, isStuck, offset: at }) => (
+        .map(({ group, isStuck, offset: at, others }) => (
           <div key={group} class="cut">
             <b>
               {group} {isStuck ? 'is stuck' : 'has stopped'}{' '}
-              {at === offset ? 'here' : `${counted(offset - at, 'record')} earlier`}.
+              {at === offset ? 'here' : `${counted(offset - at, 'record')} earlier`}
+              {others > 0 && `, and in ${counted(others, 'other partition')}`}.
             </b>
-            {!isReadOnly && (
+            {others > 0 && (
+              <>
+                This record may only be waiting. <a href={groupLink(group)}>View the group</a>
+              </>
+            )}
+            {others === 0 && !isReadOnly && (
               <a href={skipLink(group, place, offset)}>{at === offset ? 'Skip it…' : 'Skip up to this one…'}</a>
             )}
           </div>
