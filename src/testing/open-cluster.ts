@@ -37,13 +37,19 @@ function clusterIn(thread: BrokerThread, cluster: number, { brokers, registries 
   }
 
   function wait<T>(method: Method, input: object, given: Wait = {}): Promise<T> {
-    const { signal, decode: _, ...options } = given as Wait & Read<unknown>;
+    const { signal, decode, decodeKey, decodeHeader, ...options } = given as Wait & Read<unknown>;
     return call(method, { ...input, options: typeof given === 'object' ? options : given }, signal);
   }
 
-  async function read<V>(method: Method, input: object, options: Read<V> & Wait = {}): Promise<StoredRecord<V>[]> {
-    const { decode = (bytes) => bytes.toString() as V } = options;
-    return Array.from(await wait<PartitionRecord[]>(method, input, options), (record) => storedRecord(record, decode));
+  async function read<V, K, H>(
+    method: Method,
+    input: object,
+    options: Read<V, K, H> & Wait = {},
+  ): Promise<StoredRecord<V, K, H>[]> {
+    const records: StoredRecord<V, K, H>[] = [];
+    for (const record of await wait<PartitionRecord[]>(method, input, options))
+      records.push(await storedRecord(record, options));
+    return records;
   }
 
   async function inject(method: Method, input: object): Promise<Fault> {
@@ -93,18 +99,23 @@ function clusterIn(thread: BrokerThread, cluster: number, { brokers, registries 
   };
 }
 
-function storedRecord<V>(record: PartitionRecord, decode: (bytes: Buffer) => V): StoredRecord<V> {
-  const { partition, offset, timestamp, key, value, headers } = record;
+async function storedRecord<V, K, H>(
+  { partition, offset, timestamp, key, value, headers }: PartitionRecord,
+  { decode = asText<V>, decodeKey = asText<K>, decodeHeader = asText<H> }: Read<V, K, H>,
+): Promise<StoredRecord<V, K, H>> {
+  const entries: [string, H][] = [];
+  for (const header of headers) entries.push([header.key, await decodeHeader(Buffer.from(header.value ?? []))]);
   return {
     partition,
     offset,
     timestamp,
-    key: textOf(key),
-    value: value && decode(Buffer.from(value)),
-    headers: Object.fromEntries(headers.map((header) => [header.key, textOf(header.value) ?? ''])),
+    key: key && (await decodeKey(Buffer.from(key))),
+    value: value && (await decode(Buffer.from(value))),
+    headers: Object.fromEntries(entries),
   };
 }
 
-function textOf(bytes: Uint8Array | null): string | null {
-  return bytes && Buffer.from(bytes).toString();
+/** The type is `string` wherever the caller gave no decoder. */
+function asText<T>(bytes: Buffer): T {
+  return bytes.toString() as T;
 }

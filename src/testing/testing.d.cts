@@ -38,9 +38,13 @@ export interface Wait {
   signal?: AbortSignal | undefined;
 }
 
-export interface Read<V> {
+export interface Read<V, K = string, H = string> {
   /** Decodes each value that is not null. Default: UTF-8. */
-  decode?: ((bytes: Buffer) => V) | undefined;
+  decode?: ((bytes: Buffer) => V | PromiseLike<V>) | undefined;
+  /** Decodes each key that is not null. Default: UTF-8. */
+  decodeKey?: ((bytes: Buffer) => K | PromiseLike<K>) | undefined;
+  /** Decodes the value of each header. Default: UTF-8. */
+  decodeHeader?: ((bytes: Buffer) => H | PromiseLike<H>) | undefined;
   /** Includes the records of open and aborted transactions. */
   uncommitted?: boolean | undefined;
 }
@@ -52,16 +56,18 @@ export interface NewRecord {
   /** Default: the partition that Java and kafkajs choose for the key. */
   partition?: number | undefined;
   timestamp?: number | undefined;
+  /** This is ignored, so that the result of `records()` can be written again. */
+  offset?: number | undefined;
 }
 
-export interface StoredRecord<V = string> {
+export interface StoredRecord<V = string, K = string, H = string> {
   partition: number;
   offset: number;
   timestamp: number;
-  key: string | null;
+  key: K | null;
   value: V | null;
-  /** A repeated header has its last value, and a null value is the empty string. */
-  headers: Record<string, string>;
+  /** A repeated header has its last value, and a null value counts as empty. */
+  headers: Record<string, H>;
 }
 
 export interface Fault extends AsyncDisposable {
@@ -78,7 +84,7 @@ export interface Match {
   times?: number | undefined;
 }
 
-/** The name of any of Kafka's errors. The common ones are listed for completion. */
+/** The name of any of Kafka's errors, as Kafka or kafkajs spells it. The common ones are listed for completion. */
 export type ErrorName =
   | 'COORDINATOR_LOAD_IN_PROGRESS'
   | 'COORDINATOR_NOT_AVAILABLE'
@@ -113,12 +119,16 @@ export interface Cluster extends AsyncDisposable {
   /** Resolves when all records are acknowledged. */
   produce(topic: string, records: readonly NewRecord[]): Promise<void>;
   /** All records of a topic, ordered by partition and then by offset. */
-  records<V = string>(topic: string, options?: Read<V>): Promise<StoredRecord<V>[]>;
+  records<V = string, K = string, H = string>(topic: string, options?: Read<V, K, H>): Promise<StoredRecord<V, K, H>[]>;
   /** Waits until the topic has at least `count` records, and returns all that it has. */
-  waitForRecords<V = string>(topic: string, count: number, options?: Read<V> & Wait): Promise<StoredRecord<V>[]>;
+  waitForRecords<V = string, K = string, H = string>(
+    topic: string,
+    count: number,
+    options?: Read<V, K, H> & Wait,
+  ): Promise<StoredRecord<V, K, H>[]>;
   /** Waits until the group is stable and each member has fetched, so that it receives the next record. */
   waitForGroup(group: string, options?: { members?: number | undefined } & Wait): Promise<void>;
-  /** Waits until the group has committed all but at most `lag` records. Default: 0. */
+  /** Waits until the group has committed all but at most `lag` records. Skipped records count as lag. Default: 0. */
   waitForLag(group: string, lag?: number, options?: Wait): Promise<void>;
   /** The id of the broker that leads a partition. Default: partition 0. */
   leader(topic: string, partition?: number): Promise<number>;

@@ -144,7 +144,7 @@ describe('starting and stopping', () => {
     [{ topics: { a: { replicas: 4 } } }, 'Topic a'],
     [{ topics: { a: { configs: { 'retention.m': 1 } } } }, 'retention.m'],
     [{ brokers: 0 }, 'options.brokers must be a whole number from 1 to 9, but is 0'],
-    [{ properties: { 'num.partition': 1 } }, 'num.partitions'],
+    [{ properties: { 'num.partition': 1 } }, 'num.partition cannot be set; did you mean num.partitions?'],
     [{ properties: { 'num.partitions': 'many' } }, 'num.partitions=many'],
     [{ properties: { listeners: 'x' } }, 'Property listeners is set by the test cluster'],
     [{ log: true }, 'options.log must be a function'],
@@ -169,6 +169,32 @@ describe('records and groups', () => {
     await expect(produce('orders', [{ value: '', partition: 2 }])).rejects.toThrow('no partition 2');
     await expect(records('order')).rejects.toThrow('Topic order does not exist');
     await expect(createTopic('orders')).rejects.toThrow('already exists');
+  });
+
+  test('decoders are awaited, and records can be copied with all their bytes', async () => {
+    const { produce, records } = await clusterForTest({ brokers: 1 });
+    const record = { key: Buffer.of(255), value: Buffer.of(254), headers: { a: Buffer.of(253) } };
+    const decode = async (bytes: Buffer) => bytes;
+    const asBytes = { decode, decodeKey: decode, decodeHeader: decode };
+    await produce('a', [record]);
+    await produce('b', await records('a', asBytes));
+    expect(await records('b', asBytes)).toMatchObject([record]);
+  });
+
+  test('a record that a consumer skips when it joins again stays in the lag, also after a later commit', async () => {
+    const cluster = await clusterForTest({ brokers: 1, topics: { orders: 1 } });
+    const { consumer } = await consume(kafkaOf(cluster), 'billing', ['orders']);
+    await cluster.waitForGroup('billing');
+    await consumer.disconnect();
+    await cluster.produce('orders', [{ value: 'skipped' }]);
+    const { values } = await consume(kafkaOf(cluster), 'billing', ['orders']);
+    await cluster.waitForGroup('billing');
+    const message = 'the lag is 1 record; billing skipped 1 record';
+    await expect(cluster.waitForLag('billing', 0, { timeout: 500 })).rejects.toThrow(message);
+    await cluster.produce('orders', [{ value: 'handled' }]);
+    await cluster.waitForLag('billing', 1);
+    await expect(cluster.waitForLag('billing', 0, { timeout: 500 })).rejects.toThrow(message);
+    expect(values).toEqual(['handled']);
   });
 
   test('produce() keeps the order of its calls, and follows a topic that was created again', async () => {
@@ -210,6 +236,7 @@ describe('records and groups', () => {
       expect(cluster.waitForLag('biling', 0, { timeout })).rejects.toThrow('neither partitions nor committed offsets'),
       expect(cluster.waitForGroup('billing', { members: 2, timeout })).rejects.toThrow('billing has 0 members, not 2'),
       expect(cluster.waitForGroup('billing', { signal: AbortSignal.timeout(1) })).rejects.toThrow('aborted'),
+      expect(cluster.waitForGroup('bill', { timeout })).rejects.toThrow('no members (existing groups: billing)'),
       cluster.waitForLag('billing', 1),
       cluster.waitForGroup('billing', { members: 0 }),
     ]);

@@ -77,10 +77,10 @@ export function parseValue(name: string, text: string, references: ReadonlyMap<s
 }
 
 /** Returns a warning for each name that is not a broker property. */
-export function unknownProperties(names: Iterable<string>): string[] {
+export function unknownProperties(names: Iterable<string>, outcome?: string): string[] {
   return [...names]
     .filter((name) => definitionOf(name) === undefined)
-    .map((name) => unknownProperty(name, knownNames()));
+    .map((name) => unknownProperty(name, knownNames(), outcome));
 }
 
 function refuseUnserved(names: Iterable<string>, isProtected: boolean): void {

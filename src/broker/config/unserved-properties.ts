@@ -71,12 +71,12 @@ export function protects(name: string): boolean {
 }
 
 /** The warning for an unsupported property. */
-export function unknownProperty(name: string, known: readonly string[]): string {
+export function unknownProperty(name: string, known: readonly string[], outcome = 'is ignored'): string {
   const why = harmlessBecause(name);
-  if (why !== undefined) return `Property ${name} is ignored: ${why}`;
+  if (why !== undefined) return `Property ${name} ${outcome}: ${why}`;
   const closest = closestName(name, known);
   const hint = closest === undefined ? '' : `; did you mean ${closest}?`;
-  return `Unknown property ${name} is ignored${hint}`;
+  return `Unknown property ${name} ${outcome}${hint}`;
 }
 
 /** Why an unsupported property must prevent startup; undefined if it can be ignored. */

@@ -14,6 +14,7 @@ import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts'
 import type { syncGroupApi } from '../../kafka-protocol/messages/sync-group.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { FirstFetches } from './first-fetches.ts';
+import { hasCommit } from './group-shards.ts';
 import { KafkajsMetadata } from './kafkajs-metadata.ts';
 import { RequestFaults } from './request-faults.ts';
 import type { TestBrokers } from './test-brokers.ts';
@@ -24,7 +25,7 @@ export const FETCH_WAIT_MS_MAX = 50;
 
 /** Stands between the code under test and the brokers' handlers. */
 export class ClientRequests {
-  readonly fetches = new FirstFetches(nodeClock);
+  readonly fetches = new FirstFetches(nodeClock, (group, partition) => hasCommit(this.#brokers(), group, partition));
   readonly faults = new RequestFaults((name, topicId) => this.#topicName(name, topicId));
   readonly #metadata: KafkajsMetadata;
   readonly #brokers: () => TestBrokers;

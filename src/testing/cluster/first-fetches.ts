@@ -1,5 +1,6 @@
 import { nameOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Clock } from '../../std/environment.ts';
+import { ReadPosition } from './read-position.ts';
 
 /** After this long, any fetch with the member's client id counts, in case a connection was attributed wrongly. */
 const DOUBT_MS = 1_000;
@@ -11,6 +12,8 @@ interface Assignment {
   readonly partitions: ReadonlySet<string>;
   readonly unfetched: Set<string>;
 }
+
+type HasCommit = (group: string, partition: TopicPartition) => boolean;
 
 interface Fetcher {
   readonly clientId: string | null;
@@ -26,15 +29,17 @@ interface Fetcher {
  */
 export class FirstFetches {
   readonly #clock: Clock;
+  readonly #hasCommit: HasCommit;
   /** By member id, oldest first. */
   readonly #assignments = new Map<string, Assignment>();
   /** The group by connection and partition. */
   readonly #owners = new WeakMap<object, Map<string, string>>();
-  /** The offset by group and partition. */
-  readonly #starts = new Map<string, Map<string, number>>();
+  /** By group and partition. */
+  readonly #positions = new Map<string, Map<string, ReadPosition>>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, hasCommit: HasCommit) {
     this.#clock = clock;
+    this.#hasCommit = hasCommit;
   }
 
   assigned(group: string, memberId: string, clientId: string | null, partitions: readonly TopicPartition[]): void {
@@ -71,8 +76,12 @@ export class FirstFetches {
       if (!isOverdue && owners.get(name) !== group) continue;
       unfetched.delete(name);
       if ((owners.get(name) ?? group) !== group) continue;
-      this.#starts.set(group, (this.#starts.get(group) ?? new Map<string, number>()).set(name, offset));
+      const position = this.positionOf(group, partition) ?? new ReadPosition();
+      this.#positions.set(group, (this.#positions.get(group) ?? new Map<string, ReadPosition>()).set(name, position));
+      position.fetched(offset, !this.#hasCommit(group, partition));
     }
+    const owner = owners.get(name);
+    if (owner !== undefined) this.positionOf(owner, partition)?.fetched(offset, false);
   }
 
   /** Undefined if the member has not received an assignment. */
@@ -86,8 +95,8 @@ export class FirstFetches {
     this.#assignments.delete(memberId);
   }
 
-  /** Where the group began to read a partition after its last assignment. */
-  startOf(group: string, partition: TopicPartition): number | undefined {
-    return this.#starts.get(group)?.get(nameOf(partition));
+  /** Undefined if the group has never fetched the partition. */
+  positionOf(group: string, partition: TopicPartition): ReadPosition | undefined {
+    return this.#positions.get(group)?.get(nameOf(partition));
   }
 }

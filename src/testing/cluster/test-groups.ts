@@ -5,11 +5,11 @@ import { expectNone } from '../../client/request-error.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { leaveGroupApi } from '../../kafka-protocol/messages/leave-group.ts';
-import { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
 import type { GroupShard } from '../../modules/groups/group-shard.ts';
-import type { Assembly } from '../../server/assemble.ts';
 import { counted } from '../../std/counted.ts';
 import type { FirstFetches } from './first-fetches.ts';
+import { coordinatorOn, groupShards } from './group-shards.ts';
+import type { OffsetRange } from './read-position.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { TopicReader } from './topic-reader.ts';
 import { type Obstacle, WAIT_MS } from './wait-until.ts';
@@ -34,9 +34,9 @@ export class TestGroups {
     const described = await describeGroup(this.#client, group);
     const { members, state } = described;
     if (members.length !== (wanted ?? members.length))
-      return `${group} has ${counted(members.length, 'member')}, not ${wanted}`;
+      return `${group} has ${counted(members.length, 'member')}, not ${wanted}${this.#otherGroups(group)}`;
     if (wanted === 0) return undefined;
-    if (state !== 'Stable') return conditionOf(described);
+    if (state !== 'Stable') return conditionOf(described) + this.#otherGroups(group);
     for (const { memberId, clientId } of members) {
       const unfetched = this.#fetches.unfetched(memberId) ?? ['its assignment'];
       if (unfetched.length > 0) return `client ${clientId} of ${group} has not fetched ${unfetched.join(', ')}`;
@@ -51,28 +51,35 @@ export class TestGroups {
     const committed = await committedOffsets(this.#client, group);
     const assigned = described.members.flatMap(({ partitions }) => partitions);
     const topics = new Set([...assigned, ...committed].map(({ topic }) => topic));
-    if (topics.size === 0) return `${conditionOf(described)}, and neither partitions nor committed offsets`;
-    let lag = 0;
+    if (topics.size === 0)
+      return `${conditionOf(described)}, and neither partitions nor committed offsets${this.#otherGroups(group)}`;
+    let [lag, skipped] = [0, 0];
     for (const topic of topics) {
       const reader = new TopicReader(this.#client, topic);
-      // A consumer that starts at the end commits nothing for a partition without new records.
-      for (const each of await partitionsOf(this.#client, topic)) {
-        reader.positions.set(each.partition, this.#fetches.startOf(group, each) ?? 0);
+      const gaps = new Map<number, { next: number; ranges: readonly OffsetRange[] }>();
+      for (const { partition } of await partitionsOf(this.#client, topic)) {
+        const { start = 0, skipped: ranges = [] } = this.#fetches.positionOf(group, { topic, partition }) ?? {};
+        // A consumer that starts at the end commits nothing for a partition without new records.
+        const next = committed.find((each) => each.topic === topic && each.partition === partition)?.offset ?? start;
+        gaps.set(partition, { next, ranges });
+        reader.positions.set(partition, Math.min(next, ranges[0]?.from ?? next));
       }
-      for (const each of committed) if (each.topic === topic) reader.positions.set(each.partition, each.offset);
-      for await (const { length } of reader.read()) {
-        lag += length;
-        if (lag > lagMax + EXCESS_MAX) return `the lag is at least ${lag} records; ${conditionOf(described)}`;
+      for await (const records of reader.read()) {
+        for (const { partition, offset } of records) {
+          const { next = 0, ranges = [] } = gaps.get(partition) ?? {};
+          const isSkipped = ranges.some(({ from, to }) => from <= offset && offset < to);
+          if (isSkipped) skipped++;
+          if (isSkipped || offset >= next) lag++;
+        }
+        if (lag > lagMax + EXCESS_MAX) return `the lag is at least ${lag} records; ${causeOfLag(described, skipped)}`;
       }
     }
-    return lag <= lagMax ? undefined : `the lag is ${counted(lag, 'record')}; ${conditionOf(described)}`;
+    return lag <= lagMax ? undefined : `the lag is ${counted(lag, 'record')}; ${causeOfLag(described, skipped)}`;
   }
 
   /** The groups that consume nothing now, which often explains why records are missing. */
   idleGroups(): string[] {
-    const shards = this.#brokers.mainSide().flatMap((broker) => [...coordinatorOn(broker).shards()]);
-    return shards
-      .flatMap((shard) => (shard.availability() === ErrorCode.NONE ? shard.list() : []))
+    return this.#list()
       .filter(({ state }) => state !== 'Stable')
       .map(({ groupId, state, memberCount }) =>
         conditionOf({ group: groupId, state, members: { length: memberCount } }),
@@ -114,15 +121,29 @@ export class TestGroups {
     expectNone(`Group ${group}`, errorCode);
   }
 
+  #list(): ReturnType<GroupShard['list']> {
+    return groupShards(this.#brokers.mainSide()).flatMap((shard) =>
+      shard.availability() === ErrorCode.NONE ? shard.list() : [],
+    );
+  }
+
+  /** A hint if the group does not exist. Frameworks change group ids: NestJS appends `-server`. */
+  #otherGroups(group: string): string {
+    const names = this.#list().map(({ groupId }) => groupId);
+    return names.length === 0 || names.includes(group) ? '' : ` (existing groups: ${names.sort().join(', ')})`;
+  }
+
   async #members(group: string): Promise<DescribedGroup['members']> {
     const { members } = await describeGroup(this.#client, group);
-    if (members.length === 0) throw new Error(`${group} has no members. Call waitForGroup first`);
+    if (members.length === 0)
+      throw new Error(`${group} has no members${this.#otherGroups(group)}. Call waitForGroup first`);
     return members;
   }
 }
 
-function coordinatorOn({ coordinators }: Assembly): GroupCoordinator {
-  return coordinators.find((each) => each instanceof GroupCoordinator)!;
+function causeOfLag(described: DescribedGroup, skipped: number): string {
+  if (skipped === 0) return conditionOf(described);
+  return `${described.group} skipped ${counted(skipped, 'record')} when it joined again without a committed offset`;
 }
 
 function conditionOf({ group, state, members }: { group: string; state: string; members: { length: number } }): string {

@@ -33,7 +33,7 @@ export const TEST_DEFAULTS: Configs = {
 
 /** The properties that all brokers of a test cluster share. Throws for a name that cannot be set. */
 export function testProperties(given: Configs, users: Readonly<Record<string, string>>): Configs {
-  const [unknown] = unknownProperties(Object.keys(given));
+  const [unknown] = unknownProperties(Object.keys(given), 'cannot be set');
   if (unknown !== undefined) throw new Error(unknown);
   const own = [...OWN_PROPERTIES, 'schema.registry.listener'].find((name) => name in given);
   if (own !== undefined) {

@@ -71,6 +71,7 @@ const record = fields({
   headers: byName(data, "{ source: 'test' }"),
   partition: v.optional(whole(0)),
   timestamp: v.optional(whole(0)),
+  offset: v.optional(whole(0)),
 });
 
 const APIS = ['Produce', 'Fetch', 'OffsetCommit', 'EndTxn'] as const;
@@ -80,9 +81,19 @@ const match = fields({
   times: v.optional(whole(1, Number.POSITIVE_INFINITY)),
 });
 
+/** kafkajs reports some errors by their older names. */
+const ERROR_CODES = {
+  ...ErrorCode,
+  UNKNOWN: ErrorCode.UNKNOWN_SERVER_ERROR,
+  NOT_LEADER_FOR_PARTITION: ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  GROUP_LOAD_IN_PROGRESS: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  GROUP_COORDINATOR_NOT_AVAILABLE: ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  NOT_COORDINATOR_FOR_GROUP: ErrorCode.NOT_COORDINATOR,
+};
+
 const error = value(
   "the name of one of Kafka's errors, such as NOT_ENOUGH_REPLICAS",
-  (input) => Object.entries(ErrorCode).find(([name]) => name === input && name !== 'NONE')?.[1],
+  (input) => Object.entries(ERROR_CODES).find(([name]) => name === input && name !== 'NONE')?.[1],
 );
 
 const start = fields({

@@ -66,7 +66,7 @@ function methodsOf(
     produce: ({ topic, records }) =>
       topics.produce(
         topic,
-        records.map(({ headers, timestamp = nodeClock.wallMs(), ...record }) => ({
+        records.map(({ offset: _, headers, timestamp = nodeClock.wallMs(), ...record }) => ({
           ...record,
           timestamp,
           headers: Object.entries(headers).map(([key, value]) => ({ key, value })),
