@@ -134,7 +134,9 @@ describe('an installed package', () => {
   });
 
   test('passes the demo', async () => {
-    expect(await run(project, command('flotilla'), 'local', 'demo')).toContain('Every acknowledged record came back');
+    expect(await run(project, command('flotilla'), 'local', 'demo')).toMatch(
+      /producer +[\d.]+ s.*consumer +[\d.]+ s.*Every acknowledged record came back/s,
+    );
   });
 
   test.runIf(process.platform === 'linux').each(['flotilla-broker', 'flotilla broker'])(

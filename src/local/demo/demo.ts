@@ -110,9 +110,11 @@ async function simultaneous(cluster: ScratchCluster): Promise<void> {
   say(await verify('kill -9 all at once', load, await restartAll(cluster, load)));
 }
 
-async function rolling(cluster: ScratchCluster): Promise<void> {
+/** Returns lines about the clients' pauses. Only this part keeps a quorum throughout. */
+async function rolling(cluster: ScratchCluster): Promise<string[]> {
   title('Rolling: each broker killed and brought back in turn, under load');
   const load = await Load.connect(cluster.brokers, 'rolling');
+  const consumer = await load.consume();
   load.start();
   await pause(LOAD_BEFORE_MS);
   for (let broker = 1; broker <= NODES; broker++) {
@@ -124,7 +126,12 @@ async function rolling(cluster: ScratchCluster): Promise<void> {
     await Promise.all([load.untilAllAcknowledged(), pause(ROLLING_PAUSE_MS)]);
   }
   const longest = seconds(load.longestSendMs);
-  say(`slowest send ${longest}; ${await verify('kill -9 each in turn', load, `${longest} pause`)}`);
+  say(await verify('kill -9 each in turn', load, `${longest} pause`));
+  return [
+    'Longest pause while each broker was killed in turn',
+    `  producer  ${longest.padStart(7)}  from a send to its outcome`,
+    `  consumer  ${seconds(consumer.longestPauseMs).padStart(7)}  from an acknowledgement to the delivery`,
+  ];
 }
 
 const startedMs = performance.now();
@@ -133,6 +140,7 @@ const cluster = await ScratchCluster.create(NODES);
 // The brokers are detached, so no signal to the demo reaches them.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => cluster.destroy().finally(() => process.exit(1)));
 let failed = false;
+let pauses: string[] = [];
 try {
   const upMs = performance.now();
   await cluster.command('start', '--no-console', '--nodes', String(NODES));
@@ -144,7 +152,7 @@ try {
   say(`  at least once: ${names(false)}`);
   await cascade(cluster);
   await simultaneous(cluster);
-  await rolling(cluster);
+  pauses = await rolling(cluster);
 } catch (error) {
   failed = true;
   say(`The demo failed: ${error instanceof Error ? error.message : String(error)}`);
@@ -152,6 +160,7 @@ try {
   await cluster.destroy();
 }
 table(rows);
+if (pauses.length > 0) say(['', ...pauses].join('\n  '));
 failed ||= rows.some(({ problems }) => problems.length > 0);
 say(
   `\n  ${failed ? 'FAILED' : 'Every acknowledged record came back'}: ${lost} lost, in ${seconds(performance.now() - startedMs)}`,

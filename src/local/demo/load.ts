@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
 import { ApplicationProducer } from './application-producer.ts';
 import { Ledger, type Verdict } from './ledger.ts';
+import { LiveConsumer } from './live-consumer.ts';
 import { isExactlyOnce, PRODUCER_STYLES, recordsInSend } from './producer-styles.ts';
 import { readTopics } from './read-topics.ts';
 import { progress } from './screen.ts';
@@ -28,6 +29,7 @@ export class Load {
   readonly #topics: Topics;
   readonly #producers: readonly ApplicationProducer[];
   readonly #events = new EventEmitter<{ acknowledged: [producer: ApplicationProducer] }>();
+  #consumer: LiveConsumer | undefined;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
@@ -49,6 +51,13 @@ export class Load {
     return load;
   }
 
+  /** Starts a consumer of the main topic, which must have received every acknowledged record when the load stops. */
+  async consume(): Promise<LiveConsumer> {
+    this.#consumer = new LiveConsumer(createKafka(this.#brokers, 'consumer'));
+    await this.#consumer.start(this.#topics.main);
+    return this.#consumer;
+  }
+
   /** Every producer sends 61 records, a random number, and 1. */
   round(): Promise<void> {
     return this.#sendWhile((turn) => turn <= 3);
@@ -62,6 +71,7 @@ export class Load {
     this.#isStopped = true;
     await this.#running;
     await Promise.all(this.#producers.map((producer) => producer.disconnect()));
+    await this.#consumer?.stop();
   }
 
   /** Resolves when every producer has had one more acknowledgement, with the time of the first. */
@@ -107,9 +117,8 @@ export class Load {
     const values = Array.from({ length: count }, (_, index) => `${ledger.attempted.length + index}`);
     ledger.attempted.push(...values);
     const startedMs = performance.now();
-    const outcome = await producer.send(
-      values.map((value, index) => ({ topic: topics[index % topics.length]!, key: value, value })),
-    );
+    const records = values.map((value, index) => ({ topic: topics[index % topics.length]!, key: value, value }));
+    const outcome = await producer.send(records);
     this.longestSendMs = Math.max(this.longestSendMs, performance.now() - startedMs);
     if (outcome.kind !== 'acknowledged') {
       if (outcome.kind === 'aborted') for (const value of values) ledger.aborted.add(value);
@@ -117,6 +126,7 @@ export class Load {
       return;
     }
     ledger.acknowledged.push(...values);
+    for (const { topic, value } of records) if (topic === main) this.#consumer?.acknowledged(value);
     if (isExactlyOnce(style)) for (const value of values) ledger.exactlyOnce.set(value, style.name);
     this.#events.emit('acknowledged', producer);
     if (!this.#isStopped) progress(`${ledger.acknowledged.length} records acknowledged`);
