@@ -188,6 +188,10 @@ function tellResult(result: RunResult, tookSeconds: number, directory: string): 
   print(
     `${scenario} (seed ${seed}): ${word}: ${verdict.statistics.acknowledgedRecords} acknowledged, ${effective} of ${faults.length} faults took effect, longest gap ${result.longestGapMs} ms, ${recovery} (${tookSeconds.toFixed(0)} s) ${directory}`,
   );
+  const { sends, delivery, kafkajsSends, kafkajsDelivery } = result.longestPausesMs;
+  print(
+    `    longest pause: sends ${sends} ms, delivery ${delivery} ms; with kafkajs ${kafkajsSends} ms and ${kafkajsDelivery} ms`,
+  );
   for (const sentence of [...failures, ...invalid]) print(`    ${sentence}`);
   for (const { kind, detail } of verdict.examples.slice(0, 12)) print(`    ${kind}: ${detail}`);
   for (const note of notes) print(`    note: ${note}`);

@@ -19,6 +19,7 @@ import { type FaultRecord, NemesisContext } from './nemesis/nemesis.ts';
 import { describeErrors } from './report/describe-kafkajs.ts';
 import { draw, type Picture } from './report/draw.ts';
 import { type Measurement, measure, quantile, type Stall } from './report/measure.ts';
+import { type Activity, checkProgress, findPauses, longestPausesMs } from './report/pauses.ts';
 import type { Scenario } from './scenarios.ts';
 import { TransactionalTopics } from './workload/transactional-topics.ts';
 import { TOPIC, Workload } from './workload/workload.ts';
@@ -52,6 +53,7 @@ export interface RunResult {
   readonly invalid: readonly string[];
   readonly faults: readonly FaultRecord[];
   readonly longestGapMs: number;
+  readonly longestPausesMs: Readonly<Record<Activity, number>>;
   readonly recoveriesMs: readonly number[];
   readonly recoveryP50Ms: number | null;
   readonly recoveryP99Ms: number | null;
@@ -131,6 +133,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   const interrupted = (): void => void cluster.kill(...cluster.ids).then(() => process.exit(130));
   for (const signal of INTERRUPTS) process.on(signal, interrupted);
   let healedAtSeconds: number | undefined;
+  let loadEnd = 0;
   const stalls: Stall[] = [];
   try {
     await cluster.wipe().catch(() => undefined);
@@ -144,7 +147,9 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       partitions: PARTITIONS,
       stepsPerSecond: scenario.transactional ? 5 : 15,
       kafkajsSendsPerSecond: scenario.isKafkajsBusy ? 15 : 1.5,
-      requestTimeoutMs: 2_000,
+      requestTimeoutMs: scenario.hasPatientClients ? 10_000 : 2_000,
+      sessionTimeoutMs: scenario.hasPatientClients ? 30_000 : 6_000,
+      usesSocketFactory: scenario.usesSocketFactory ?? false,
       hasLargeRecords: scenario.hasLargeRecords ?? false,
       readsAgain: tier !== undefined,
       ...(lake === undefined ? {} : { topicConfigs: EXPORTED }),
@@ -194,6 +199,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     const [stuck] = await Promise.all([workload.kafkajs.awaitProgress(), pause(AFTER_MS)]);
     for (const name of stuck) failures.push(`The kafkajs producer ${name} got no acknowledgement after healing`);
     watcher.stop();
+    loadEnd = recorder.now();
     phases.ended('heal');
     const late = await workload.stop();
     if (late.length > 0) context.notes.push(`Clients that did not end in time: ${late.join(', ')}`);
@@ -257,6 +263,8 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     if (healedAtSeconds === undefined || (spans.at(-1)?.to ?? 0) > healedAtSeconds) continue;
     failures.push(`Partition ${key} acknowledged nothing after everything was healed`);
   }
+  const pauses = findPauses(recorder.events, [...Array(PARTITIONS).keys()], loadEnd);
+  failures.push(...checkProgress(pauses, faults, stalls));
   const harnessStallMs = Math.round(Math.max(0, ...stalls.map(({ from, to }) => (to - from) / 1e6)));
   if (harnessStallMs > STALL_NOTED_MS)
     notes.push(`The harness itself stalled ${stalls.length} times, for up to ${harnessStallMs} ms`);
@@ -273,6 +281,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     invalid,
     faults,
     longestGapMs: Math.round(measurement.longestGapMs),
+    longestPausesMs: longestPausesMs(pauses, stalls),
     recoveriesMs: measurement.recoveriesMs.map(Math.round),
     recoveryP50Ms: recoveries.length === 0 ? null : Math.round(quantile(recoveries, 0.5)),
     recoveryP99Ms: recoveries.length === 0 ? null : Math.round(quantile(recoveries, 0.99)),

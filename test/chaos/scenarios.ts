@@ -17,6 +17,14 @@ import { growAndShrink } from './nemesis/grow-and-shrink.ts';
 import { killHosts } from './nemesis/host-faults.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
 import { sendLargeRequests } from './nemesis/large-requests.ts';
+import {
+  cutOneWayFrom,
+  killAndSlowDisks,
+  slowAllDisks,
+  slowOneDisk,
+  starveBroker,
+  vanishHost,
+} from './nemesis/lasting-faults.ts';
 import { squeezeMemory } from './nemesis/memory-faults.ts';
 import { COMPACTING, dieAtPoints, dieInCatchUp, dieInElection } from './nemesis/named-points.ts';
 import type { NemesisContext } from './nemesis/nemesis.ts';
@@ -80,6 +88,10 @@ export interface Scenario {
   readonly properties?: Readonly<Record<string, string>>;
   /** The kafkajs producers send ten times as often, so that faults meet sends in flight. */
   readonly isKafkajsBusy?: true;
+  /** Requests and sessions get timeouts that outlast several slow flushes. */
+  readonly hasPatientClients?: true;
+  /** Every kafkajs client has the socket factory, without which it stays with a silent broker. */
+  readonly usesSocketFactory?: true;
   /** A send of kafkajs that rejects is a violation. */
   readonly failsNoSend?: true;
   /** A healthy run has no fault to take effect. */
@@ -139,6 +151,50 @@ const GATEWAY_SCENARIOS: readonly Scenario[] = [
     act: loseResponses,
     ...links,
     clientLinks: true,
+  },
+];
+
+const PROGRESS_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'progress-slow-disk',
+    proves: 'Clients keep going while one disk takes seconds for each flush',
+    act: slowOneDisk,
+    shim: true,
+  },
+  {
+    name: 'progress-slow-disks',
+    proves: 'Clients keep going while all disks are slow',
+    act: slowAllDisks,
+    shim: true,
+    hasPatientClients: true,
+  },
+  {
+    name: 'progress-slow-election',
+    proves: 'Brokers with slow disks take over from one that was killed',
+    act: killAndSlowDisks,
+    shim: true,
+    hasPatientClients: true,
+  },
+  { name: 'progress-starved', proves: 'Clients keep going while one broker runs 5% of the time', act: starveBroker },
+  {
+    name: 'progress-vanished',
+    proves: 'Clients keep going while a host is gone and has closed no connection',
+    act: vanishHost,
+    ...links,
+    clientLinks: true,
+    usesSocketFactory: true,
+  },
+  {
+    name: 'progress-one-way',
+    proves: 'Clients keep going while a broker is cut off from both peers in one direction',
+    act: (context) => cutOneWayFrom(context, 2),
+    ...links,
+  },
+  {
+    name: 'progress-one-link',
+    proves: 'Clients keep going while one direction between two brokers is cut',
+    act: (context) => cutOneWayFrom(context, 1),
+    ...links,
   },
 ];
 
@@ -494,6 +550,7 @@ export const SCENARIOS: readonly Scenario[] = [
     act: squeezeMemory,
     memoryLimits: true,
   },
+  ...PROGRESS_SCENARIOS,
   ...GATEWAY_SCENARIOS.flatMap((scenario): Scenario[] => [
     { ...scenario, isKafkajsBusy: true },
     {

@@ -54,6 +54,8 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
     requestTimeoutMs: 2_000,
     hasLargeRecords: false,
     readsAgain: false,
+    sessionTimeoutMs: 6_000,
+    usesSocketFactory: false,
   });
   await workload.start();
   return {

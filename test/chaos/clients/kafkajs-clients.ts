@@ -1,6 +1,7 @@
 /** kafkajs clients with default retry and socket settings, and a group member that records its reads and commits. */
 import { connect } from 'node:net';
 import { type Batch, type ISocketFactory, Kafka, type KafkaConfig, type logCreator, logLevel } from 'kafkajs';
+import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
 import { rootCause } from '../../../src/local/demo/application-producer.ts';
 import { assert } from '../../../src/std/assert.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -11,9 +12,10 @@ export interface KafkajsOptions {
   readonly network: ClientNetwork;
   readonly recorder: Recorder;
   readonly keys: Keys;
+  readonly sessionTimeoutMs: number;
+  readonly usesSocketFactory: boolean;
 }
 
-const SESSION_TIMEOUT_MS = 6_000;
 const REBALANCE_TIMEOUT_MS = 10_000;
 const REJOIN_PAUSE_MS = 200;
 
@@ -54,6 +56,7 @@ export class GroupMember {
   readonly #group: string;
   readonly #topics: readonly string[];
   readonly #process: number;
+  readonly #socketFactory = createSocketFactory();
   #consumer: ReturnType<Kafka['consumer']> | undefined;
   #isStopped = false;
   #running: Promise<void> | undefined;
@@ -83,13 +86,18 @@ export class GroupMember {
   }
 
   async #consume(): Promise<void> {
-    const { network, keys, recorder } = this.#options;
-    const config = { clientId: `member-${this.#process}`, logLevel: logLevel.DEBUG, logCreator: endIdleFetchers };
+    const { network, keys, recorder, sessionTimeoutMs, usesSocketFactory } = this.#options;
+    const config = {
+      clientId: `member-${this.#process}`,
+      logLevel: logLevel.DEBUG,
+      logCreator: endIdleFetchers,
+      ...(usesSocketFactory && { socketFactory: this.#socketFactory }),
+    };
     // Short sessions and waits, so that a run of seconds sees rebalances.
     const consumer = createKafka(network, config).consumer({
       groupId: this.#group,
-      sessionTimeout: SESSION_TIMEOUT_MS,
-      rebalanceTimeout: REBALANCE_TIMEOUT_MS,
+      sessionTimeout: sessionTimeoutMs,
+      rebalanceTimeout: Math.max(sessionTimeoutMs, REBALANCE_TIMEOUT_MS),
       heartbeatInterval: 500,
       maxWaitTimeInMs: 200,
     });

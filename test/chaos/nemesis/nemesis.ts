@@ -39,6 +39,8 @@ export interface FaultRecord {
   recoverFrom: 'begin' | 'end';
   /** When the first broker was restarted after a quorum loss. Recovery time starts here. */
   quorumBackAt?: number;
+  /** A client that makes no progress for longer than this during the fault fails the run. */
+  readonly pauseMsMax?: number;
 }
 
 export interface NemesisOptions {
@@ -143,7 +145,7 @@ export class NemesisContext {
     kind: string,
     brokers: readonly number[],
     act: () => Promise<string | undefined>,
-    options: { recoverFrom?: 'begin' | 'end' } = {},
+    options: { recoverFrom?: 'begin' | 'end'; pauseMsMax?: number } = {},
   ): Promise<void> {
     const recorder = this.#recorder;
     const record: FaultRecord = {
@@ -152,7 +154,8 @@ export class NemesisContext {
       from: recorder.now(),
       to: Number.POSITIVE_INFINITY,
       evidence: undefined,
-      recoverFrom: options.recoverFrom ?? 'begin',
+      recoverFrom: 'begin',
+      ...options,
     };
     this.faults.push(record);
     recorder.nemesis(Mark.faultBegins, { kind, brokers });

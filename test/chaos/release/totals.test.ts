@@ -15,6 +15,7 @@ const run = (more: Partial<RunTotal>): RunTotal => ({
   failures: [],
   invalid: [],
   longestGapMs: 500,
+  longestPausesMs: { sends: 1, delivery: 2, kafkajsSends: 3, kafkajsDelivery: 4 },
   recoveriesMs: [100, 300],
   harnessStallMs: 0,
   ...more,
@@ -41,7 +42,9 @@ describe('totals', () => {
       [run({}), run({ seed: 2, longestGapMs: 900, recoveriesMs: [50] }), skipped],
       ['pause', 'packets'],
     );
-    expect(table).toContain('| pause | 2 × 60 s | 4 of 6 | 2,000 | 0 | 900 ms | 100 ms / 300 ms |');
+    expect(table).toContain(
+      '| pause | 2 × 60 s | 4 of 6 | 2,000 | 0 | 900 ms | 100 ms / 300 ms | 1 ms / 2 ms | 3 ms / 4 ms |',
+    );
     expect(table).toContain('| packets | not run: no root |');
   });
 

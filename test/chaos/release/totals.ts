@@ -1,5 +1,6 @@
 /** Accumulates one line per run in a file, so that a long test can resume, and renders the summary table. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import type { Activity } from '../report/pauses.ts';
 import type { RunResult } from '../run-scenario.ts';
 
 export interface RunTotal {
@@ -14,6 +15,8 @@ export interface RunTotal {
   readonly failures: readonly string[];
   readonly invalid: readonly string[];
   readonly longestGapMs: number;
+  /** A skipped run has none. */
+  readonly longestPausesMs?: RunResult['longestPausesMs'];
   readonly recoveriesMs: readonly number[];
   /** The longest stall of the harness itself. */
   readonly harnessStallMs: number;
@@ -35,6 +38,7 @@ export function totalOf(commit: string, result: RunResult): RunTotal {
     failures,
     invalid,
     longestGapMs,
+    longestPausesMs: result.longestPausesMs,
     recoveriesMs,
     harnessStallMs,
   };
@@ -57,20 +61,22 @@ export function addTotal(path: string, total: RunTotal): void {
 /** Markdown, in the order given by `names`. */
 export function totalsTable(totals: readonly RunTotal[], names: readonly string[]): string {
   const lines = [
-    '| scenario | runs | faults that took effect | acknowledged | violations | longest gap | recovery p50 / p99 |',
-    '|---|---|---|---|---|---|---|',
+    '| scenario | runs | faults that took effect | acknowledged | violations | longest gap | recovery p50 / p99 | pause of sends / delivery | with kafkajs |',
+    '|---|---|---|---|---|---|---|---|---|',
   ];
   for (const name of names) {
     const all = totals.filter(({ scenario }) => scenario === name);
     const runs = all.filter(({ skipped }) => skipped === undefined);
     if (runs.length === 0) {
-      if (all[0]?.skipped !== undefined) lines.push(`| ${name} | not run: ${all[0].skipped} | | | | | |`);
+      if (all[0]?.skipped !== undefined) lines.push(`| ${name} | not run: ${all[0].skipped} | | | | | | | |`);
       continue;
     }
     const sum = (pick: (run: RunTotal) => number): number => runs.reduce((total, run) => total + pick(run), 0);
     const recoveries = runs.flatMap(({ recoveriesMs }) => recoveriesMs).sort((a, b) => a - b);
     const at = (q: number): string =>
       recoveries.length === 0 ? '–' : `${recoveries[Math.max(0, Math.ceil(q * recoveries.length) - 1)]} ms`;
+    const pause = (activity: Activity): string =>
+      `${Math.max(...runs.map((run) => run.longestPausesMs?.[activity] ?? 0))} ms`;
     const cells = [
       name,
       `${runs.length} × ${Math.min(...runs.map(({ seconds }) => seconds))} s`,
@@ -79,6 +85,8 @@ export function totalsTable(totals: readonly RunTotal[], names: readonly string[
       `${sum(({ failures }) => failures.length)}`,
       `${Math.max(...runs.map(({ longestGapMs }) => longestGapMs))} ms`,
       `${at(0.5)} / ${at(0.99)}`,
+      `${pause('sends')} / ${pause('delivery')}`,
+      `${pause('kafkajsSends')} / ${pause('kafkajsDelivery')}`,
     ];
     lines.push(`| ${cells.join(' | ')} |`);
   }

@@ -43,6 +43,14 @@ export interface Stall {
   readonly to: number;
 }
 
+/** The length of a period, less the time in which the harness did not run. */
+export function withoutStalls(from: number, to: number, stalls: readonly Stall[]): number {
+  return stalls.reduce(
+    (time, stall) => time - Math.max(0, Math.min(to, stall.to) - Math.max(from, stall.from)),
+    to - from,
+  );
+}
+
 /** Gaps and recovery times exclude `stalls` and churned topics. */
 export function measure(
   events: readonly HistoryEvent[],
@@ -50,8 +58,7 @@ export function measure(
   stalls: readonly Stall[] = [],
 ): Measurement {
   const passing = passingKeys(events);
-  const counted = (from: number, to: number): number =>
-    stalls.reduce((time, stall) => time - Math.max(0, Math.min(to, stall.to) - Math.max(from, stall.from)), to - from);
+  const counted = (from: number, to: number): number => withoutStalls(from, to, stalls);
   const operations = pairOperations(events);
   const acks = acknowledgements(operations);
   const endNs = acks.at(-1)?.time ?? 0;

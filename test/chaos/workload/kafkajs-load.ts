@@ -29,6 +29,8 @@ export interface KafkajsLoadOptions {
   readonly replicationFactor: number;
   /** Per producer. */
   readonly sendsPerSecond: number;
+  /** Gives every producer the socket factory, instead of only one. */
+  readonly usesSocketFactory?: boolean;
 }
 
 interface Topic {
@@ -79,12 +81,15 @@ export class KafkajsLoad {
   }
 
   async start(): Promise<void> {
-    const { network, keys, random, replicationFactor } = this.#options;
+    const { network, keys, random, replicationFactor, usesSocketFactory } = this.#options;
     const topics = [this.secondTopic, this.transactionTopic].map((topic) => ({ ...topic, replicationFactor }));
     await network.createTopics(topics, TIMEOUT_MS);
     keys.addTopic(this.secondTopic.name, PARTITIONS);
     for (const style of [...PRODUCER_STYLES, LEAVES_FROZEN]) {
-      const socketFactory = style === LEAVES_FROZEN ? createSocketFactory({ silenceMs: SILENCE_MS }) : undefined;
+      const socketFactory =
+        style === LEAVES_FROZEN
+          ? createSocketFactory({ silenceMs: SILENCE_MS })
+          : usesSocketFactory && createSocketFactory();
       // Client ids differ, so that the producers have different gateways.
       const kafka = createKafka(network, { clientId: style.name, ...(socketFactory && { socketFactory }) });
       const producer = new ApplicationProducer(kafka, style);

@@ -24,6 +24,9 @@ export interface WorkloadOptions {
   /** Calls a second of each kafkajs producer. They have about 30 records each. */
   readonly kafkajsSendsPerSecond: number;
   readonly requestTimeoutMs: number;
+  readonly sessionTimeoutMs: number;
+  /** Gives every kafkajs client the socket factory. */
+  readonly usesSocketFactory: boolean;
   readonly hasLargeRecords: boolean;
   /** Topic configs, e.g. min.insync.replicas. */
   readonly topicConfigs?: Record<string, string>;
@@ -122,7 +125,7 @@ export class Workload {
       await pause(REGISTER_PAUSE_MS);
     });
     for (let i = 0; i < GROUP_MEMBERS; i++) {
-      const member = new GroupMember(common, GROUP, [TOPIC]);
+      const member = new GroupMember({ ...this.#options, keys }, GROUP, [TOPIC]);
       member.start();
       this.#members.push(member);
     }
