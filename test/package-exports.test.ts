@@ -164,6 +164,53 @@ describe('the packed package', () => {
     expect(stdout).toBe('0\n');
   });
 
+  describe('with flotilla/kafkajs/register', () => {
+    const REGISTER = 'flotilla/kafkajs/register';
+    let application: string;
+
+    // The application has a copy of its own, under an alias and behind a link as pnpm makes them.
+    beforeAll(() => {
+      application = join(project, 'application');
+      const copy = join(application, 'node_modules/.pnpm/kafkajs@2/node_modules/aliased');
+      cpSync(join(ROOT, 'node_modules/kafkajs'), copy, { recursive: true });
+      symlinkSync(copy, join(application, 'node_modules/aliased'));
+    });
+
+    const ESM = "import net from 'node:net'; import { Kafka } from 'kafkajs'; import other from 'aliased';";
+    const CJS = "const net = require('node:net'), { Kafka } = require('kafkajs'), other = require('aliased');";
+    it.concurrent.each([
+      ['--import', 'a.mjs', ESM],
+      ['--import', 'b.cjs', CJS],
+      ['--require', 'c.mjs', ESM],
+      ['--require', 'd.cjs', CJS],
+    ])(
+      '%s takes the clients of %s past a silent seed, and leaves their own factory alone',
+      async (flag, file, imports) => {
+        const program = `${imports}
+        const silent = net.createServer((socket) => socket.unref()).unref().listen(0, '127.0.0.1', async () => {
+          const config = { brokers: ['127.0.0.1:' + silent.address().port, process.argv[2]], logLevel: 0 };
+          const socketFactory = ({ host, port, onConnect }) => (console.log('own'), net.connect(port, host, onConnect));
+          const own = new Kafka({ brokers: [process.argv[2]], logLevel: 0, socketFactory });
+          const admins = [new Kafka(config), new other.Kafka(config), own].map((kafka) => kafka.admin());
+          await Promise.all(admins.map((admin) => admin.connect().then(() => admin.disconnect())));
+          console.log('connected');
+        });`;
+        writeFileSync(join(application, file), program);
+        const args = [flag, REGISTER, file, cluster.bootstrap[0]!];
+        const { stdout, stderr } = await run(process.execPath, args, { cwd: application, timeout: 25_000 });
+        expect(stdout).toBe('own\nconnected\n');
+        expect(stderr).not.toContain('FLOTILLA_REGISTERED_LATE');
+      },
+    );
+
+    it('warns if kafkajs was loaded first', async () => {
+      const { stderr } = await run(process.execPath, ['-r', 'aliased', '-r', REGISTER, '-e', '0'], {
+        cwd: application,
+      });
+      expect(stderr).toContain('FLOTILLA_REGISTERED_LATE');
+    });
+  });
+
   it("passes the README's test and the example for node:test, without native modules or other programs", async () => {
     cpSync(join(installed, 'examples/testing/node-test'), join(project, 'example'), { recursive: true });
     const snippet = /```js\n(import assert.*?)```/s.exec(read('README.md'))![1]!;

@@ -3,11 +3,18 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 
 const KEEP_ALIVE_MS = 60_000;
 
-export interface Target {
+export interface Address {
   readonly host: string;
   readonly port: number;
+}
+
+export interface Target extends Address {
   /** kafkajs passes on its `ssl` option, which may also be a boolean or null. */
   readonly ssl: ConnectionOptions | boolean | null | undefined;
+}
+
+export function nameOf({ host, port }: Address): string {
+  return `${host}:${port}`;
 }
 
 /** Connects as kafkajs's own factory does. `address` skips the name lookup; TLS still uses the host's name. */

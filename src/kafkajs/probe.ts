@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { ApiKey } from '../kafka-protocol/api-keys.ts';
+import { ApiKey } from './api-key.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { openSocket, type Target } from './open-socket.ts';
 
 /** Size, API key, version 1, correlation id and an empty client id. It needs no authentication. */
-const API_VERSIONS = Uint8Array.of(0, 0, 0, 10, 0, ApiKey.ApiVersions, 0, 1, 0, 0, 0, 0, 0, 0);
+export const API_VERSIONS = Uint8Array.of(0, 0, 0, 10, 0, ApiKey.ApiVersions, 0, 1, 0, 0, 0, 0, 0, 0);
 /** The last field of the response. */
 const THROTTLE_TIME_BYTES = 4;
 const UNREACHABLE = new Set(['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH', 'ETIMEDOUT']);
@@ -22,6 +22,10 @@ export class Probe {
   constructor(target: Target, onReaction: () => void) {
     this.#target = target;
     this.#onReaction = onReaction;
+  }
+
+  get isConnecting(): boolean {
+    return this.#socket?.connecting === true;
   }
 
   send(address: string | undefined): void {

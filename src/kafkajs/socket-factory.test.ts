@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import fc from 'fast-check';
 import type { ISocketFactory } from 'kafkajs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ApiKey } from '../kafka-protocol/api-keys.ts';
 import { TestAuthority } from '../local/test-authority.ts';
 import { FrameCounter } from './frame-counter.ts';
@@ -14,7 +14,8 @@ const createSocketFactory: typeof published.createSocketFactory = implementation
 const SILENCE_MS = 200;
 
 const frame = (...bytes: number[]): Buffer => Buffer.of(0, 0, 0, bytes.length, ...bytes);
-const FETCH = frame(0, ApiKey.Fetch);
+const requestOf = (apiKey: number): Buffer => frame(0, apiKey, 0, 1, 0, 0, 0, 0);
+const FETCH = requestOf(ApiKey.Fetch);
 const RESPONSE = frame(0, 0, 0, 0);
 
 async function listen(server: Server): Promise<number> {
@@ -43,7 +44,7 @@ function connect(factory: ISocketFactory, port: number, host = '127.0.0.1', ssl:
   });
 }
 
-/** The connections of the next four probes, which take twice the allowed silence. Rejects if `socket` is cut. */
+/** The connections of the next four probes at `server`. Rejects if `socket` is cut. */
 async function survivesProbes(server: Server, socket: Socket): Promise<Set<Socket>> {
   const cut = once(socket, 'close').then(() => Promise.reject(new Error('The connection was closed')));
   const probes = new Set<Socket>();
@@ -51,12 +52,97 @@ async function survivesProbes(server: Server, socket: Socket): Promise<Set<Socke
   return probes;
 }
 
+/** Answers everything but Fetch. While it is frozen, it holds its responses back. Emits `probe` for each of them. */
+class FakeBroker {
+  port = 0;
+  listed: readonly FakeBroker[] = [];
+  isFrozen = false;
+  readonly held: (() => void)[] = [];
+  readonly server: Server = createServer((socket) => {
+    const requests = new FrameCounter((head) => {
+      const apiKey = Buffer.concat(head).readInt16BE();
+      if (apiKey === ApiKey.Fetch) return;
+      const respond = () => socket.write(apiKey === ApiKey.Metadata ? this.#metadata() : RESPONSE);
+      if (this.isFrozen) this.held.push(respond);
+      else respond();
+      this.server.emit('probe', socket);
+    });
+    socket.on('error', () => socket.destroy()).on('data', (chunk: Buffer) => requests.push(chunk));
+  });
+
+  #metadata(): Buffer {
+    const host = [0, 9, ...Buffer.from('127.0.0.1')];
+    const brokers = this.listed.flatMap(({ port }, id) => [0, 0, 0, id, ...host, 0, 0, port >> 8, port, 255, 255]);
+    return frame(0, 0, 0, 0, 0, 0, 0, this.listed.length, ...brokers);
+  }
+}
+
+/** A client gets its metadata from `silent`, which then freezes during a Fetch. */
+async function freezeDuringFetch({ usesSasl = false, brokers = 2, silenceMs = SILENCE_MS } = {}) {
+  const [silent, other] = [new FakeBroker(), new FakeBroker()];
+  for (const broker of [silent, other]) {
+    broker.port = await listen(broker.server);
+    broker.listed = [silent, other].slice(0, brokers);
+  }
+  const factory = createSocketFactory({ silenceMs });
+  const reconnect = () => connect(factory, silent.port);
+  const socket = await reconnect();
+  for (const apiKey of [...(usesSasl ? [ApiKey.SaslHandshake] : []), ApiKey.Metadata]) {
+    socket.write(requestOf(apiKey));
+    await once(socket, 'data');
+  }
+  silent.isFrozen = true;
+  socket.write(FETCH);
+  return { silent, other, socket, reconnect };
+}
+
+describe('a silent broker', () => {
+  it('keeps its connections while its cluster lists it, and then they end as if it had been killed', async () => {
+    const { other, socket } = await freezeDuringFetch();
+    await survivesProbes(other.server, socket);
+    other.listed = [other];
+    await once(socket, 'end');
+  });
+
+  it.each([false, true])('keeps its connections while the others are silent too (SASL: %s)', async (usesSasl) => {
+    const { other, socket } = await freezeDuringFetch({ usesSasl });
+    other.isFrozen = true;
+    expect((await survivesProbes(other.server, socket)).size).toBe(4);
+  });
+
+  it('gets fifteen times as long if it is the only one', async () => {
+    const { socket } = await freezeDuringFetch({ brokers: 1, silenceMs: 100 });
+    const startedMs = performance.now();
+    await once(socket, 'error');
+    expect(performance.now() - startedMs).toBeGreaterThan(1_200);
+  });
+
+  it('gets connections again when its cluster lists it again', async () => {
+    const { silent, other, socket, reconnect } = await freezeDuringFetch();
+    other.listed = [other];
+    await once(socket, 'error');
+    other.listed = [silent, other];
+    await expect(reconnect()).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+    await vi.waitFor(reconnect, 10_000);
+  });
+
+  it('gets connections again when it answers the first probe late, and more time for its next silence', async () => {
+    const { silent, other, socket, reconnect } = await freezeDuringFetch({ usesSasl: true });
+    await once(socket, 'error');
+    while (silent.held.length < 3) await once(silent.server, 'probe');
+    silent.held[0]!();
+    const next = await vi.waitFor(reconnect, 10_000);
+    next.write(FETCH);
+    expect((await survivesProbes(other.server, next)).size).toBe(4);
+  });
+});
+
 describe('createSocketFactory', () => {
   it.each([
     ['answers them on one connection', FETCH, (probe: Socket) => probe.write(RESPONSE), 1],
     ['closes their connections', FETCH, (probe: Socket) => probe.destroy(), 4],
     ['throttles them', FETCH, (probe: Socket) => probe.write(frame(0, 0, 9, 0)), 4],
-    ['wants a login', frame(0, ApiKey.SaslHandshake), (probe: Socket) => probe.write(RESPONSE), 4],
+    ['wants a login', requestOf(ApiKey.SaslHandshake), (probe: Socket) => probe.write(RESPONSE), 4],
   ])('lets a request wait at a broker that gets probes and %s', async (_, request, onProbe, connections) => {
     const { server, port } = await startBroker(onProbe);
     const socket = await connect(createSocketFactory({ silenceMs: SILENCE_MS }), port);
@@ -75,21 +161,20 @@ describe('createSocketFactory', () => {
   });
 
   it('closes all connections to a silent broker, and rejects new ones until it responds', async () => {
-    let isFrozen = true;
-    const { server, port } = await startBroker((probe) => isFrozen || probe.write(RESPONSE));
-    // Only the first of two pipelined requests is answered.
-    server.once('connection', (socket) => socket.once('data', () => socket.write(RESPONSE)));
-    const factory = createSocketFactory({ silenceMs: SILENCE_MS });
-    const [busy, idle] = [await connect(factory, port), await connect(factory, port)];
-    busy.write(FETCH);
-    busy.write(FETCH);
+    const { silent, other, socket: busy, reconnect } = await freezeDuringFetch();
+    const idle = await reconnect();
+    other.listed = [other];
+    // Only one of two pipelined requests is answered.
+    busy.write(requestOf(ApiKey.Heartbeat));
+    await once(silent.server, 'probe');
+    silent.held[0]!();
     const errors = await Promise.all([once(busy, 'error'), once(idle, 'error')]);
     expect(errors.flat()).toMatchObject([{ code: 'ETIMEDOUT' }, { code: 'ETIMEDOUT' }]);
-    await expect(connect(factory, port)).rejects.toThrow(`Broker 127.0.0.1:${port} did not respond for 200 ms`);
-    isFrozen = false;
-    const [probe] = await once(server, 'probe');
+    await expect(reconnect()).rejects.toThrow(`Broker 127.0.0.1:${silent.port} did not respond for 200 ms`);
+    silent.isFrozen = false;
+    const [probe] = await once(silent.server, 'probe');
     await once(probe, 'close');
-    expect((await connect(factory, port)).readyState).toBe('open');
+    expect((await reconnect()).readyState).toBe('open');
   });
 
   it.each([

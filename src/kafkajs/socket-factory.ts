@@ -1,9 +1,9 @@
 /** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
-import { Socket } from 'node:net';
 import type { ISocketFactory } from 'kafkajs';
 import { BrokerWatch } from './broker-watch.ts';
 import type { SocketFactoryOptions } from './kafkajs.d.cts';
-import { openSocket } from './open-socket.ts';
+import { KnownBrokers } from './known-brokers.ts';
+import { nameOf } from './open-socket.ts';
 
 const SILENCE_MS_DEFAULT = 2_000;
 const SILENCE_MS_MIN = 100;
@@ -15,15 +15,13 @@ export function createSocketFactory({ silenceMs = SILENCE_MS_DEFAULT }: SocketFa
     throw new RangeError(`silenceMs must be a number from ${SILENCE_MS_MIN} to ${SILENCE_MS_MAX}, not ${silenceMs}`);
   }
   const watches = new Map<string, BrokerWatch>();
+  const known = new KnownBrokers();
   return ({ host, port, ssl, onConnect }) => {
-    const name = `${host}:${port}`;
     const target = { host, port, ssl };
-    const watch = watches.get(name) ?? new BrokerWatch(target, silenceMs, () => watches.delete(name));
+    const name = nameOf(target);
+    const watch = watches.get(name) ?? new BrokerWatch(target, known, silenceMs, () => watches.delete(name));
     watches.set(name, watch);
-    // The kernel of a frozen broker still accepts connections, and kafkajs would send its Metadata request there.
-    if (watch.isFrozen) return new Socket().destroy(watch.silenceError());
-    const socket = openSocket(target, onConnect);
-    watch.add(socket);
-    return socket;
+    known.use(target);
+    return watch.connect(target, onConnect);
   };
 }

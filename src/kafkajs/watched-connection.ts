@@ -1,25 +1,35 @@
 import type { Socket } from 'node:net';
-import { ApiKey } from '../kafka-protocol/api-keys.ts';
+import { ApiKey } from './api-key.ts';
+import { brokersIn } from './brokers-in.ts';
 import { FrameCounter } from './frame-counter.ts';
+import type { KnownBrokers } from './known-brokers.ts';
+import type { Address } from './open-socket.ts';
 
-/** The API key follows the size of the frame. */
+/** These fields follow the size of a request. */
 const API_KEY_AT = 4;
+const VERSION_AT = 6;
+const CORRELATION_ID_AT = 8;
+const CORRELATION_ID_BYTES = 4;
 
-/** One of kafkajs's connections, and whether the broker owes it a response. */
+/** One of kafkajs's connections: whether the broker owes it a response, and what it reveals about the cluster. */
 export class WatchedConnection {
   readonly socket: Socket;
-  usesSasl = false;
-  readonly #responses = new FrameCounter();
+  readonly #broker: Address;
+  readonly #known: KnownBrokers;
+  readonly #responses = new FrameCounter((head) => this.#received(head));
   #requests = 0;
+  /** The latest Metadata request, until its response arrives. */
+  #metadata: { readonly version: number; readonly correlationId: number } | undefined;
 
-  constructor(socket: Socket) {
+  constructor(socket: Socket, broker: Address, known: KnownBrokers) {
     this.socket = socket;
+    this.#broker = broker;
+    this.#known = known;
     socket.on('data', (chunk: Buffer) => this.#responses.push(chunk));
     // Sockets have no event for writes. kafkajs writes each request in one piece.
     const write = socket.write.bind(socket) as (...args: unknown[]) => boolean;
     socket.write = (request: Uint8Array | string, ...rest: unknown[]): boolean => {
-      this.#requests++;
-      this.usesSasl ||= request[API_KEY_AT] === 0 && request[API_KEY_AT + 1] === ApiKey.SaslHandshake;
+      this.#sent(request);
       return write(request, ...rest);
     };
   }
@@ -30,7 +40,33 @@ export class WatchedConnection {
   }
 
   cut(error: Error): void {
-    // kafkajs would attribute an error on a socket that it has ended to that socket's replacement.
-    this.socket.destroy(this.socket.writableEnded ? undefined : error);
+    const { socket } = this;
+    // kafkajs would attribute the events of a socket that it has ended to that socket's replacement.
+    if (!socket.writableEnded && !socket.destroyed) {
+      // After an end kafkajs forgets the broker at once. After an error alone, a consumer would try it again first.
+      if (this.#requests > 0) socket.emit('end');
+      socket.emit('error', error);
+    }
+    socket.destroy();
+  }
+
+  #sent(request: Uint8Array | string): void {
+    this.#requests++;
+    if (!Buffer.isBuffer(request) || request.length < CORRELATION_ID_AT + CORRELATION_ID_BYTES) return;
+    const apiKey = request.readInt16BE(API_KEY_AT);
+    if (apiKey === ApiKey.SaslHandshake) this.#known.usesSasl = true;
+    if (apiKey !== ApiKey.Metadata) return;
+    this.#metadata = {
+      version: request.readInt16BE(VERSION_AT),
+      correlationId: request.readInt32BE(CORRELATION_ID_AT),
+    };
+  }
+
+  #received(head: readonly Uint8Array[]): void {
+    if (this.#metadata === undefined) return;
+    const response = Buffer.concat(head);
+    if (response.length < CORRELATION_ID_BYTES || response.readInt32BE() !== this.#metadata.correlationId) return;
+    this.#known.learn(this.#broker, brokersIn(response, this.#metadata.version));
+    this.#metadata = undefined;
   }
 }
