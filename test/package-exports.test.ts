@@ -199,7 +199,7 @@ describe('the packed package', () => {
         const args = [flag, REGISTER, file, cluster.bootstrap[0]!];
         const { stdout, stderr } = await run(process.execPath, args, { cwd: application, timeout: 25_000 });
         expect(stdout).toBe('own\nconnected\n');
-        expect(stderr).not.toContain('FLOTILLA_REGISTERED_LATE');
+        expect(stderr).not.toContain('kafkajs was loaded before');
       },
     );
 
@@ -207,7 +207,7 @@ describe('the packed package', () => {
       const { stderr } = await run(process.execPath, ['-r', 'aliased', '-r', REGISTER, '-e', '0'], {
         cwd: application,
       });
-      expect(stderr).toContain('FLOTILLA_REGISTERED_LATE');
+      expect(stderr).toContain('kafkajs was loaded before');
     });
   });
 

@@ -30,6 +30,5 @@ const { cache } = createRequire(process.execPath);
 if (Object.values(cache).some((each) => each?.loaded && isKafkajsClient(each.filename))) {
   process.emitWarning(
     'kafkajs was loaded before flotilla/kafkajs/register, so its clients keep plain sockets. Make "--require flotilla/kafkajs/register" the first option of node.',
-    { code: 'FLOTILLA_REGISTERED_LATE' },
   );
 }
