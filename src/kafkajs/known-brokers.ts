@@ -26,6 +26,7 @@ export class KnownBrokers {
   readonly #used = new Map<string, Target>();
   /** The latest list by the name of a broker, since one factory may serve several clusters. */
   readonly #lists = new Map<string, readonly Address[]>();
+  readonly #listedAlone = new Set<string>();
   #turn = 0;
 
   use(target: Target): void {
@@ -33,10 +34,19 @@ export class KnownBrokers {
   }
 
   learn(sender: Address, brokers: readonly Address[]): void {
-    for (const name of [sender, ...brokers].map(nameOf)) {
+    if (brokers.length === 1) this.#listedAlone.add(nameOf(brokers[0]!));
+    // A seed that is not listed still belongs to the cluster, and can be asked about the others.
+    const all = brokers.map(nameOf).includes(nameOf(sender)) ? brokers : [...brokers, sender];
+    for (const name of all.map(nameOf)) {
       // A broker that is isolated or has just started may list only itself.
-      if (brokers.length > (this.#lists.has(name) ? 1 : 0)) this.#lists.set(name, brokers);
+      if (brokers.length > (this.#lists.has(name) ? 1 : 0))
+        this.#lists.set(name, name === nameOf(sender) ? brokers : all);
     }
+  }
+
+  /** Whether some client may know no other broker. */
+  wasListedAlone(broker: Address): boolean {
+    return this.#listedAlone.has(nameOf(broker));
   }
 
   async judge(silent: Target, timeoutMs: number): Promise<Verdict> {

@@ -44,7 +44,8 @@ export class WatchedConnection {
     // kafkajs would attribute the events of a socket that it has ended to that socket's replacement.
     if (!socket.writableEnded && !socket.destroyed) {
       // After an end kafkajs forgets the broker at once. After an error alone, a consumer would try it again first.
-      if (this.#requests > 0) socket.emit('end');
+      // But a consumer that forgets its only broker crashes.
+      if (this.#requests > 0 && !this.#known.wasListedAlone(this.#broker)) socket.emit('end');
       socket.emit('error', error);
     }
     socket.destroy();

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { createSocketFactory } from '../kafkajs/socket-factory.ts';
 import {
   clusterForTest,
   commitOffset,
@@ -265,6 +266,23 @@ describe('records and groups', () => {
     await cluster.waitForGroup('billing');
     await consumer.disconnect();
     await cluster.waitForGroup('billing', { members: 0 });
+  });
+
+  test('the socket factory takes a producer and a consumer away from a paused coordinator', async () => {
+    const cluster = await clusterForTest({ topics: { orders: 3 } });
+    const client = (clientId: string) =>
+      kafkaOf(cluster, { clientId, socketFactory: createSocketFactory({ silenceMs: 1_000 }) });
+    const { values } = await consume(client('consumer'), 'billing', ['orders'], true);
+    const producer = await connected(client('producer').producer());
+    await producer.send({ topic: 'orders', messages: [{ value: 'a' }] });
+    await cluster.waitForLag('billing');
+    await cluster.pause(await cluster.coordinator('billing'));
+    await Promise.all([
+      producer.send({ topic: 'orders', messages: [{ value: 'b' }] }),
+      cluster.waitForRecords('orders', 2, { timeout: '10s' }),
+    ]);
+    await cluster.waitForLag('billing', 0, { timeout: '10s' });
+    expect(values).toContain('b');
   });
 
   test('markers and aborted records are neither records nor lag', async () => {

@@ -268,7 +268,8 @@ export const BROKER_PROPERTIES = {
   'connections.max.idle.ms': long({
     default: 600_000,
     min: 1000,
-    documentation: 'Time without a request after which a connection is closed.',
+    documentation:
+      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open.',
   }),
   ...CONNECTION_PROPERTIES,
   ...FETCH_PROPERTIES,
@@ -366,7 +367,8 @@ export const BROKER_PROPERTIES = {
   'raft.disk.stall.limit.ms': int({
     default: 3000,
     min: 100,
-    documentation: 'A broker gives up its leaderships when a flush has been pending for longer than this.',
+    documentation:
+      'A disk has stalled when a flush is pending for longer than this. Partitions with a quorum of much faster disks then do without it.',
   }),
   'raft.group.max.uncommitted.bytes': long({
     default: 16 * MIB,

@@ -39,6 +39,7 @@ import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { withPendingCoordinator } from './pending-coordinator.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
+import { ProducerShedding } from './producer-shedding.ts';
 import { RewindChallenges } from './rewind-challenges.ts';
 
 const TICK_MS = 250;
@@ -52,6 +53,7 @@ export interface GatewayOptions {
   readonly forwardedMemory: MemoryBudget;
   /** A broker with a full or stalled disk may be unable to apply metadata, so it is not chosen as a gateway. */
   readonly isDiskWorking: () => boolean;
+  readonly isStarved: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -70,7 +72,7 @@ export class Gateway {
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, options: GatewayOptions) {
-    const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
+    const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, isStarved, onFailure } = options;
     const { cluster, raft, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
@@ -81,7 +83,17 @@ export class Gateway {
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     const offline = new OfflinePartitions(services);
-    this.#parts = { ...services, random, channel, peers, choice, offline, rewinds: new RewindChallenges(), metrics };
+    this.#parts = {
+      ...services,
+      random,
+      channel,
+      peers,
+      choice,
+      offline,
+      rewinds: new RewindChallenges(),
+      isStarved,
+      metrics,
+    };
     this.#coordinators = coordinators;
     this.#homes = new PartitionHomes(this.#parts);
     cluster.onImageChanged((image) => this.#homes.imageChanged(image));
@@ -171,8 +183,8 @@ export class Gateway {
   #metadata(): AnyHandler {
     const ordinary = metadataHandler(this.#parts);
     const nameGateway = async (request: MetadataRequest, context: RequestContext): Promise<unknown> => {
-      const response = (await ordinary.handle(request, context)) as MetadataResponse;
-      if (!this.#isProtected(context)) return response;
+      const response = (await ordinary.handle(request, context)) as MetadataResponse | undefined;
+      if (response === undefined || !this.#isProtected(context)) return response;
       // kafkajs asks only connected brokers for metadata, so this may be its only way to leave a silent gateway.
       if (context.direct !== undefined) context.direct.mayIdle = true;
       const named = this.#parts.choice.nameGateway(response, context);
@@ -190,6 +202,7 @@ export class Gateway {
   #produce(): AnyHandler {
     const ordinary = produceHandler(this.#parts);
     const forwarding = produceHandler(this.#parts, (context, options) => this.#produces.route(context, options));
+    const shedding = new ProducerShedding(this.#parts);
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as ProduceRequest;
       const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
@@ -197,6 +210,8 @@ export class Gateway {
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
       if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
+      const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
+      if (redirect !== undefined) return redirect;
       return this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
     };
     return { ...ordinary, handle };

@@ -4,6 +4,7 @@
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { CHANNEL, type Channel, type LinkDownReason, type LinkInfo } from '../transport.ts';
+import { isMuchSlower } from './delay-meter.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { Following } from './following.ts';
 import type { LeaderTable } from './leader-table.ts';
@@ -12,10 +13,11 @@ import type { Leading } from './leading.ts';
 import { messageSizes } from './message-parts.ts';
 import type { Peer } from './peer.ts';
 import { type Heartbeat, startPeerMessage } from './peer-codec.ts';
-import type { RecentPeak } from './recent-peak.ts';
 
 /** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
+/** A peer that is heard but acknowledges nothing looks healthy while requests to it vanish, so its link closes sooner. */
+const ONE_WAY_LINK_TIMEOUTS = 1.5;
 /**
  * These channels have their own connections and may be idle for hours. Heartbeats would not reveal that one is stuck,
  * for example on a corrupt length or a window that never reopens. So they carry periodic empty messages, and silence on
@@ -63,7 +65,6 @@ export class Liveness {
     this.#stallListeners.push(listener);
   }
 
-  /** While true, this broker leads no group. */
   get ownDiskStalled(): boolean {
     return this.#ownDiskStalled;
   }
@@ -80,6 +81,7 @@ export class Liveness {
     if (link.session !== peer.session) {
       peer.session = link.session;
       peer.stalled = false;
+      peer.flushWaitMs = 0;
       this.#following.forgetList(peer);
     }
     peer.starts.linkUp(link, this.#context.nowMs);
@@ -119,26 +121,19 @@ export class Liveness {
   }
 
   heartbeat(peer: Peer, heartbeat: Heartbeat): void {
+    peer.unacknowledgedSinceMs ??= this.#context.nowMs;
     peer.wallMs = heartbeat.wallMs;
     // Not driver time, which stands still while the process does.
     peer.wallHeardMs = this.#context.clock.monotonicMs();
     this.#following.heard(peer, heartbeat);
     if (heartbeat.diskFull !== peer.diskFull) this.#spaceChanged(peer, heartbeat.diskFull);
-    const stalled = this.#noteFlushWait(peer.flushWaitMs, heartbeat.flushWaitMs);
+    const { config, delayMs } = this.#context;
+    peer.flushWaitMs = heartbeat.flushWaitMs;
+    const stalled = peer.flushWaitMs > config.flushWaitMaxMs && isMuchSlower(peer.flushWaitMs, delayMs);
     if (stalled === peer.stalled) return;
     peer.stalled = stalled;
-    if (stalled) this.#following.peerLost(peer);
-    else this.#following.peerBack(peer);
     this.#leading.peerChanged(peer);
     if (stalled) for (const listener of this.#stallListeners) listener();
-  }
-
-  /** Returns whether the disk is stalled. A stalled disk takes no part in elections, so it must not lengthen them. */
-  #noteFlushWait(recent: RecentPeak, waitMs: number): boolean {
-    const isStalled = waitMs > this.#context.config.flushWaitMaxMs;
-    if (isStalled) recent.clear();
-    else recent.observe(waitMs, this.#context.nowMs);
-    return isStalled;
   }
 
   #spaceChanged(peer: Peer, isFull: boolean): void {
@@ -167,12 +162,11 @@ export class Liveness {
         transport.reset(peer.brokerId, 'The link has gone silent');
       } else if (peer.link !== undefined) this.#checkChannels(peer);
     }
-    const stalled = this.#noteFlushWait(this.#context.flushWaitMs, storage.oldestFlushWaitMs());
+    const stalled = storage.oldestFlushWaitMs() > config.flushWaitMaxMs;
     if (stalled !== this.#ownDiskStalled) {
       this.#ownDiskStalled = stalled;
       if (stalled) metrics.diskStalls++;
     }
-    if (stalled) this.#leading.resignAll();
     if (nowMs < this.#nextProbeMs) return;
     this.#nextProbeMs = nowMs + config.channelSilenceMaxMs / PROBES_PER_SILENCE;
     for (const peer of this.#context.peers.values()) {
@@ -184,6 +178,13 @@ export class Liveness {
 
   #checkChannels(peer: Peer): void {
     const { nowMs, config } = this.#context;
+    const unacknowledgedMs =
+      nowMs - (peer.unacknowledgedSinceMs ?? nowMs) - Math.max(peer.sentDelayMs, peer.heardDelayMs);
+    if (unacknowledgedMs > ONE_WAY_LINK_TIMEOUTS * config.livenessTimeoutMs) {
+      peer.unacknowledgedSinceMs = undefined;
+      this.#context.resetLink(peer, 'The peer does not hear this broker, although its heartbeats arrive');
+      return;
+    }
     for (const channel of quietChannelsOf(peer)) {
       if (nowMs - peer.channelHeardMs[channel] <= config.channelSilenceMaxMs) continue;
       peer.channelHeardMs.fill(nowMs);
@@ -195,6 +196,7 @@ export class Liveness {
   #died(peer: Peer): void {
     if (!peer.live) return;
     peer.live = false;
+    peer.unacknowledgedSinceMs = undefined;
     this.#context.metrics.peersDied++;
     this.#table.touchPeer(peer);
     this.#leading.peerChanged(peer);

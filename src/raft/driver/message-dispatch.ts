@@ -85,10 +85,14 @@ export class MessageDispatch {
         this.#parts.liveness.heartbeat(peer, item);
         return true;
       case 'heartbeatAck':
+        peer.unacknowledgedSinceMs = undefined;
         this.#parts.leading.acknowledged(peer, item);
         return true;
       case 'heartbeatDelay':
         peer.heardDelayMs = item.delayMs;
+        return true;
+      case 'health':
+        peer.health = item;
         return true;
       case 'walPosition':
         if (peer.link !== undefined) this.#parts.onPeerFlushed?.(peer.link, item.flushedLsn);

@@ -12,6 +12,7 @@ import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
+import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -27,7 +28,7 @@ import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
 import { idleSeed, offlinePartition, strandedConsumer } from './kafkajs/bystanders.ts';
-import { failingHomes, formerHome, unknownHome } from './kafkajs/consumer-homes.ts';
+import { failingHomes, formerHome, starvedHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -71,7 +72,9 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
+import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
+import { smallProposalLimit } from './small-proposal-limit.ts';
 import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
@@ -92,10 +95,12 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  ...CUT_STORIES,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
   ...GROUP_STORIES,
+  ...SLOW_STORIES,
   abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,
@@ -175,6 +180,7 @@ export const STORIES = {
   rolledBackVolume,
   shrunkOntoLagging,
   slowEndings,
+  smallProposalLimit,
   staleCoordinator,
   staleLeader,
   staleConfigs,
@@ -185,6 +191,7 @@ export const STORIES = {
   startWithoutSpace,
   replayWithoutSpace,
   shortTimeouts,
+  starvedHome,
   strandedConsumer,
   supersededRows,
   swallowedUploads,
