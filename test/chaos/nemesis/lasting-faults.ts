@@ -8,6 +8,8 @@ const SLOW_PAUSE_MS_MAX = 24 * SLOW_FLUSH_MS;
 /** A fault outlasts the allowed pause by this much, so that a client that waits for its end is noticed. */
 const MARGIN_MS = 10_000;
 const STARVED = { stoppedMs: 475, runningMs: 25 };
+/** Consumers join their group, or end a rebalance, before the next fault. */
+const CALM_MS = 5_000;
 const RECOVERY_MS = 30_000;
 const ROLES: readonly Role[] = ['coordinator', 'gateway', 'leader'];
 
@@ -19,6 +21,7 @@ async function repeat(context: NemesisContext, kind: string, hold: Hold, isEvery
   const { cluster } = context;
   const pauseMsMax = isEveryDiskSlow ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
   for (let turn = 0; context.hasTime; turn++) {
+    await context.sleep(CALM_MS);
     const victim = await context.who(ROLES[turn % ROLES.length]!);
     await context.fault(kind, isEveryDiskSlow ? cluster.ids : [victim], () => hold(victim, pauseMsMax + MARGIN_MS), {
       pauseMsMax,
