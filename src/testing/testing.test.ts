@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { createSocketFactory } from '../kafkajs/socket-factory.ts';
 import {
   clusterForTest,
   commitOffset,
@@ -18,6 +17,7 @@ import {
   TESTING_BUNDLE,
   valuesIn,
 } from '../../test/support/testing-package.ts';
+import { createSocketFactory } from '../kafkajs/socket-factory.ts';
 
 describe('starting and stopping', () => {
   test.each([1, 2, 3, 5])('the first requests to %i brokers need no retry and log no error', async (brokers) => {
