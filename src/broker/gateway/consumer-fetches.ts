@@ -30,7 +30,7 @@ export class ConsumerFetches {
     this.#ordinary = ordinary;
   }
 
-  /** Keeps waits short for a while. At each step of its recovery, kafkajs waits until all its fetchers have returned. */
+  /** Keeps waits short for a while. At each step of its recovery, kafkajs waits for all its fetchers. */
   hurry(): void {
     this.#hurriedUntilMs = this.#parts.clock.monotonicMs() + RECOVERY_MS;
     for (const { waiting } of this.#fetchers.values()) waiting?.hurry();

@@ -14,7 +14,7 @@ import { byTopic } from './leader-requests.ts';
 import { fetchPrompt } from './loss-prompts.ts';
 import { METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
 
-/** A redirect comes this long before the other fetcher is expected to wake, or a quarter of its wait if that is less. */
+/** A redirect comes this long before the other fetcher should wake, or a quarter of its wait if that is less. */
 const MARGIN_MS = 1_000;
 /** A client whose preference is suspended comes back, and is served for at least this long between two redirects. */
 const SERVED_MS_MIN = 50;

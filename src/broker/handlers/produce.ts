@@ -91,7 +91,7 @@ function produce(
       return;
     }
     resolve(undefined);
-    // New metadata would not help a gateway's client, whose requests for other topics would be lost with the connection.
+    // New metadata would not help a gateway's client, whose other requests would be lost with the connection.
     if (route !== undefined && failure?.errorCode === ErrorCode.LEADER_NOT_AVAILABLE) return;
     if (failure !== undefined) context.closeConnection(`Produce with acks 0 failed with error ${failure.errorCode}`);
   };
