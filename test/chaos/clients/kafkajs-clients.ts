@@ -1,6 +1,14 @@
 /** kafkajs clients with default retry and socket settings, and a group member that records its reads and commits. */
 import { connect } from 'node:net';
-import { type Batch, type ISocketFactory, Kafka, type KafkaConfig, type logCreator, logLevel } from 'kafkajs';
+import {
+  type Batch,
+  type EachBatchPayload,
+  type ISocketFactory,
+  Kafka,
+  type KafkaConfig,
+  type logCreator,
+  logLevel,
+} from 'kafkajs';
 import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
 import { rootCause } from '../../../src/local/demo/application-producer.ts';
 import { assert } from '../../../src/std/assert.ts';
@@ -123,7 +131,7 @@ export class GroupMember {
         // Resolved below. kafkajs would resolve again after the batch, rewinding the consumer if it rebalanced
         // meanwhile.
         eachBatchAutoResolve: false,
-        eachBatch: async ({ batch, isStale, isRunning, resolveOffset }) => {
+        eachBatch: async ({ batch, isStale, isRunning, resolveOffset, commitOffsetsIfNecessary }) => {
           if (isStale() || !isRunning()) return;
           const key = keys.keyOf(batch.topic, batch.partition);
           const records = batch.messages.map(({ offset, value }): [number, number] => [
@@ -137,7 +145,7 @@ export class GroupMember {
             asked: { [key]: fetchedOffset(batch) },
           });
           resolveOffset(String(last[0]));
-          await this.#commit(consumer, key, last[0] + 1);
+          await this.#commit(consumer, key, last[0] + 1, commitOffsetsIfNecessary);
         },
       });
       await ended;
@@ -146,8 +154,13 @@ export class GroupMember {
     }
   }
 
-  async #commit(consumer: ReturnType<Kafka['consumer']>, key: number, offset: number): Promise<void> {
-    const { recorder, keys } = this.#options;
+  async #commit(
+    consumer: ReturnType<Kafka['consumer']>,
+    key: number,
+    offset: number,
+    commitOnce: EachBatchPayload['commitOffsetsIfNecessary'],
+  ): Promise<void> {
+    const { recorder, keys, usesSocketFactory } = this.#options;
     const { topic, partition } = keys.partitionOf(key);
     const process = recorder.newProcess();
     const value = { group: this.#group, offsets: { [key]: offset } };
@@ -162,7 +175,10 @@ export class GroupMember {
       );
     });
     try {
-      await consumer.commitOffsets([{ topic, partition, offset: String(offset) }]);
+      // commitOffsets() retries a lost coordinator for ten seconds, which would hide what the socket factory does.
+      if (usesSocketFactory)
+        await commitOnce({ topics: [{ topic, partitions: [{ partition, offset: String(offset) }] }] });
+      else await consumer.commitOffsets([{ topic, partition, offset: String(offset) }]);
       if (isAnswered) recorder.client(process, 'ok', 'commit', value);
       else recorder.client(process, 'info', 'commit', value, { error: ['kafkajs', 'stopped before it committed'] });
     } catch (error) {
