@@ -14,6 +14,8 @@ import type { PeerCalls } from './peer-calls.ts';
 
 /** Brokers detect failures and recoveries at different times, so shorter differences in reach are ignored. */
 const SETTLING_MS = 750;
+/** A broker that is stopping or was killed is gone within this time. */
+const LEAVING_MS = 3_000;
 
 type Asker = Pick<RequestContext, 'clientHost' | 'clientId' | 'listener'>;
 
@@ -64,6 +66,13 @@ export class GatewayChoice {
     return this.#reachOf(broker) > 0;
   }
 
+  /** Whether a broker that still counts as live has just begun to stop, or lost its link. */
+  isLeaving(broker: BrokerId): boolean {
+    const { cluster } = this.#options;
+    if (this.takesClients(broker) || cluster.isDegraded(broker)) return false;
+    return cluster.liveBrokers().includes(broker) && !this.#isWorse(broker, LEAVING_MS);
+  }
+
   /** Whether a broker forwards as well as any other. */
   isCandidate(broker: BrokerId): boolean {
     return this.takesClients(broker) && !this.#isWorse(broker) && !this.#options.cluster.isDegraded(broker);
@@ -105,9 +114,9 @@ export class GatewayChoice {
     return healthy.length > 0 ? healthy : reaching;
   }
 
-  #isWorse(broker: BrokerId): boolean {
+  #isWorse(broker: BrokerId, forMs = SETTLING_MS): boolean {
     const sinceMs = this.#worseSinceMs.get(broker);
-    return sinceMs !== undefined && this.#options.clock.monotonicMs() - sinceMs >= SETTLING_MS;
+    return sinceMs !== undefined && this.#options.clock.monotonicMs() - sinceMs >= forMs;
   }
 
   #reachOf(broker: BrokerId): number {

@@ -191,7 +191,10 @@ export class Gateway {
       if (named === undefined) return closeClient(this.#parts, context, 'cut_off');
       if (!this.#hasHomes || request.topics === null) return named;
       const coordinatorTopics = this.#coordinators.map(({ definition }) => definition.topic);
-      return this.#homes.suspendPreferences(this.#homes.withoutIdleBrokers(named, coordinatorTopics), context.listener);
+      return this.#homes.suspendPreferences(
+        this.#homes.withoutLeavingBrokers(named, coordinatorTopics),
+        context.listener,
+      );
     };
     const handle = (request: unknown, context: RequestContext): unknown =>
       isKafkajs(ApiKey.Metadata, context)

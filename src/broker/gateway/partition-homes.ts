@@ -69,8 +69,11 @@ export class PartitionHomes {
     return Math.min(change.atMs, this.#liveSinceMs.get(homeOf(placement)) ?? change.atMs);
   }
 
-  /** Leaves out the brokers that have given up their clients and their leaderships. Their fetchers would only sleep. */
-  withoutIdleBrokers(response: MetadataResponse, coordinatorTopics: readonly string[]): MetadataResponse {
+  /**
+   * The fetcher for a broker that is leaving would sleep through the recovery. A broker that stays is always listed,
+   * because its former clients must be able to learn from it that their coordinator has moved.
+   */
+  withoutLeavingBrokers(response: MetadataResponse, coordinatorTopics: readonly string[]): MetadataResponse {
     const { cluster, choice } = this.#parts;
     const gateway = response.topics.find(({ partitions }) => partitions.length > 0)?.partitions[0]?.leaderId;
     if (gateway === undefined || choice.isCutOff) return response;
@@ -79,7 +82,7 @@ export class PartitionHomes {
         .flatMap((name) => cluster.image.topics.get(name)?.partitions ?? [])
         .some(({ groupId }) => cluster.routes.leaderOf(groupId)?.leader === broker);
     const brokers = response.brokers.filter(
-      ({ nodeId }) => nodeId === gateway || choice.isCandidate(brokerId(nodeId)) || leads(nodeId),
+      ({ nodeId }) => nodeId === gateway || !choice.isLeaving(brokerId(nodeId)) || leads(nodeId),
     );
     const hasController = brokers.some(({ nodeId }) => nodeId === response.controllerId);
     return hasController ? { ...response, brokers } : { ...response, brokers, controllerId: gateway };
