@@ -346,6 +346,7 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   'raft_unapplied_entries',
   'raft_proposals_refused_total',
   'raft_proposals_unknown_total',
+  'raft_degradations_total',
   'raft_disk_stalls_total',
   'raft_checksum_failures_total',
   'scrub_mismatches_total',

@@ -189,7 +189,8 @@ export class Gateway {
       if (context.direct !== undefined) context.direct.mayIdle = true;
       const named = this.#parts.choice.nameGateway(response, context);
       if (named === undefined) return closeClient(this.#parts, context, 'cut_off');
-      if (!this.#hasHomes || request.topics === null) return named;
+      if (request.topics === null) return named;
+      // This applies at any feature level, because other brokers may know of a raise before this one does.
       const coordinatorTopics = this.#coordinators.map(({ definition }) => definition.topic);
       return this.#homes.suspendPreferences(
         this.#homes.withoutLeavingBrokers(named, coordinatorTopics),

@@ -224,9 +224,11 @@ describe('createMetricsRegistry()', () => {
     driver.proposalsRefused = 1;
     driver.proposalsUnknown = 2;
     driver.diskStalls = 3;
+    driver.degradations = 7;
     driver.checksumFailures = 4;
     expect(await value('raft_proposals_refused_total')).toBe(1);
     expect(await value('raft_proposals_unknown_total')).toBe(2);
+    expect(await value('raft_degradations_total')).toBe(7);
     expect(await value('raft_disk_stalls_total')).toBe(3);
     expect(await value('raft_checksum_failures_total')).toBe(4);
   });

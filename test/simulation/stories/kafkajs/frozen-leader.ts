@@ -23,7 +23,8 @@ const REQUESTS = 100;
 const RECORD_BYTES = 30_000;
 /** A connection that holds nothing may always read one piece of 64 KiB, and finish the request that it is in. */
 const SLACK_BYTES = PRODUCERS * 2 * (64 * 1024 + RECORD_BYTES);
-const FLOOD_MS = 3_000;
+/** The partition counts as offline soon after this, and the gateway then discards what it reads. */
+const FLOOD_MS = 2_500;
 const PROMPT_MS = 1_000;
 const PROPERTIES = {
   'queued.max.request.bytes': `${BUDGET_BYTES}`,
