@@ -310,4 +310,13 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     find: '!isStarved()',
     replace: 'true',
   },
+  {
+    name: 'consumers-not-released',
+    bug: 'A stopping broker closes its listener while consumers still use it',
+    harness: 'story',
+    story: 'releasedConsumer',
+    file: 'src/server/client-front.ts',
+    find: 'await this.#gateway?.releaseConsumers();',
+    replace: '',
+  },
 ];

@@ -80,6 +80,8 @@ export abstract class Coordinator<
   OwnShard extends Shard = Shard,
 > {
   readonly definition: CoordinatorDefinition;
+  /** Called when a client that may have been stranded reaches this coordinator. */
+  onClientFound: () => void = () => undefined;
   protected readonly core: CoordinatorCore;
   readonly #shards = new Map<number, OwnShard>();
   readonly #successions = new Map<number, Succession>();
@@ -136,16 +138,17 @@ export abstract class Coordinator<
     };
   }
 
-  strandedClients(): StrandedClient[] {
+  /** `isGone` tells whether a broker is down or about to stop. */
+  strandedClients(_isGone: (broker: BrokerId) => boolean): StrandedClient[] {
     return [];
   }
 
   /** Whether the partition's leader has changed, and an earlier one may be unable to tell its clients so. */
-  protected mayHaveLostLeader(partition: number): boolean {
-    const { cluster, raft } = this.core;
+  protected mayHaveLostLeader(partition: number, isGone: (broker: BrokerId) => boolean): boolean {
+    const { cluster } = this.core;
     if (this.#successions.get(partition)?.predecessor === cluster.brokerId) return false;
     const replicas = this.#topic?.partitions[partition]?.replicas ?? [];
-    return replicas.some(({ brokerId }) => brokerId !== cluster.brokerId && !raft.isBrokerLive(brokerId));
+    return replicas.some(({ brokerId }) => brokerId !== cluster.brokerId && isGone(brokerId));
   }
 
   #noteLeader({ partition, group: { leader, currentTerm: term } }: Partition): void {

@@ -1,5 +1,6 @@
 /** Serves the Fetch requests of kafkajs consumers, and decides how long each may wait. */
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
+import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
@@ -11,6 +12,8 @@ const RECOVERY_MS = 10_000;
 const RECOVERY_WAIT_MS_MAX = 200;
 /** kafkajs reconnects without a backoff, and a broker that has not yet heard of the starvation can send it back. */
 const SHED_AFTER_MS = 1_000;
+/** The members of a group whose coordinator has moved are prompted within this time. */
+const PROMPTED_MS = 600;
 
 interface Fetcher {
   readonly redirects: HomeRedirects;
@@ -23,6 +26,7 @@ export class ConsumerFetches {
   readonly #ordinary: AnyHandler;
   readonly #fetchers = new Map<ConnectionFacts, Fetcher>();
   #hurriedUntilMs = Number.NEGATIVE_INFINITY;
+  #isReleasing = false;
 
   constructor(parts: GatewayParts, homes: PartitionHomes, ordinary: AnyHandler) {
     this.#parts = parts;
@@ -36,9 +40,21 @@ export class ConsumerFetches {
     for (const { waiting } of this.#fetchers.values()) waiting?.hurry();
   }
 
+  /**
+   * Moves consumers away before the listener closes. kafkajs doubles its backoff at each refused connection, which adds
+   * up in a rolling restart, but leaves without one if the connection is closed during a Fetch.
+   */
+  async release(): Promise<void> {
+    if (this.#fetchers.size === 0) return;
+    await sleep(this.#parts.timers, PROMPTED_MS);
+    this.#isReleasing = true;
+    this.hurry();
+    if (this.#fetchers.size > 0) await sleep(this.#parts.timers, RECOVERY_WAIT_MS_MAX);
+  }
+
   async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
-    if (usesHomes && this.#isShed(request, context)) {
-      closeClient(this.#parts, context, 'starved');
+    if (usesHomes && (this.#isReleasing || this.#isShed(request, context))) {
+      closeClient(this.#parts, context, this.#isReleasing ? 'stopping' : 'starved');
       return undefined;
     }
     const fetcher = this.#fetcherOf(context);

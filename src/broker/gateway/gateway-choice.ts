@@ -66,9 +66,10 @@ export class GatewayChoice {
     return this.#reachOf(broker) > 0;
   }
 
-  /** Whether a broker that still counts as live has just begun to stop, or lost its link. */
+  /** Whether a broker that still counts as live has just begun to stop or lost its link, or is this one and cut off. */
   isLeaving(broker: BrokerId): boolean {
     const { cluster } = this.#options;
+    if (this.isCutOff) return broker === cluster.brokerId;
     if (this.takesClients(broker) || cluster.isDegraded(broker)) return false;
     return cluster.liveBrokers().includes(broker) && !this.#isWorse(broker, LEAVING_MS);
   }

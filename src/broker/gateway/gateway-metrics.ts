@@ -1,5 +1,5 @@
 /** Why a gateway closed a client's connection. */
-export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'starved';
+export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'starved' | 'stopping';
 
 export class GatewayMetrics {
   /** Requests sent to other brokers. */
@@ -14,5 +14,6 @@ export class GatewayMetrics {
     empty_request: 0,
     rewind: 0,
     starved: 0,
+    stopping: 0,
   };
 }

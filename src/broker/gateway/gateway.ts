@@ -10,6 +10,7 @@ import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { MetadataRequest, MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
+import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
@@ -69,6 +70,7 @@ export class Gateway {
   readonly #consumers: ConsumerFetches;
   /** How many brokers could be a gateway at the last review. */
   #candidates = 0;
+  #isReviewDue = false;
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, options: GatewayOptions) {
@@ -79,7 +81,7 @@ export class Gateway {
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
     for (const each of [fetch, ...offsets])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
-    const onStatus = (): void => this.#reviewConsumers();
+    const onStatus = (): void => this.#reviewConsumersSoon();
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     const offline = new OfflinePartitions(services);
@@ -128,12 +130,20 @@ export class Gateway {
     });
     // Noticed only at the next tick, the end of an isolation would close the connections that were opened since.
     raft.onLeadersChanged(() => this.#pauses.review());
+    // The other brokers must know before the consumer has rejoined, or they would make it rejoin once more.
+    for (const each of this.#coordinators) each.onClientFound = () => this.#reviewConsumersSoon();
     this.#tick();
   }
 
   /** The first step of a graceful stop. Its clients are still served, but it gets no new ones. */
   resign(): void {
     this.#parts.peers.resign();
+  }
+
+  /** Call after the leaderships have moved, and before client connections are closed. */
+  async releaseConsumers(): Promise<void> {
+    const { cluster, choice } = this.#parts;
+    if (cluster.liveBrokers().some((broker) => choice.isCandidate(broker))) await this.#consumers.release();
   }
 
   /** Call after client connections are closed. */
@@ -152,9 +162,16 @@ export class Gateway {
     this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
   }
 
+  #reviewConsumersSoon(): void {
+    if (!this.#isReviewDue) this.#parts.timers.soon(() => this.#isReviewDue && this.#reviewConsumers());
+    this.#isReviewDue = true;
+  }
+
   #reviewConsumers(): void {
+    this.#isReviewDue = false;
     const { cluster, peers, choice } = this.#parts;
-    const stranded = strandedKeys(this.#coordinators.flatMap((each) => each.strandedClients()));
+    const isGone = (broker: BrokerId): boolean => !choice.takesClients(broker);
+    const stranded = strandedKeys(this.#coordinators.flatMap((each) => each.strandedClients(isGone)));
     this.#prompts.setStranded(peers.shareStranded(stranded));
     const candidates = cluster.liveBrokers().filter((broker) => choice.isCandidate(broker)).length;
     if (candidates < this.#candidates) this.#consumers.hurry();

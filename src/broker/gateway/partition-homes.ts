@@ -76,7 +76,7 @@ export class PartitionHomes {
   withoutLeavingBrokers(response: MetadataResponse, coordinatorTopics: readonly string[]): MetadataResponse {
     const { cluster, choice } = this.#parts;
     const gateway = response.topics.find(({ partitions }) => partitions.length > 0)?.partitions[0]?.leaderId;
-    if (gateway === undefined || choice.isCutOff) return response;
+    if (gateway === undefined) return response;
     const leads = (broker: number): boolean =>
       [...coordinatorTopics, ...response.topics.map(({ name }) => name!)]
         .flatMap((name) => cluster.image.topics.get(name)?.partitions ?? [])
@@ -97,9 +97,11 @@ export class PartitionHomes {
       broker === undefined ? listed.size >= cluster.image.brokers.size : listed.has(broker);
     return withoutPreferences(response, (topic, partition) => {
       const placement = cluster.image.topics.get(topic)?.partitions[partition];
-      const home = placement && this.usableHome(placement, listener);
+      // The homes that this broker cannot reach are probably the working majority.
+      const isBeyond = isCutOff && placement !== undefined && !cluster.routes.isReachable(homeOf(placement));
+      const home = isBeyond ? homeOf(placement) : placement && this.usableHome(placement, listener);
       const former = this.#changes.get(keyOf(topic, partition))?.former ?? [];
-      return isCutOff || home === undefined || ![home, ...former].every(isListed);
+      return home === undefined || ![home, ...former].every(isListed);
     });
   }
 

@@ -9,6 +9,7 @@ import type { Partition } from '../../broker/partition/partition.ts';
 import { GROUP } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
 import { type GroupConfig, groupConfigOf } from './group-config.ts';
@@ -68,6 +69,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       image: () => cluster.image,
       timesOf: (groupId) => consumerGroupTimes(groupId, cluster.image, config),
       events: log,
+      onMemberFound: () => this.onClientFound(),
       refreshTopics: () => this.refreshTopics(),
     });
   }
@@ -76,9 +78,9 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     for (const shard of this.shards()) shard.offsets.expire();
   }
 
-  override strandedClients(): StrandedClient[] {
+  override strandedClients(isGone: (broker: BrokerId) => boolean): StrandedClient[] {
     return [...this.shardsByPartition()].flatMap(([partition, shard]) =>
-      shard.availability() === ErrorCode.NONE && this.mayHaveLostLeader(partition) ? shard.unheard.list() : [],
+      shard.availability() === ErrorCode.NONE && this.mayHaveLostLeader(partition, isGone) ? shard.unheard.list() : [],
     );
   }
 

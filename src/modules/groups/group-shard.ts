@@ -43,6 +43,7 @@ export interface ShardOptions extends OffsetsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly timesOf: (groupId: string) => ConsumerGroupTimes;
   readonly events: Log;
+  readonly onMemberFound?: () => void;
 }
 
 /** A client id may have the protocol's maximum string length, so it is truncated to fit in a member id. */
@@ -62,7 +63,7 @@ export class GroupShard {
     this.#options = options;
     this.#log = log;
     this.#state = options.state;
-    this.unheard = new UnheardMembers(options.state);
+    this.unheard = new UnheardMembers(options.state, options.onMemberFound);
     this.#groups = new RunningGroups(options.state, {
       config,
       image,

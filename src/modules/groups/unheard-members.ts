@@ -9,10 +9,12 @@ interface Member extends StrandedClient {
 
 export class UnheardMembers {
   readonly #state: GroupState;
+  readonly #onHeard: (() => void) | undefined;
   /** Member ids by group. */
   readonly #groups = new Map<string, Set<string>>();
 
-  constructor(state: GroupState) {
+  constructor(state: GroupState, onHeard: (() => void) | undefined) {
+    this.#onHeard = onHeard;
     this.#state = state;
   }
 
@@ -25,7 +27,7 @@ export class UnheardMembers {
   }
 
   heard(groupId: string, memberId: string): void {
-    this.#groups.get(groupId)?.delete(memberId);
+    if (this.#groups.get(groupId)?.delete(memberId)) this.#onHeard?.();
   }
 
   list(): StrandedClient[] {

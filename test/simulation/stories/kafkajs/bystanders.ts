@@ -1,5 +1,6 @@
 /** The loss of a broker reaches only the kafkajs clients that depend on it, and ends none of them. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { findCoordinatorApi } from '../../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { heartbeatApi } from '../../../../src/kafka-protocol/messages/heartbeat.ts';
 import { joinGroupApi } from '../../../../src/kafka-protocol/messages/join-group.ts';
@@ -48,8 +49,33 @@ export async function strandedConsumer(seed: number): Promise<void> {
   await expectFetches('A consumer of another topic', 'member', 'clicks', ErrorCode.NONE);
   const successor = new WireClient(cluster, cluster.leaderOf()!);
   expectCode('A heartbeat', await successor.request(heartbeatApi, 3, member), ErrorCode.NONE);
-  await time.runFor(500);
+  await time.runFor(AT_ONCE_MS);
   await expectFetches('A consumer that has found its coordinator', 'member', 'orders', ErrorCode.NONE);
+}
+
+/** A coordinator stops gracefully. Its consumer is prompted and sent away before any connection is refused. */
+export async function releasedConsumer(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const coordinator = await coordinatorOf(cluster);
+  await cluster.createTopic('orders');
+  const client = new WireClient(cluster, coordinator);
+  await join(client, 'orders');
+  const connection = await cluster.step(client.connect());
+  const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }] }];
+  let isPrompted = false;
+  const fetchUntilClosed = async (): Promise<void> => {
+    for (;;) {
+      const { responses } = await connection.request(fetchApi, 11, { maxWaitMs: 5_000, minBytes: 1, topics });
+      isPrompted ||= responses[0]?.partitions[0]?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    }
+  };
+  const fetching = fetchUntilClosed().catch(() => undefined);
+  await cluster.time.runFor(AT_ONCE_MS);
+  void coordinator.stop();
+  await cluster.settle(fetching, NOTICED_MS, 'A stopping broker keeps its consumer');
+  const isListening = (await cluster.step(cluster.client.connect(coordinator.port))) !== undefined;
+  if (!isPrompted || !isListening) throw new Violation('A broker stops before its consumer has moved');
 }
 
 /** The only replica of a topic and of the groups' state is down. */
