@@ -121,7 +121,6 @@ export class ClientFront {
   }
 
   async close(): Promise<void> {
-    await this.#gateway?.releaseConsumers();
     await this.#listener?.close(CLOSE_TIMEOUT_MS);
     this.#gateway?.stop();
     this.audit.flush();

@@ -315,8 +315,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'A stopping broker closes its listener while consumers still use it',
     harness: 'story',
     story: 'releasedConsumer',
-    file: 'src/server/client-front.ts',
-    find: 'await this.#gateway?.releaseConsumers();',
+    file: 'src/broker/gateway/gateway.ts',
+    find: 'this.#consumers.release();',
     replace: '',
   },
 ];

@@ -1,6 +1,5 @@
 /** Serves the Fetch requests of kafkajs consumers, and decides how long each may wait. */
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
-import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
@@ -12,8 +11,6 @@ const RECOVERY_MS = 10_000;
 const RECOVERY_WAIT_MS_MAX = 200;
 /** kafkajs reconnects without a backoff, and a broker that has not yet heard of the starvation can send it back. */
 const SHED_AFTER_MS = 1_000;
-/** The members of a group whose coordinator has moved are prompted within this time. */
-const PROMPTED_MS = 600;
 
 interface Fetcher {
   readonly redirects: HomeRedirects;
@@ -26,7 +23,7 @@ export class ConsumerFetches {
   readonly #ordinary: AnyHandler;
   readonly #fetchers = new Map<ConnectionFacts, Fetcher>();
   #hurriedUntilMs = Number.NEGATIVE_INFINITY;
-  #isReleasing = false;
+  #isStopping = false;
 
   constructor(parts: GatewayParts, homes: PartitionHomes, ordinary: AnyHandler) {
     this.#parts = parts;
@@ -44,19 +41,13 @@ export class ConsumerFetches {
    * Moves consumers away before the listener closes. kafkajs doubles its backoff at each refused connection, which adds
    * up in a rolling restart, but leaves without one if the connection is closed during a Fetch.
    */
-  async release(): Promise<void> {
-    if (this.#fetchers.size === 0) return;
-    await sleep(this.#parts.timers, PROMPTED_MS);
-    this.#isReleasing = true;
+  release(): void {
+    this.#isStopping = true;
     this.hurry();
-    if (this.#fetchers.size > 0) await sleep(this.#parts.timers, RECOVERY_WAIT_MS_MAX);
   }
 
   async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
-    if (usesHomes && (this.#isReleasing || this.#isShed(request, context))) {
-      closeClient(this.#parts, context, this.#isReleasing ? 'stopping' : 'starved');
-      return undefined;
-    }
+    if (usesHomes && this.#sheds(request, context)) return undefined;
     const fetcher = this.#fetcherOf(context);
     const plan = usesHomes ? fetcher.redirects.plan(request, context) : undefined;
     if (plan?.kind === 'respond') return plan.response;
@@ -66,11 +57,21 @@ export class ConsumerFetches {
     fetcher.waiting = new ForwardedFetch(this.#parts, this.#ordinary, { ...request, maxWaitMs }, context);
     const response = await fetcher.waiting.run();
     fetcher.waiting = undefined;
-    return usesHomes && response !== undefined ? fetcher.redirects.renew(response) : response;
+    if (!usesHomes || response === undefined) return response;
+    return this.#sheds(request, context) ? undefined : fetcher.redirects.renew(response);
+  }
+
+  /** Closes the connection if the consumer is better served elsewhere. */
+  #sheds(request: FetchRequest, context: RequestContext): boolean {
+    const { cluster, choice } = this.#parts;
+    const isLeaving = this.#isStopping && !choice.isCutOff && choice.isLeaving(cluster.brokerId);
+    if (!isLeaving && !this.#starves(request, context)) return false;
+    closeClient(this.#parts, context, isLeaving ? 'stopping' : 'starved');
+    return true;
   }
 
   /** A broker with a slow disk keeps its consumers, because forwarding needs no disk. */
-  #isShed({ topics }: FetchRequest, { connection, listener }: RequestContext): boolean {
+  #starves({ topics }: FetchRequest, { connection, listener }: RequestContext): boolean {
     const { cluster, choice, clock, isStarved } = this.#parts;
     if (!isStarved() || clock.monotonicMs() - connection.openedMs < SHED_AFTER_MS) return false;
     const forwards = topics.some(({ topic, partitions }) =>

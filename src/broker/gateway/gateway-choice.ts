@@ -62,6 +62,18 @@ export class GatewayChoice {
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
+  /**
+   * The fetcher for a broker that is leaving would sleep through the recovery. A broker that stays is always listed,
+   * because its former clients must be able to learn from it that their coordinator has moved.
+   */
+  withoutLeavingBrokers(named: MetadataResponse): MetadataResponse {
+    const gateway = named.topics.find(({ partitions }) => partitions.length > 0)?.partitions[0]?.leaderId;
+    if (gateway === undefined) return named;
+    const brokers = named.brokers.filter(({ nodeId }) => nodeId === gateway || !this.isLeaving(brokerId(nodeId)));
+    const hasController = brokers.some(({ nodeId }) => nodeId === named.controllerId);
+    return hasController ? { ...named, brokers } : { ...named, brokers, controllerId: gateway };
+  }
+
   takesClients(broker: BrokerId): boolean {
     return this.#reachOf(broker) > 0;
   }
@@ -71,7 +83,10 @@ export class GatewayChoice {
     const { cluster } = this.#options;
     if (this.isCutOff) return broker === cluster.brokerId;
     if (this.takesClients(broker) || cluster.isDegraded(broker)) return false;
-    return cluster.liveBrokers().includes(broker) && !this.#isWorse(broker, LEAVING_MS);
+    const live = cluster.liveBrokers();
+    return (
+      live.includes(broker) && live.some((other) => this.takesClients(other)) && !this.#isWorse(broker, LEAVING_MS)
+    );
   }
 
   /** Whether a broker forwards as well as any other. */

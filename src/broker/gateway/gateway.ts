@@ -130,20 +130,16 @@ export class Gateway {
     });
     // Noticed only at the next tick, the end of an isolation would close the connections that were opened since.
     raft.onLeadersChanged(() => this.#pauses.review());
+    raft.onLeadersChanged(() => this.#reviewConsumersSoon());
     // The other brokers must know before the consumer has rejoined, or they would make it rejoin once more.
     for (const each of this.#coordinators) each.onClientFound = () => this.#reviewConsumersSoon();
     this.#tick();
   }
 
-  /** The first step of a graceful stop. Its clients are still served, but it gets no new ones. */
+  /** The first step of a graceful stop. Its producers are still served, but it gets no new clients. */
   resign(): void {
     this.#parts.peers.resign();
-  }
-
-  /** Call after the leaderships have moved, and before client connections are closed. */
-  async releaseConsumers(): Promise<void> {
-    const { cluster, choice } = this.#parts;
-    if (cluster.liveBrokers().some((broker) => choice.isCandidate(broker))) await this.#consumers.release();
+    this.#consumers.release();
   }
 
   /** Call after client connections are closed. */
@@ -208,11 +204,7 @@ export class Gateway {
       if (named === undefined) return closeClient(this.#parts, context, 'cut_off');
       if (request.topics === null) return named;
       // This applies at any feature level, because other brokers may know of a raise before this one does.
-      const coordinatorTopics = this.#coordinators.map(({ definition }) => definition.topic);
-      return this.#homes.suspendPreferences(
-        this.#homes.withoutLeavingBrokers(named, coordinatorTopics),
-        context.listener,
-      );
+      return this.#homes.suspendPreferences(this.#parts.choice.withoutLeavingBrokers(named), context.listener);
     };
     const handle = (request: unknown, context: RequestContext): unknown =>
       isKafkajs(ApiKey.Metadata, context)

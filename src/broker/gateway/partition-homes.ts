@@ -6,7 +6,7 @@
  * could point to an unlisted broker.
  */
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
-import { type BrokerId, brokerId } from '../../std/brands.ts';
+import type { BrokerId } from '../../std/brands.ts';
 import type { MetadataImage, PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import type { GatewayParts } from './gateway-parts.ts';
 
@@ -67,25 +67,6 @@ export class PartitionHomes {
     const change = this.#changes.get(keyOf(topic, placement.partition));
     if (change === undefined) return Number.NEGATIVE_INFINITY;
     return Math.min(change.atMs, this.#liveSinceMs.get(homeOf(placement)) ?? change.atMs);
-  }
-
-  /**
-   * The fetcher for a broker that is leaving would sleep through the recovery. A broker that stays is always listed,
-   * because its former clients must be able to learn from it that their coordinator has moved.
-   */
-  withoutLeavingBrokers(response: MetadataResponse, coordinatorTopics: readonly string[]): MetadataResponse {
-    const { cluster, choice } = this.#parts;
-    const gateway = response.topics.find(({ partitions }) => partitions.length > 0)?.partitions[0]?.leaderId;
-    if (gateway === undefined) return response;
-    const leads = (broker: number): boolean =>
-      [...coordinatorTopics, ...response.topics.map(({ name }) => name!)]
-        .flatMap((name) => cluster.image.topics.get(name)?.partitions ?? [])
-        .some(({ groupId }) => cluster.routes.leaderOf(groupId)?.leader === broker);
-    const brokers = response.brokers.filter(
-      ({ nodeId }) => nodeId === gateway || !choice.isLeaving(brokerId(nodeId)) || leads(nodeId),
-    );
-    const hasController = brokers.some(({ nodeId }) => nodeId === response.controllerId);
-    return hasController ? { ...response, brokers } : { ...response, brokers, controllerId: gateway };
   }
 
   /** Sends consumers back to the gateway for the partitions whose home, or a recent one, cannot serve them. */

@@ -53,29 +53,25 @@ export async function strandedConsumer(seed: number): Promise<void> {
   await expectFetches('A consumer that has found its coordinator', 'member', 'orders', ErrorCode.NONE);
 }
 
-/** A coordinator stops gracefully. Its consumer is prompted and sent away before any connection is refused. */
+/** A broker stops gracefully. Its consumer is sent away during a Fetch, and gets no new fetcher for it. */
 export async function releasedConsumer(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
-  const coordinator = await coordinatorOf(cluster);
   await cluster.createTopic('orders');
-  const client = new WireClient(cluster, coordinator);
-  await join(client, 'orders');
-  const connection = await cluster.step(client.connect());
+  const leader = cluster.leaderOf('orders')!;
+  const other = new WireClient(cluster, cluster.nodes.find((node) => node !== leader)!);
   const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }] }];
-  let isPrompted = false;
-  const fetchUntilClosed = async (): Promise<void> => {
-    for (;;) {
-      const { responses } = await connection.request(fetchApi, 11, { maxWaitMs: 5_000, minBytes: 1, topics });
-      isPrompted ||= responses[0]?.partitions[0]?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    }
-  };
-  const fetching = fetchUntilClosed().catch(() => undefined);
+  cluster.time.after(AT_ONCE_MS, () => {
+    // The stop then lasts until the checks are done.
+    leader.stalledUntilMs = cluster.time.now + NOTICED_MS;
+    void leader.stop();
+  });
+  const request = { maxWaitMs: 5_000, minBytes: 1, topics };
+  const response = await new WireClient(cluster, leader).requestOrClose(fetchApi, 11, request);
+  if (response !== undefined) throw new Violation('A stopping broker keeps its consumer');
   await cluster.time.runFor(AT_ONCE_MS);
-  void coordinator.stop();
-  await cluster.settle(fetching, NOTICED_MS, 'A stopping broker keeps its consumer');
-  const isListening = (await cluster.step(cluster.client.connect(coordinator.port))) !== undefined;
-  if (!isPrompted || !isListening) throw new Violation('A broker stops before its consumer has moved');
+  const { brokers } = await other.request(metadataApi, 6, { topics: [{ name: 'orders' }] });
+  if (brokers.length === cluster.nodes.length) throw new Violation('A stopping broker is listed to kafkajs');
 }
 
 /** The only replica of a topic and of the groups' state is down. */
