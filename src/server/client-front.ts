@@ -25,6 +25,7 @@ import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
 import type { Denial } from '../broker/security/denial.ts';
+import { ApiKey } from '../kafka-protocol/api-keys.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { HttpRequest } from '../std/http.ts';
 import type { BrokerMachine } from './broker-machine.ts';
@@ -169,9 +170,12 @@ export class ClientFront {
       recordRefusal: others.reduce((first, next) => () => first() ?? next(), refuseProduce),
       space: () => disk.space(),
     };
+    const ofModules = parts.flatMap((each) => each.handlers ?? []);
+    const commit = ofModules.find(({ api }) => api.key === ApiKey.OffsetCommit)!;
     this.#gateway = new Gateway(handlerServices, {
       channel: raft.forwarding,
       coordinators,
+      commit,
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
@@ -180,7 +184,7 @@ export class ClientFront {
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    for (const handler of parts.flatMap((each) => each.handlers ?? [])) handlers.add(handler);
+    for (const handler of ofModules) if (handler !== commit) handlers.add(handler);
     if (machine.wrapHandler !== undefined) handlers.wrap(machine.wrapHandler);
     return handlers;
   }

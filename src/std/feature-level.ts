@@ -44,6 +44,8 @@ export const LEVEL = {
   schemas: 14,
   /** kafkajs consumers fetch each partition from its first replica. */
   partitionHomes: 15,
+  /** A former group coordinator forwards kafkajs's offset commits. */
+  forwardedCommits: 15,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -319,4 +319,13 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     find: 'this.#consumers.release();',
     replace: '',
   },
+  {
+    name: 'delayed-commit-forwarded',
+    bug: 'A commit that was delayed at a former coordinator overwrites a newer one',
+    harness: 'story',
+    story: 'movedCoordinator',
+    file: 'src/broker/gateway/forwarded-commits.ts',
+    find: 'groups.awaitsMember(groupId, memberId)',
+    replace: 'true',
+  },
 ];

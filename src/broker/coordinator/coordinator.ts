@@ -20,6 +20,7 @@ import type { PartitionExtension } from '../partition/partition-extension.ts';
 import type { Right } from '../security/rights.ts';
 import { partitionOf } from './partition-of.ts';
 
+export const GROUP_KEY_TYPE = 0;
 const CREATE_TIMEOUT_MS = 10_000;
 
 export interface CoordinatorCore {
@@ -138,7 +139,12 @@ export abstract class Coordinator<
     };
   }
 
-  /** `isGone` tells whether a broker is down or about to stop. */
+  /** Whether this broker has taken over a member that has not contacted it yet. */
+  awaitsMember(_key: string, _memberId: string): boolean {
+    return false;
+  }
+
+  /** `isGone` tells whether a broker is down, about to stop or degraded. */
   strandedClients(_isGone: (broker: BrokerId) => boolean): StrandedClient[] {
     return [];
   }

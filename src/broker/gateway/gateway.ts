@@ -14,7 +14,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
-import type { Coordinator } from '../coordinator/coordinator.ts';
+import { type Coordinator, GROUP_KEY_TYPE } from '../coordinator/coordinator.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
 import { fetchHandler } from '../handlers/fetch.ts';
 import { findCoordinatorHandler } from '../handlers/find-coordinator.ts';
@@ -27,6 +27,7 @@ import type { MemoryBudget } from '../network/memory-budget.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
 import { batchService } from './forwarded-batches.ts';
+import { forwardedCommitHandler, withForwardedCommits } from './forwarded-commits.ts';
 import { ForwardedFetch } from './forwarded-fetch.ts';
 import { GatewayChoice } from './gateway-choice.ts';
 import type { GatewayMetrics } from './gateway-metrics.ts';
@@ -48,6 +49,8 @@ const TICK_MS = 250;
 export interface GatewayOptions {
   readonly channel: ForwardChannel;
   readonly coordinators: readonly Coordinator[];
+  /** The ordinary handler of OffsetCommit. */
+  readonly commit: AnyHandler;
   readonly random: Random;
   readonly metrics: GatewayMetrics;
   /** Limits the batches that other gateways have pending here. */
@@ -78,8 +81,9 @@ export class Gateway {
     const { cluster, raft, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
+    const groups = coordinators.find(({ definition }) => definition.keyType === GROUP_KEY_TYPE)!;
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
-    for (const each of [fetch, ...offsets])
+    for (const each of [fetch, ...offsets, forwardedCommitHandler(options.commit, groups)])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
     const onStatus = (): void => this.#reviewConsumersSoon();
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
@@ -111,6 +115,7 @@ export class Gateway {
       this.#metadata(),
       this.#produce(),
       this.#fetch(fetch),
+      withForwardedCommits(this.#parts, options.commit, groups),
       withPendingCoordinator(findCoordinatorHandler(coordinators), cluster),
       ...offsets.map((each) => this.#offsets(each)),
     ];
@@ -124,7 +129,7 @@ export class Gateway {
     raft.onBrokerLivenessChanged((broker, isLive) => {
       if (isLive) return;
       offline.brokerLost(broker);
-      this.#prompts.brokerLost();
+      this.#prompts.brokerLost(broker);
       this.#homes.review();
       this.#consumers.hurry();
     });
@@ -166,7 +171,7 @@ export class Gateway {
   #reviewConsumers(): void {
     this.#isReviewDue = false;
     const { cluster, peers, choice } = this.#parts;
-    const isGone = (broker: BrokerId): boolean => !choice.takesClients(broker);
+    const isGone = (broker: BrokerId): boolean => !choice.isCandidate(broker);
     const stranded = strandedKeys(this.#coordinators.flatMap((each) => each.strandedClients(isGone)));
     this.#prompts.setStranded(peers.shareStranded(stranded));
     const candidates = cluster.liveBrokers().filter((broker) => choice.isCandidate(broker)).length;

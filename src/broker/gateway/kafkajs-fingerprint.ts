@@ -13,6 +13,7 @@ const VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.Fetch]: 11,
   [ApiKey.ListOffsets]: 3,
   [ApiKey.Metadata]: 6,
+  [ApiKey.OffsetCommit]: 5,
   [ApiKey.FindCoordinator]: 2,
   [ApiKey.ApiVersions]: 2,
   [ApiKey.DeleteRecords]: 1,

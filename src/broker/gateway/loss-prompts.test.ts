@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
+import { brokerId } from '../../std/brands.ts';
 import { LossPrompts, strandedKeys } from './loss-prompts.ts';
 
 const FETCH = { topics: [{ topic: 'orders', partitions: [{ partition: 3 }] }] } as unknown as FetchRequest;
@@ -15,7 +16,9 @@ const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefine
 function brokerLostAt(lostMs: number) {
   let nowMs = lostMs;
   const prompts = new LossPrompts({ monotonicMs: () => nowMs, wallMs: () => 0 });
-  const lose = () => prompts.brokerLost();
+  const lose = (broker = 1) => {
+    prompts.brokerLost(brokerId(broker));
+  };
   const strand = (...topicNames: string[]) => {
     nowMs++;
     prompts.setStranded(strandedKeys([{ clientHost: '/10.0.0.1', clientId: 'shop', topicNames }]));
@@ -43,6 +46,17 @@ describe('after the loss of a broker', () => {
     expect(fetch()).toBe(0);
     strand('clicks', 'orders');
     expect([fetch({ clientHost: '10.0.0.2' }), fetch({ clientId: 'mail' }), fetch()]).toEqual([0, 0, 6]);
+  });
+
+  it('a producer is prompted again for another broker, but not for one that comes and goes', () => {
+    const { prompts, lose, strand } = brokerLostAt(1_000);
+    const connection = openedAt(0);
+    const prompted = [1, 1, 2].map((broker) => {
+      strand();
+      lose(broker);
+      return prompts.forProduce(produceOf('billing'), connection) !== undefined;
+    });
+    expect(prompted).toEqual([true, false, true]);
   });
 
   it('only transactional producers that were already connected are prompted, once', () => {

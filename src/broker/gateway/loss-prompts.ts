@@ -6,6 +6,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';
+import type { BrokerId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { StrandedClient } from '../coordinator/coordinator.ts';
@@ -13,6 +14,8 @@ import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 
 type Sender = Pick<RequestContext, 'connection' | 'clientHost' | 'clientId'>;
 
+/** A starved broker is lost every few seconds, and a prompt for each time would use up a producer's retries. */
+const SAME_LOSS_MS = 30_000;
 const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
 export class LossPrompts {
@@ -20,14 +23,18 @@ export class LossPrompts {
   readonly #promptedMs = new WeakMap<ConnectionFacts, number>();
   /** Since when each of the {@link strandedKeys} has been reported. */
   #strandedMs: ReadonlyMap<number, number> = new Map();
+  readonly #lastLossMs = new Map<BrokerId, number>();
   #lostMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  brokerLost(): void {
-    this.#lostMs = this.#clock.monotonicMs();
+  brokerLost(broker: BrokerId): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#lastLossMs.get(broker) ?? Number.NEGATIVE_INFINITY) < SAME_LOSS_MS) return;
+    this.#lastLossMs.set(broker, nowMs);
+    this.#lostMs = nowMs;
   }
 
   /** Takes the keys that all coordinators currently report. */

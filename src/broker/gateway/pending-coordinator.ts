@@ -1,10 +1,9 @@
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { GROUP_KEY_TYPE } from '../coordinator/coordinator.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { isKafkajs } from './kafkajs-fingerprint.ts';
-
-const GROUP_KEY_TYPE = 0;
 
 /**
  * Wraps FindCoordinator. A kafkajs consumer that runs out of retries on COORDINATOR_NOT_AVAILABLE never restarts. So

@@ -1,5 +1,5 @@
 /** v9 adds the member epochs of the newer group protocol. v10 names topics by id. */
-import { defineApi, type ResponseOf } from '../api.ts';
+import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bound64, int16, int32, int64, string, uuid } from '../schema.ts';
 
 export const offsetCommitApi = defineApi({
@@ -38,4 +38,5 @@ export const offsetCommitApi = defineApi({
   },
 });
 
+export type OffsetCommitRequest = RequestOf<typeof offsetCommitApi>;
 export type OffsetCommitResponse = ResponseOf<typeof offsetCommitApi>;

@@ -3,7 +3,7 @@
 import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
 import { consumerGroupTimes } from '../../broker/config/group-config.ts';
 import type { CoordinatorCore, StrandedClient } from '../../broker/coordinator/coordinator.ts';
-import { Coordinator } from '../../broker/coordinator/coordinator.ts';
+import { Coordinator, GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { GROUP } from '../../broker/security/rights.ts';
@@ -37,7 +37,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       topic: CONSUMER_OFFSETS_TOPIC,
       partitionCount: config['offsets.topic.num.partitions'],
       replicationFactor: 'offsets.topic.replication.factor',
-      keyType: 0,
+      keyType: GROUP_KEY_TYPE,
       right: GROUP.describe,
       expiryIntervalMs: config['offsets.retention.check.interval.ms'],
     });
@@ -76,6 +76,11 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
 
   protected expire(): void {
     for (const shard of this.shards()) shard.offsets.expire();
+  }
+
+  override awaitsMember(groupId: string, memberId: string): boolean {
+    const shard = this.shardOf(groupId);
+    return typeof shard !== 'number' && shard.availability() === ErrorCode.NONE && shard.unheard.has(groupId, memberId);
   }
 
   override strandedClients(isGone: (broker: BrokerId) => boolean): StrandedClient[] {

@@ -26,6 +26,10 @@ export class UnheardMembers {
     }
   }
 
+  has(groupId: string, memberId: string): boolean {
+    return this.#groups.get(groupId)?.has(memberId) === true;
+  }
+
   heard(groupId: string, memberId: string): void {
     if (this.#groups.get(groupId)?.delete(memberId)) this.#onHeard?.();
   }

@@ -1,4 +1,5 @@
 import { isExemptClient } from '../../broker/config/gateway-properties.ts';
+import { GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';
 import { withLeader } from '../../broker/gateway/gateway-choice.ts';
 import { isKafkajs } from '../../broker/gateway/kafkajs-fingerprint.ts';
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';
@@ -12,7 +13,6 @@ import { KafkajsRoles } from './kafkajs-roles.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import type { Obstacle } from './wait-until.ts';
 
-const GROUP_KEY_TYPE = 0;
 const ELECTION_MS_MAX = 1_000;
 
 /**

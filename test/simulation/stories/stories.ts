@@ -27,7 +27,13 @@ import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
-import { idleSeed, offlinePartition, releasedConsumer, strandedConsumer } from './kafkajs/bystanders.ts';
+import {
+  idleSeed,
+  movedCoordinator,
+  offlinePartition,
+  releasedConsumer,
+  strandedConsumer,
+} from './kafkajs/bystanders.ts';
 import { failingHomes, formerHome, starvedHome, unknownHome } from './kafkajs/consumer-homes.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
@@ -145,6 +151,7 @@ export const STORIES = {
   lateJoiner,
   lateRequests,
   leaderBeginsAgain,
+  movedCoordinator,
   movedOntoAbsent,
   movedWal,
   movedWhileRestored,

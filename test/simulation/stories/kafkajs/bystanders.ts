@@ -1,10 +1,13 @@
 /** The loss of a broker reaches only the kafkajs clients that depend on it, and ends none of them. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-topics.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { findCoordinatorApi } from '../../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { heartbeatApi } from '../../../../src/kafka-protocol/messages/heartbeat.ts';
 import { joinGroupApi } from '../../../../src/kafka-protocol/messages/join-group.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
+import { offsetCommitApi } from '../../../../src/kafka-protocol/messages/offset-commit.ts';
+import { offsetFetchApi } from '../../../../src/kafka-protocol/messages/offset-fetch.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { syncGroupApi } from '../../../../src/kafka-protocol/messages/sync-group.ts';
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
@@ -51,6 +54,30 @@ export async function strandedConsumer(seed: number): Promise<void> {
   expectCode('A heartbeat', await successor.request(heartbeatApi, 3, member), ErrorCode.NONE);
   await time.runFor(AT_ONCE_MS);
   await expectFetches('A consumer that has found its coordinator', 'member', 'orders', ErrorCode.NONE);
+}
+
+/** A member commits at its former coordinator, which works until it has reached the new one. */
+export async function movedCoordinator(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed, undefined, { 'auto.leader.rebalance.enable': 'false' });
+  await cluster.form();
+  const former = await coordinatorOf(cluster);
+  await cluster.createTopic('orders');
+  const member = await join(new WireClient(cluster, former), 'orders');
+  await cluster.moveLeader(CONSUMER_OFFSETS_TOPIC, cluster.nodes.find((node) => node !== former)!);
+  await cluster.time.runFor(NOTICED_MS);
+  const commit = async (committedOffset: number, apiVersions: number) => {
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }];
+    const request = { ...member, generationIdOrMemberEpoch: member.generationId, topics };
+    const response = await new WireClient(cluster, former, { apiVersions }).request(offsetCommitApi, 5, request);
+    return response.topics[0]!.partitions[0]!;
+  };
+  expectCode("kafkajs's commit", await commit(1, 2), ErrorCode.NONE);
+  expectCode("Java's commit", await commit(2, 3), ErrorCode.NOT_COORDINATOR);
+  const successor = new WireClient(cluster, cluster.leaderOf()!);
+  await successor.request(heartbeatApi, 3, member);
+  expectCode('A delayed commit', await commit(3, 2), ErrorCode.NOT_COORDINATOR);
+  const { topics } = await successor.request(offsetFetchApi, 4, { groupId, topics: null });
+  if (topics[0]?.partitions[0]?.committedOffset !== 1) throw new Violation('A forwarded commit is not stored');
 }
 
 /** A broker stops gracefully. Its consumer is sent away during a Fetch, and gets no new fetcher for it. */
