@@ -1,5 +1,5 @@
 /**
- * Passes a client's request, or the part of it for some partitions, to one broker, where the ordinary handler serves it.
+ * Passes a client's request, or a part of it, to one broker, where the ordinary handler serves it.
  *
  *     request = API version int16 | principal, client host, listener: compact strings | Kafka's request body
  */
