@@ -296,7 +296,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     name: 'abandoned-batch-resent',
     bug: 'A gateway retries a batch whose client has moved on, so the next one is stored twice',
     harness: 'story',
-    story: 'shortTimeouts',
+    story: 'abandonedBatch',
     file: 'src/broker/gateway/forwarded-produce.ts',
     find: 'batch.witness?.isAwaited(batch.content!) === false',
     replace: 'false',

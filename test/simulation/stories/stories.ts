@@ -44,7 +44,7 @@ import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
-import { shortTimeouts } from './kafkajs/short-timeouts.ts';
+import { abandonedBatch, shortTimeouts } from './kafkajs/short-timeouts.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
@@ -107,6 +107,7 @@ export const STORIES = {
   ...TOOL_STORIES,
   ...GROUP_STORIES,
   ...SLOW_STORIES,
+  abandonedBatch,
   abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,
