@@ -12,7 +12,7 @@ import { TOPIC } from '../security/rights.ts';
 import type { GatewayParts } from './gateway-parts.ts';
 import { byTopic } from './leader-requests.ts';
 import { fetchPrompt } from './loss-prompts.ts';
-import { METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
+import { homeOf, METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
 
 /** A redirect comes this long before the other fetcher should wake, or a quarter of its wait if that is less. */
 const MARGIN_MS = 1_000;
@@ -55,8 +55,9 @@ export class HomeRedirects {
       const placements = rights.has(TOPIC.read, topic) ? cluster.image.topics.get(topic)?.partitions : undefined;
       for (const { partition } of partitions) {
         const placement = placements?.[partition];
-        const home = placement && this.#homes.usableHome(placement, listener);
-        if (placement === undefined || home === undefined || home === cluster.brokerId) continue;
+        if (placement === undefined || homeOf(placement) === cluster.brokerId) continue;
+        const home = this.#homes.usableHome(placement, listener);
+        if (home === undefined) continue;
         const knownSinceMs = this.#homes.knownSinceMs(topic, placement);
         if (this.#refreshedMs < knownSinceMs) {
           if (connection.openedMs < knownSinceMs) {
@@ -84,7 +85,8 @@ export class HomeRedirects {
     const responses = response.responses.map((each) => ({
       ...each,
       partitions: each.partitions.map((answer) => {
-        const home = image.topics.get(each.topic!)?.partitions[answer.partitionIndex]?.replicas[0]?.brokerId;
+        const placement = image.topics.get(each.topic!)?.partitions[answer.partitionIndex];
+        const home = placement && homeOf(placement);
         const isHome = home === brokerId && answer.errorCode === ErrorCode.NONE;
         return isHome ? { ...answer, preferredReadReplica: home } : answer;
       }),

@@ -119,7 +119,7 @@ function withoutPreferences(
   return { ...response, topics };
 }
 
-function homeOf({ replicas }: PartitionPlacement): BrokerId {
+export function homeOf({ replicas }: PartitionPlacement): BrokerId {
   return replicas[0]!.brokerId;
 }
 
