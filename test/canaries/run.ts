@@ -60,6 +60,8 @@ const RANKS: Record<Canary['harness'], number> = {
   schemas: 7,
   story: 8,
 };
+/** The jobs fill all cores, so V8's background threads would only take time from them. */
+const V8_OPTIONS = ['--max-semi-space-size=32', '--no-turbo-inlining', '--single-threaded-gc'];
 /** Seeds of the core harness are very cheap. */
 const CORE_SEEDS_FACTOR = 10;
 
@@ -154,7 +156,7 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   const range = `${first}..${first + seeds - 1}`;
   const programOptions = COMMANDS[canary.harness].slice(1);
   if (canary.story !== undefined) programOptions.push('--scenario', canary.story);
-  const child = spawn(process.execPath, ['--max-semi-space-size=32', program, ...programOptions, '--seeds', range], {
+  const child = spawn(process.execPath, [...V8_OPTIONS, program, ...programOptions, '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   // Kept apart, or a chunk of one could land inside a line of the other.

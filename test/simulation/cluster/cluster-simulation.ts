@@ -559,21 +559,20 @@ export class ClusterSimulation {
     slowDown.cancel();
     this.#tempo.scale = 1;
     this.#log('every partition acknowledges');
-    await this.#settle(this.#workload.stop(), CONVERGE_MS, 'The requests of the clients');
+    // They stop together, or the others would keep writing at full speed while one finishes.
+    const stops: Record<string, Promise<unknown> | undefined> = {
+      'The requests of the clients': this.#workload.stop(),
+      'A send of kafkajs to every partition': this.#kafkajs?.stop(),
+      'The clients of the compacted topic': this.#compacted?.stop(),
+      'The clients of the combined topic': this.#combined?.stop(),
+      'The last transactions': this.#transactional?.stop(),
+      'Requests to the registry': this.#schemas?.stop(),
+    };
+    Promise.all(Object.values(stops)).catch((error: unknown) => this.#fail(error));
+    for (const [what, stopped] of Object.entries(stops))
+      await this.#settle(Promise.resolve(stopped), CONVERGE_MS, what);
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
     await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
-    if (this.#kafkajs !== undefined) {
-      await this.#settle(this.#kafkajs.stop(), CONVERGE_MS, 'A send of kafkajs to every partition');
-    }
-    if (this.#compacted !== undefined) {
-      await this.#settle(this.#compacted.stop(), CONVERGE_MS, 'The clients of the compacted topic');
-    }
-    if (this.#combined !== undefined)
-      await this.#settle(this.#combined.stop(), CONVERGE_MS, 'The clients of the combined topic');
-    if (this.#transactional !== undefined) {
-      await this.#settle(this.#transactional.stop(), CONVERGE_MS, 'The last transactions');
-    }
-    if (this.#schemas !== undefined) await this.#settle(this.#schemas.stop(), CONVERGE_MS, 'Requests to the registry');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
   }
 
