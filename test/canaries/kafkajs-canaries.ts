@@ -62,7 +62,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     name: 'no-close-after-freeze',
     bug: 'A thawed gateway writes a request that its client has long since sent through another gateway',
     harness: 'story',
-    story: 'returningGateway',
+    story: 'brieflyFrozenGateway',
     file: PAUSE_WATCH,
     find: 'if (nowMs - this.#checkedMs > this.#pauseMs) this.#resumedMs = nowMs;',
     replace: '',

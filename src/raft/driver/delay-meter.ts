@@ -4,8 +4,8 @@ import { SLOW_FLUSH_MS } from '../raft-group.ts';
 
 const SAMPLE_MS = 100;
 const SAMPLES = 30;
-/** One long pause fills only this many samples, because it says little about the next seconds. */
-const SAMPLES_PER_PAUSE_MAX = 8;
+/** One long pause says little about the next seconds, so it takes two in a row to fill most of the samples. */
+const SAMPLES_PER_PAUSE_MAX = 12;
 /** Shorter pauses are normal under full load. */
 const PAUSE_MS_MIN = 200;
 /** A shorter delay is not worth a change of leaders. */

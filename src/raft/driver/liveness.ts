@@ -39,7 +39,7 @@ export class Liveness {
   readonly #table: LeaderTable;
   readonly #listeners: ((broker: BrokerId, live: boolean) => void)[] = [];
   readonly #stallListeners: (() => void)[] = [];
-  #nextProbeMs: number;
+  #nextProbeMs = Number.NEGATIVE_INFINITY;
   #ownDiskStalled = false;
 
   constructor(
@@ -54,7 +54,6 @@ export class Liveness {
     this.#leading = leading;
     this.#following = following;
     this.#table = table;
-    this.#nextProbeMs = context.nowMs;
   }
 
   onChanged(listener: (broker: BrokerId, live: boolean) => void): void {
@@ -149,7 +148,7 @@ export class Liveness {
   }
 
   /** After driver time moved. */
-  tick(): void {
+  tick(realMs: number): void {
     const { nowMs, config, storage, transport, metrics } = this.#context;
     for (const peer of this.#context.peers.values()) {
       const silentMs = nowMs - peer.lastHeardMs - peer.heardDelayMs;
@@ -167,8 +166,9 @@ export class Liveness {
       this.#ownDiskStalled = stalled;
       if (stalled) metrics.diskStalls++;
     }
-    if (nowMs < this.#nextProbeMs) return;
-    this.#nextProbeMs = nowMs + config.channelSilenceMaxMs / PROBES_PER_SILENCE;
+    // Driver time crawls in a starved process, while its peers count the silence at full speed.
+    if (realMs < this.#nextProbeMs) return;
+    this.#nextProbeMs = realMs + config.channelSilenceMaxMs / PROBES_PER_SILENCE;
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;
       // A full channel needs no probe: either its data arrives, or the peer notices the silence.

@@ -458,7 +458,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     // Without links, every peer would time out and stopped cores would be stepped.
     if (this.#state === 'closing') return;
     this.deadlines.fire(this.#nowMs);
-    this.#liveness.tick();
+    this.#liveness.tick(realMs);
     this.#degradation.tick(realMs, realMs - this.#timerAtMs);
     this.#heartbeats.tick();
     if (this.#nowMs < this.#nextReviewMs) return;

@@ -43,7 +43,7 @@ import { otherClients } from './kafkajs/other-clients.ts';
 import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
-import { returningGateway } from './kafkajs/returning-gateway.ts';
+import { brieflyFrozenGateway, returningGateway } from './kafkajs/returning-gateway.ts';
 import { abandonedBatch, shortTimeouts } from './kafkajs/short-timeouts.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
@@ -183,6 +183,7 @@ export const STORIES = {
   restoredTransactions,
   restoredTwice,
   returningGateway,
+  brieflyFrozenGateway,
   revokedMeanwhile,
   rolledBackCluster,
   rolledBackUnseen,

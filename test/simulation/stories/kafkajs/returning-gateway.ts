@@ -2,13 +2,17 @@
  * A gateway is frozen or cut off for longer than the request timeout, with a send in its socket. The client resolves
  * that send and later ones through another gateway. When the first one is back, it must not store the old batch.
  */
+import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { DEFAULT_SETTINGS } from '../../cluster/kafkajs/client-process.ts';
+import { Violation } from '../../raft-oracle.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { EXACTLY_ONCE, judgeKafkajs, STEP_MS, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
+import { WireClient } from './wire-client.ts';
 
 /** More than the five batches that a partition remembers. */
 const LATER_SENDS = 10;
 const AWAY_MS_MAX = 400_000;
+const BRIEF_FREEZE_MS = 2_000;
 const AFTERWARDS_MS = 4_000;
 /** The metadata expires during the first timeout. Half a minute of heartbeats costs less at a slow beat. */
 const settings = { ...DEFAULT_SETTINGS, metadataMaxAgeMs: 20_000, retries: 20 };
@@ -38,4 +42,20 @@ export async function returningGateway(seed: number): Promise<void> {
   clients.heal();
   await time.runFor(AFTERWARDS_MS);
   await judgeKafkajs(cluster, workload);
+}
+
+/** The freeze ends before the other brokers close their links, so the gateway never finds itself cut off. */
+export async function brieflyFrozenGateway(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const { nodes, time } = cluster;
+  await cluster.form();
+  await cluster.createTopic('orders');
+  const gateway = nodes[seed % nodes.length]!;
+  const client = new WireClient(cluster, gateway);
+  gateway.pause();
+  time.after(BRIEF_FREEZE_MS, () => gateway.resume());
+  await client.requestOrClose(produceApi, 7, client.produceRequest('orders', 'stale', {}));
+  await time.runFor(AFTERWARDS_MS);
+  const { offset } = await client.listEnd('orders');
+  if (offset !== 0) throw new Violation('A gateway stores a request that has waited through its freeze');
 }

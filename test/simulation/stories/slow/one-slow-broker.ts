@@ -111,3 +111,22 @@ export async function noisyMachines(seed: number): Promise<void> {
   if (total(nodes, 'degradations') > 0) throw new Violation('Noise makes a broker degraded');
   await judgeKafkajs(cluster, workload);
 }
+
+/** Each turn of the event loop takes seconds. Two of them degrade the broker, and it keeps its links throughout. */
+export async function longTurns(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  await wait(cluster, 1_000);
+  const victim = cluster.random.pick(cluster.nodes);
+  const { metrics } = victim.driver!;
+  const { linksLost } = metrics;
+  for (let turn = 1; turn <= 40; turn++) {
+    victim.pause();
+    await cluster.time.runFor(1_500);
+    victim.resume();
+    await cluster.time.runFor(5);
+    if (metrics.degradations !== (turn === 1 ? 0 : 1))
+      throw new Violation(`A broker is degraded ${metrics.degradations} times after ${turn} long pauses`);
+  }
+  if (metrics.linksLost > linksLost) throw new Violation('A starved broker loses its links');
+}

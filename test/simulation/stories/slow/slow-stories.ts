@@ -1,8 +1,16 @@
 import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
-import { noisyMachines, oneHangingDisk, oneSlowDisk, oneStarvedBroker, slowQuorums } from './one-slow-broker.ts';
+import {
+  longTurns,
+  noisyMachines,
+  oneHangingDisk,
+  oneSlowDisk,
+  oneStarvedBroker,
+  slowQuorums,
+} from './one-slow-broker.ts';
 
 export const SLOW_STORIES = {
   allDisksSlow,
+  longTurns,
   noisyMachines,
   oneHangingDisk,
   oneSlowDisk,
