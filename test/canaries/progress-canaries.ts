@@ -69,7 +69,7 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'oneWayCut',
     file: 'src/raft/driver/liveness.ts',
-    find: 'peer.unacknowledgedSinceMs ??= this.#context.nowMs;',
+    find: 'this.#awaitAcknowledgement(peer);',
     replace: '',
   },
   {

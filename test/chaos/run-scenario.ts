@@ -149,6 +149,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       kafkajsSendsPerSecond: scenario.isKafkajsBusy ? 15 : 1.5,
       requestTimeoutMs: scenario.hasPatientClients ? 10_000 : 2_000,
       sessionTimeoutMs: scenario.hasPatientClients ? 30_000 : 6_000,
+      commitsOnce: scenario.commitsOnce ?? false,
       usesSocketFactory: scenario.usesSocketFactory ?? false,
       hasLargeRecords: scenario.hasLargeRecords ?? false,
       readsAgain: tier !== undefined,

@@ -92,6 +92,8 @@ export interface Scenario {
   readonly hasPatientClients?: true;
   /** Every kafkajs client has the socket factory, without which it stays with a silent broker. */
   readonly usesSocketFactory?: true;
+  /** Consumers commit as kafkajs does by default. `commitOffsets()` retries a lost coordinator for ten seconds. */
+  readonly commitsOnce?: true;
   /** A send of kafkajs that rejects is a violation. */
   readonly failsNoSend?: true;
   /** A healthy run has no fault to take effect. */
@@ -175,7 +177,12 @@ const PROGRESS_SCENARIOS: readonly Scenario[] = [
     shim: true,
     hasPatientClients: true,
   },
-  { name: 'progress-starved', proves: 'Clients keep going while one broker runs 5% of the time', act: starveBroker },
+  {
+    name: 'progress-starved',
+    proves: 'Clients keep going while one broker runs 5% of the time',
+    act: starveBroker,
+    commitsOnce: true,
+  },
   {
     name: 'progress-vanished',
     proves: 'Clients keep going while a host is gone and has closed no connection',
@@ -183,6 +190,7 @@ const PROGRESS_SCENARIOS: readonly Scenario[] = [
     ...links,
     clientLinks: true,
     usesSocketFactory: true,
+    commitsOnce: true,
   },
   {
     name: 'progress-one-way',

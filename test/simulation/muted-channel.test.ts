@@ -40,3 +40,18 @@ for (const channel of [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward]) {
     expect(brokers.map(links).toSorted()).toEqual([before[0]!, before[0]! + 1, before[0]! + 1]);
   });
 }
+
+it('gives a starved peer as many heartbeats to acknowledge in as a healthy one', async () => {
+  const { time, network, brokers } = await smallCluster(3, 3);
+  const [healthy, starved] = [brokers[0]!, brokers[1]!];
+  network.block(healthy.brokerId, starved.brokerId);
+  for (let turn = 0; turn < 6; turn++) {
+    starved.pause();
+    await time.runFor(475);
+    starved.resume();
+    await time.runFor(25);
+  }
+  expect(healthy.driver!.metrics.linksLost).toBe(0);
+  await time.runFor(2_000);
+  expect(healthy.driver!.metrics.linksLost).toBe(1);
+});

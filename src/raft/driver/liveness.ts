@@ -120,7 +120,7 @@ export class Liveness {
   }
 
   heartbeat(peer: Peer, heartbeat: Heartbeat): void {
-    peer.unacknowledgedSinceMs ??= this.#context.nowMs;
+    this.#awaitAcknowledgement(peer);
     peer.wallMs = heartbeat.wallMs;
     // Not driver time, which stands still while the process does.
     peer.wallHeardMs = this.#context.clock.monotonicMs();
@@ -133,6 +133,13 @@ export class Liveness {
     peer.stalled = stalled;
     this.#leading.peerChanged(peer);
     if (stalled) for (const listener of this.#stallListeners) listener();
+  }
+
+  /** A starved peer is as late in reading as in sending, so the lateness of its heartbeats does not count. */
+  #awaitAcknowledgement(peer: Peer): void {
+    const { clock, config } = this.#context;
+    const passedMs = Math.min(clock.monotonicMs() - peer.wallHeardMs, config.heartbeatIntervalMs + peer.heardDelayMs);
+    peer.unacknowledgedMs = peer.unacknowledgedMs === undefined ? 0 : peer.unacknowledgedMs + passedMs;
   }
 
   #spaceChanged(peer: Peer, isFull: boolean): void {
@@ -178,10 +185,9 @@ export class Liveness {
 
   #checkChannels(peer: Peer): void {
     const { nowMs, config } = this.#context;
-    const unacknowledgedMs =
-      nowMs - (peer.unacknowledgedSinceMs ?? nowMs) - Math.max(peer.sentDelayMs, peer.heardDelayMs);
+    const unacknowledgedMs = (peer.unacknowledgedMs ?? 0) - Math.max(peer.sentDelayMs, peer.heardDelayMs);
     if (unacknowledgedMs > ONE_WAY_LINK_TIMEOUTS * config.livenessTimeoutMs) {
-      peer.unacknowledgedSinceMs = undefined;
+      peer.unacknowledgedMs = undefined;
       this.#context.resetLink(peer, 'The peer does not hear this broker, although its heartbeats arrive');
       return;
     }
@@ -196,7 +202,7 @@ export class Liveness {
   #died(peer: Peer): void {
     if (!peer.live) return;
     peer.live = false;
-    peer.unacknowledgedSinceMs = undefined;
+    peer.unacknowledgedMs = undefined;
     this.#context.metrics.peersDied++;
     this.#table.touchPeer(peer);
     this.#leading.peerChanged(peer);

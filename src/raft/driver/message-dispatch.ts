@@ -86,7 +86,7 @@ export class MessageDispatch {
         this.#parts.liveness.heartbeat(peer, item);
         return true;
       case 'heartbeatAck':
-        peer.unacknowledgedSinceMs = undefined;
+        peer.unacknowledgedMs = undefined;
         this.#parts.leading.acknowledged(peer, item);
         return true;
       case 'heartbeatDelay':

@@ -49,8 +49,8 @@ export class Peer implements AppendTarget {
   /** The whole list was sent on the current link. */
   fullSent = false;
   acknowledgedSequence = 0;
-  /** When its first heartbeat after its last acknowledgement arrived. */
-  unacknowledgedSinceMs: number | undefined;
+  /** How long its heartbeats have been arriving without an acknowledgement. */
+  unacknowledgedMs: number | undefined;
   /** Groups led here that the peer said it does not follow. */
   readonly exceptions = new Set<GroupId>();
   heartbeatDue = false;
@@ -122,7 +122,7 @@ export class Peer implements AppendTarget {
     this.sentSequence = 0;
     this.fullSent = false;
     this.acknowledgedSequence = 0;
-    this.unacknowledgedSinceMs = undefined;
+    this.unacknowledgedMs = undefined;
     this.exceptions.clear();
     this.heardSequence = 0;
     this.heardRound = 0;

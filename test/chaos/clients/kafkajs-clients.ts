@@ -22,6 +22,7 @@ export interface KafkajsOptions {
   readonly keys: Keys;
   readonly sessionTimeoutMs: number;
   readonly usesSocketFactory: boolean;
+  readonly commitsOnce?: boolean;
 }
 
 const REBALANCE_TIMEOUT_MS = 10_000;
@@ -108,12 +109,12 @@ export class GroupMember {
       rebalanceTimeout: Math.max(sessionTimeoutMs, REBALANCE_TIMEOUT_MS),
       heartbeatInterval: 500,
       maxWaitTimeInMs: 200,
+      // A crash disconnects, which starts a new consumer here. kafkajs's own restart would add a second one.
+      retry: { restartOnFailure: () => Promise.resolve(false) },
     });
     this.#consumer = consumer;
     const ended = new Promise<void>((resolve) => {
-      consumer.on(consumer.events.CRASH, ({ payload }) => {
-        if (!payload.restart) resolve();
-      });
+      consumer.on(consumer.events.CRASH, () => resolve());
       consumer.on(consumer.events.DISCONNECT, () => resolve());
     });
     consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
@@ -160,7 +161,7 @@ export class GroupMember {
     offset: number,
     commitOnce: EachBatchPayload['commitOffsetsIfNecessary'],
   ): Promise<void> {
-    const { recorder, keys, usesSocketFactory } = this.#options;
+    const { recorder, keys, commitsOnce } = this.#options;
     const { topic, partition } = keys.partitionOf(key);
     const process = recorder.newProcess();
     const value = { group: this.#group, offsets: { [key]: offset } };
@@ -175,9 +176,7 @@ export class GroupMember {
       );
     });
     try {
-      // commitOffsets() retries a lost coordinator for ten seconds, which would hide what the socket factory does.
-      if (usesSocketFactory)
-        await commitOnce({ topics: [{ topic, partitions: [{ partition, offset: String(offset) }] }] });
+      if (commitsOnce) await commitOnce({ topics: [{ topic, partitions: [{ partition, offset: String(offset) }] }] });
       else await consumer.commitOffsets([{ topic, partition, offset: String(offset) }]);
       if (isAnswered) recorder.client(process, 'ok', 'commit', value);
       else recorder.client(process, 'info', 'commit', value, { error: ['kafkajs', 'stopped before it committed'] });

@@ -27,6 +27,7 @@ export interface WorkloadOptions {
   readonly sessionTimeoutMs: number;
   /** Gives every kafkajs client the socket factory. */
   readonly usesSocketFactory: boolean;
+  readonly commitsOnce?: boolean;
   readonly hasLargeRecords: boolean;
   /** Topic configs, e.g. min.insync.replicas. */
   readonly topicConfigs?: Record<string, string>;
