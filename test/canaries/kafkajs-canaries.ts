@@ -59,6 +59,15 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     replace: 'topic.partitions.map((partition) => partition.partitionIndex === 0 ? partition : (',
   },
   {
+    name: 'fetchers-prompted-together',
+    bug: 'Two fetchers of a consumer rejoin at once, and one of them then sleeps',
+    harness: 'story',
+    story: 'promptedOnce',
+    file: 'src/broker/gateway/loss-prompts.ts',
+    find: 'const TURN_MS = 300;',
+    replace: 'const TURN_MS = 0;',
+  },
+  {
     name: 'no-close-after-freeze',
     bug: 'A thawed gateway writes a request that its client has long since sent through another gateway',
     harness: 'story',

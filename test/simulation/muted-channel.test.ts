@@ -52,6 +52,6 @@ it('gives a starved peer as many heartbeats to acknowledge in as a healthy one',
     await time.runFor(25);
   }
   expect(healthy.driver!.metrics.linksLost).toBe(0);
-  await time.runFor(2_000);
+  await time.runFor(3_000);
   expect(healthy.driver!.metrics.linksLost).toBe(1);
 });

@@ -13,6 +13,7 @@ import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
+import { sleep } from '../../std/sleep.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
 import { type Coordinator, GROUP_KEY_TYPE } from '../coordinator/coordinator.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
@@ -34,7 +35,7 @@ import type { GatewayMetrics } from './gateway-metrics.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
 import { isKafkajs, isKafkajsFetch, mayHaveGateway } from './kafkajs-fingerprint.ts';
 import { leaderService } from './leader-requests.ts';
-import { LossPrompts, strandedKeys } from './loss-prompts.ts';
+import { LossPrompts, promptDelayMs, strandedKeys } from './loss-prompts.ts';
 import { OfflinePartitions } from './offline-partitions.ts';
 import { PartitionHomes } from './partition-homes.ts';
 import { PauseWatch } from './pause-watch.ts';
@@ -71,8 +72,8 @@ export class Gateway {
   readonly #coordinators: readonly Coordinator[];
   readonly #homes: PartitionHomes;
   readonly #consumers: ConsumerFetches;
-  /** How many brokers could be a gateway at the last review. */
-  #candidates = 0;
+  /** The brokers that could be a gateway at the last review. */
+  #candidates: readonly BrokerId[] = [];
   #isReviewDue = false;
   #timer: TimerHandle | undefined;
 
@@ -174,8 +175,8 @@ export class Gateway {
     const isGone = (broker: BrokerId): boolean => !choice.isCandidate(broker);
     const stranded = strandedKeys(this.#coordinators.flatMap((each) => each.strandedClients(isGone)));
     this.#prompts.setStranded(peers.shareStranded(stranded));
-    const candidates = cluster.liveBrokers().filter((broker) => choice.isCandidate(broker)).length;
-    if (candidates < this.#candidates) this.#consumers.hurry();
+    const candidates = cluster.liveBrokers().filter((broker) => choice.isCandidate(broker));
+    if (candidates.length < this.#candidates.length) this.#consumers.hurry();
     this.#candidates = candidates;
   }
 
@@ -237,12 +238,18 @@ export class Gateway {
   }
 
   #fetch(ordinary: AnyHandler): AnyHandler {
+    const { cluster, timers } = this.#parts;
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as FetchRequest;
       if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
       if (!isKafkajsFetch(request, context)) return new ForwardedFetch(this.#parts, ordinary, request, context).run();
       const usesHomes = this.#hasHomes && this.#isProtected(context);
-      return this.#prompts.forFetch(request, context) ?? this.#consumers.serve(request, context, usesHomes);
+      const serve = (): unknown => this.#consumers.serve(request, context, usesHomes);
+      if (!this.#prompts.isDue(request, context)) return serve();
+      const delayMs = usesHomes ? promptDelayMs(cluster.brokerId, this.#candidates) : 0;
+      return sleep(timers, delayMs).then(() =>
+        context.isClosed ? undefined : (this.#prompts.forFetch(request, context) ?? serve()),
+      );
     };
     return { ...ordinary, handle };
   }

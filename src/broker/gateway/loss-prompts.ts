@@ -16,6 +16,9 @@ type Sender = Pick<RequestContext, 'connection' | 'clientHost' | 'clientId'>;
 
 /** A starved broker is lost every few seconds, and a prompt for each time would use up a producer's retries. */
 const SAME_LOSS_MS = 30_000;
+/** A prompted consumer reaches its new coordinator within one turn. */
+const TURN_MS = 300;
+const TURNS = 4;
 const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
 export class LossPrompts {
@@ -57,22 +60,44 @@ export class LossPrompts {
    * A consumer retries a dead coordinator until it crashes and restarts, which takes half a minute. The prompt makes it
    * rejoin its group and forget its uncommitted positions, so it goes only to consumers that must rejoin anyway.
    */
-  forFetch(request: FetchRequest, { connection, clientHost, clientId }: Sender): FetchResponse | undefined {
-    if (this.#strandedMs.size === 0) return undefined;
+  forFetch(request: FetchRequest, sender: Sender): FetchResponse | undefined {
+    return this.#takeTurn(sender.connection, this.#strandedSinceMs(request, sender)) ? fetchPrompt(request) : undefined;
+  }
+
+  isDue(request: FetchRequest, sender: Sender): boolean {
+    return !this.#wasPrompted(sender.connection, this.#strandedSinceMs(request, sender));
+  }
+
+  /** Negative infinity if the consumer is not stranded. */
+  #strandedSinceMs({ topics }: FetchRequest, { clientHost, clientId }: Sender): number {
     let sinceMs = Number.NEGATIVE_INFINITY;
-    for (const { topic } of request.topics) {
+    if (this.#strandedMs.size === 0) return sinceMs;
+    for (const { topic } of topics) {
       const strandedMs = this.#strandedMs.get(keyOf(`/${clientHost}`, clientId ?? '', topic));
-      if (strandedMs === undefined) return undefined;
+      if (strandedMs === undefined) return Number.NEGATIVE_INFINITY;
       sinceMs = Math.max(sinceMs, strandedMs);
     }
-    return this.#takeTurn(connection, sinceMs) ? fetchPrompt(request) : undefined;
+    return sinceMs;
+  }
+
+  #wasPrompted(connection: ConnectionFacts, sinceMs: number): boolean {
+    return (this.#promptedMs.get(connection) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   }
 
   #takeTurn(connection: ConnectionFacts, sinceMs: number): boolean {
-    if ((this.#promptedMs.get(connection) ?? Number.NEGATIVE_INFINITY) >= sinceMs) return false;
+    if (this.#wasPrompted(connection, sinceMs)) return false;
     this.#promptedMs.set(connection, this.#clock.monotonicMs());
     return true;
   }
+}
+
+/**
+ * How long a broker holds a Fetch before it prompts. Two fetchers that are prompted together rejoin together, after
+ * which one of them finds no offsets and sleeps for `maxWaitMs`.
+ */
+export function promptDelayMs(broker: BrokerId, candidates: readonly BrokerId[]): number {
+  const earlier = candidates.includes(broker) ? candidates.filter((other) => other < broker) : candidates;
+  return (earlier.length % TURNS) * TURN_MS;
 }
 
 export function producePrompt(request: ProduceRequest): ProduceResponse {

@@ -15,6 +15,8 @@ import type { ReplicaView } from './replica-view.ts';
 const HOLD_MS_MIN = 15_000;
 const HOLD_MS_MAX = 960_000;
 const RELAPSE_WITHIN_MS = 300_000;
+/** A broker is busy with its WAL after a start. That harms nobody while it leads nothing. */
+const WARM_UP_MS = 10_000;
 const PROBE_AFTER_IDLE_MS = 400;
 /** A disk that is slower than this is logged, whatever the other disks do. */
 const LOGGED_MS_MIN = 250;
@@ -27,6 +29,7 @@ export class Degradation {
   #untilMs = Number.NEGATIVE_INFINITY;
   #holdMs = HOLD_MS_MIN;
   #nextLogMs = 0;
+  #warmAtMs: number | undefined;
 
   constructor(context: DriverContext) {
     this.#context = context;
@@ -44,12 +47,15 @@ export class Degradation {
 
   /** Within a pass. It uses real time, because driver time hardly moves in a starved process. */
   tick(realMs: number, lateMs: number): void {
+    this.#warmAtMs ??= realMs + WARM_UP_MS;
+    const isWarmingUp = realMs < this.#warmAtMs && this.#context.metrics.leadershipsWon === 0;
     if (!this.#meter.observe(realMs, lateMs)) return;
     this.#context.metrics.slowDiskMs = this.#meter.slowDiskMs;
     const live = [...this.#context.peers.values()].filter((peer) => peer.live && peer.link !== undefined);
     const faster = live.filter((peer) => !peer.diskFull && isMuchSlower(this.#meter.sustainedMs, peer.delayMs));
     const outpaced = this.#groupsWithQuorumAmong(faster);
-    if (outpaced.length > 0 || 2 * faster.length > live.length) this.#degrade(realMs);
+    const isOutpaced = outpaced.length > 0 || 2 * faster.length > live.length;
+    if (isOutpaced && !(isWarmingUp && this.#meter.isStarved)) this.#degrade(realMs);
     else if (this.#cause !== undefined && realMs >= this.#untilMs) this.#recover();
     for (const peer of live) this.#report(peer);
     for (const replica of outpaced) this.#handOver(replica, faster);

@@ -31,6 +31,7 @@ import {
   idleSeed,
   movedCoordinator,
   offlinePartition,
+  promptedOnce,
   releasedConsumer,
   strandedConsumer,
 } from './kafkajs/bystanders.ts';
@@ -169,6 +170,7 @@ export const STORIES = {
   recoveredTieredTopic,
   recreatedTopic,
   refilledTieredReplica,
+  promptedOnce,
   releasedConsumer,
   rememberedDigests,
   removedReplica,

@@ -56,6 +56,29 @@ export async function strandedConsumer(seed: number): Promise<void> {
   await expectFetches('A consumer that has found its coordinator', 'member', 'orders', ErrorCode.NONE);
 }
 
+/** A stranded member fetches from all brokers at once. Only one of its fetchers is made to rejoin. */
+export async function promptedOnce(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const coordinator = await coordinatorOf(cluster);
+  await cluster.createTopic('orders');
+  const member = await join(new WireClient(cluster, coordinator), 'orders');
+  coordinator.crash(cluster.random, false);
+  await cluster.time.runFor(NOTICED_MS);
+  const successor = await cluster.step(new WireClient(cluster, cluster.leaderOf()!).connect());
+  const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }] }];
+  let rejoins = 0;
+  const fetchFrom = async (node: SimulatedNode): Promise<void> => {
+    const connection = await new WireClient(cluster, node).connect();
+    const { responses } = await connection.request(fetchApi, 11, { maxWaitMs: 100, minBytes: 1, topics });
+    if (responses[0]?.partitions[0]?.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return;
+    rejoins++;
+    await successor.request(heartbeatApi, 3, member);
+  };
+  await cluster.step(Promise.all(cluster.nodes.filter((node) => node !== coordinator).map(fetchFrom)));
+  if (rejoins !== 1) throw new Violation(`A consumer is made to rejoin ${rejoins} times for one lost coordinator`);
+}
+
 /** A member commits at its former coordinator, which works until it has reached the new one. */
 export async function movedCoordinator(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'auto.leader.rebalance.enable': 'false' });

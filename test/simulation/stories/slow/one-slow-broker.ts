@@ -112,19 +112,36 @@ export async function noisyMachines(seed: number): Promise<void> {
   await judgeKafkajs(cluster, workload);
 }
 
+/** Long pauses right after a restart, when a broker replays its WAL, do not count against it. */
+export async function busyRestart(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const victim = cluster.random.pick(cluster.nodes);
+  await cluster.step(victim.stop());
+  victim.start();
+  await wait(cluster, 1_000);
+  for (let turn = 0; turn < 3; turn++) await longTurn(cluster, victim);
+  await wait(cluster, 10_000);
+  if (total(cluster.nodes, 'degradations') > 0) throw new Violation('A busy start makes a broker degraded');
+}
+
+async function longTurn({ time }: StoryCluster, node: SimulatedNode): Promise<void> {
+  node.pause();
+  await time.runFor(1_500);
+  node.resume();
+  await time.runFor(5);
+}
+
 /** Each turn of the event loop takes seconds. Two of them degrade the broker, and it keeps its links throughout. */
 export async function longTurns(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
-  await wait(cluster, 1_000);
+  await wait(cluster, 10_000);
   const victim = cluster.random.pick(cluster.nodes);
   const { metrics } = victim.driver!;
   const { linksLost } = metrics;
   for (let turn = 1; turn <= 40; turn++) {
-    victim.pause();
-    await cluster.time.runFor(1_500);
-    victim.resume();
-    await cluster.time.runFor(5);
+    await longTurn(cluster, victim);
     if (metrics.degradations !== (turn === 1 ? 0 : 1))
       throw new Violation(`A broker is degraded ${metrics.degradations} times after ${turn} long pauses`);
   }

@@ -1,5 +1,6 @@
 import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
 import {
+  busyRestart,
   longTurns,
   noisyMachines,
   oneHangingDisk,
@@ -10,6 +11,7 @@ import {
 
 export const SLOW_STORIES = {
   allDisksSlow,
+  busyRestart,
   longTurns,
   noisyMachines,
   oneHangingDisk,
