@@ -196,6 +196,7 @@ const PROGRESS_SCENARIOS: readonly Scenario[] = [
     name: 'progress-one-way',
     proves: 'Clients keep going while a broker is cut off from both peers in one direction',
     act: (context) => cutOneWayFrom(context, 2),
+    commitsOnce: true,
     ...links,
   },
   {
