@@ -8,7 +8,6 @@ import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 const VITEST = fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url));
-const SIMULATIONS = ['test/simulation/cluster/', 'test/simulation/stories/'];
 /** A test at that priority can take ten times as long. */
 const STARVED = ['--testTimeout', '1200000', '--hookTimeout', '1200000'];
 
@@ -22,11 +21,11 @@ async function passes(child: ChildProcess): Promise<boolean> {
 }
 
 async function runAll(): Promise<boolean> {
-  const simulation = vitest([...SIMULATIONS, ...STARVED], ['ignore', 'pipe', 'pipe']);
+  const simulation = vitest(['--project', 'simulation', ...STARVED], ['ignore', 'pipe', 'pipe']);
   setPriority(simulation.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
   const report: Buffer[] = [];
   for (const stream of [simulation.stdout!, simulation.stderr!]) stream.on('data', (chunk) => report.push(chunk));
-  const others = vitest(SIMULATIONS.flatMap((folder) => ['--exclude', `${folder}**`]));
+  const others = vitest(['--project', '!simulation']);
   const results = await Promise.all([passes(simulation), passes(others)]);
   process.stdout.write(Buffer.concat(report));
   return results.every(Boolean);

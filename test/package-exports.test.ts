@@ -130,7 +130,8 @@ describe('the installed commands', () => {
     await expect(flotilla('broker', 'file')).rejects.toMatchObject({ code: 2, stderr });
   });
 
-  it.runIf(existsSync('/dev/full'))('report a full disk under their output in one line', async () => {
+  it('report a full disk under their output in one line', async ({ skip }) => {
+    skip(!existsSync('/dev/full'), 'It needs /dev/full');
     await flotilla('topics', 'create', 'saved');
     await cluster.flotilla(['produce', 'saved'], 'first\n');
     const full = openSync('/dev/full', 'w');

@@ -1,9 +1,10 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { ROOT } from './support/script-cluster.ts';
+import { until } from './support/until.ts';
 
 const COMMAND: string = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).bin['flotilla-broker'];
 
@@ -11,7 +12,7 @@ const COMMAND: string = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf
 let cwd: string;
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
-  for (const file of ['package.json', '.npmrc', 'scripts/prepare.js', 'scripts/rename-script.js'])
+  for (const file of ['package.json', '.npmrc', 'scripts/prepare.js', 'scripts/hide-prepare.js'])
     cpSync(join(ROOT, file), join(cwd, file));
   for (const folder of ['src', 'node_modules']) mkdirSync(join(cwd, folder));
   symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
@@ -25,6 +26,12 @@ it('packing builds the package, and leaves the prepare script out of the tarball
   const packed = execFileSync('tar', ['-xOzf', JSON.parse(output)[0].filename, 'package/package.json'], { cwd });
   expect(JSON.parse(packed.toString()).scripts).not.toHaveProperty('prepare');
   expect(readFileSync(join(cwd, 'package.json'), 'utf8')).toBe(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+});
+
+it('a failed pack leaves package.json as it was', async () => {
+  const { stderr } = spawnSync('npm', ['pack', '--pack-destination', 'missing'], { cwd, encoding: 'utf8' });
+  expect(stderr).toContain('ENOENT');
+  await until(() => readFileSync(join(cwd, 'package.json')).equals(readFileSync(join(ROOT, 'package.json'))));
 });
 
 it.each([

@@ -51,7 +51,8 @@ test.each([
   expect(() => readClientProperties(FILE)).toThrow(message);
 });
 
-test('reads both the servers and the protocol from a pipe', () => {
+test('reads both the servers and the protocol from a pipe', ({ skip }) => {
+  skip(process.platform === 'win32', 'It needs mkfifo');
   const pipe = join(directory, 'pipe');
   execFileSync('mkfifo', [pipe]);
   spawn('sh', ['-c', 'printf "bootstrap.servers=staging:1\\nsecurity.protocol=SSL\\n" > "$0"', pipe]);

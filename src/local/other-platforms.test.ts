@@ -14,7 +14,8 @@ it('Windows takes a pid for ours only while the presence file is locked', () => 
   expect(inspectProcess(process.pid, 'a.pid', { platform: 'win32' })).toBeUndefined();
 });
 
-it.runIf(spawnSync('ps').error === undefined)('macOS identifies a process by the start time that ps shows', () => {
+it('macOS identifies a process by the start time that ps shows', ({ skip }) => {
+  skip(spawnSync('ps').error !== undefined, 'It needs ps');
   const inspect = (pid: number) => inspectProcess(pid, 'a.pid', { platform: 'darwin' });
   expect(inspect(process.pid)?.identity).toMatch(new RegExp(`^${process.pid} .*\\d\\d:\\d\\d`));
   expect(inspect(spawnSync('ps').pid)).toBeUndefined();

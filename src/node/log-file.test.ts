@@ -37,7 +37,8 @@ describe('LogFile', () => {
     expect(readFileSync(join(`${folder}.old`, 'audit.log'), 'utf8')).toBe('one\n');
   });
 
-  test('rejects a pipe, which could block', () => {
+  test('rejects a pipe, which could block', ({ skip }) => {
+    skip(process.platform === 'win32', 'It needs mkfifo');
     const path = join(directory, 'pipe');
     execFileSync('mkfifo', [path]);
     expect(() => new LogFile(path)).toThrow('ENXIO');

@@ -15,7 +15,8 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe('LogOutput', () => {
-  test('drops lines while the pipe is full, and reports the count when it drains', async () => {
+  test('drops lines while the pipe is full, and reports the count when it drains', async ({ skip }) => {
+    skip(process.platform === 'win32', 'It needs mkfifo');
     const path = join(directory, 'pipe');
     execFileSync('mkfifo', [path]);
     const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
@@ -37,7 +38,8 @@ describe('LogOutput', () => {
     expect(lines.slice(0, -1)).toEqual(Array.from({ length: LINES - output.dropped }, () => LINE.trimEnd()));
   });
 
-  test("keeps running when the log's disk is full", () => {
+  test("keeps running when the log's disk is full", ({ skip }) => {
+    skip(process.platform !== 'linux', 'It needs /dev/full');
     const full = openSync('/dev/full', 'w');
     const output = LogOutput.open(full);
     for (let i = 0; i < LINES; i++) output.write(LINE);

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 
-test('a write fails if the file takes only part of it', () => {
+test('a write fails if the file takes only part of it', ({ skip }) => {
+  skip(process.platform === 'win32', 'It needs ulimit');
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-output-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const entryPoints = [fileURLToPath(new URL('standard-output.ts', import.meta.url))];

@@ -7,11 +7,13 @@
  */
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import type { Plugin } from 'esbuild';
 import { commaList, positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import { V8_OPTIONS } from '../simulation/v8-options.ts';
 import { withBundle } from '../simulation/with-bundle.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 
@@ -21,7 +23,7 @@ const command = new Command('npm run canaries --')
   .option('--seeds <N>', 'maximum number of seeds per canary', wholeNumber(1), 300)
   .option('--first <SEED>', 'first seed; ignores the seeds in seeds.json', wholeNumber(0), 1)
   .option('--minutes <M>', 'time limit per canary', positiveNumber, 10)
-  .option('--jobs <N>', 'canaries at a time', wholeNumber(1), 1)
+  .option('--jobs <N>', 'canaries at a time', wholeNumber(1), availableParallelism())
   .option('--save-seeds', 'record the catching seeds in test/canaries/seeds.json', false)
   .allowExcessArguments(false)
   .parse();
@@ -43,7 +45,7 @@ const COMMANDS: Record<Canary['harness'], readonly [string, ...string[]]> = {
   story: [SIMULATION, '--repeat-every', '0'],
   raft: [SIMULATION, '--repeat-every', '0', '--scenario', 'raft'],
   partition: [SIMULATION, '--repeat-every', '0', '--scenario', 'partition'],
-  cluster: [SIMULATION, '--repeat-every', '0'],
+  cluster: [SIMULATION, '--repeat-every', '0', '--jobs', '1'],
   lake: ['test/canaries/lake-seeds.ts'],
   backup: ['test/canaries/backup-seeds.ts'],
   kafkajs: ['test/canaries/kafkajs-seeds.ts'],
@@ -60,8 +62,6 @@ const RANKS: Record<Canary['harness'], number> = {
   schemas: 7,
   story: 8,
 };
-/** The jobs fill all cores, so V8's background threads would only take time from them. */
-const V8_OPTIONS = ['--max-semi-space-size=32', '--no-turbo-inlining', '--single-threaded-gc'];
 /** Seeds of the core harness are very cheap. */
 const CORE_SEEDS_FACTOR = 10;
 

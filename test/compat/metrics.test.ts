@@ -8,6 +8,7 @@ import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { until } from '../support/until.ts';
 
 const TOPIC = 'measured';
+const PATIENTLY = { timeout: 30_000 };
 
 let cluster: InspectedCluster;
 let kafka: InstanceType<typeof kafkajs.Kafka>;
@@ -172,12 +173,12 @@ describe('metrics', () => {
 
   test('show under-replicated partitions and leader changes', async () => {
     expect(await total('partitions_under_replicated')).toBe(0);
-    const [lost, moved] = [await total('raft_leaderships_lost_total'), await total('raft_links_lost_total')];
+    const linksLost = await total('raft_links_lost_total');
     await cluster.stopBroker(3);
     await until(async () => (await total('partitions_under_replicated')) > 0);
-    await until(async () => (await total('raft_links_lost_total')) > moved);
-    expect(lost).toBeGreaterThanOrEqual(0);
-    await cluster.startBroker(3);
+    await until(async () => (await total('raft_links_lost_total')) > linksLost);
+    // The others give its leaderships back.
+    await grows(['raft_leaderships_lost_total'], () => cluster.startBroker(3));
     await cluster.untilReady(3);
     await until(async () => (await total('partitions_under_replicated')) === 0);
   });
@@ -213,28 +214,32 @@ describe('metrics', () => {
   });
 
   test('are still reported by the last broker when the quorum is lost', async () => {
-    const lag = await total('consumer_group_lag');
-    const highWatermark = await total('partition_high_watermark');
+    // While leaders move back, a partition can be counted twice or not at all. The admin client retries instead.
+    const admin = kafka.admin();
+    await admin.connect();
+    const highWatermark = (await admin.fetchTopicOffsets(TOPIC)).reduce((sum, { high }) => sum + Number(high), 0);
+    await admin.disconnect();
+    const lag = highWatermark - 30;
     const names = ['partitions_leaderless', 'partitions_under_replicated', 'partitions_under_min_isr'];
     const quorum = ['cluster_live_metadata_voters', 'cluster_metadata_voters', 'ready'];
     const valuesOf = (all: readonly string[]) => Promise.all(all.map((name) => total(name)));
     expect(lag).toBeGreaterThan(0);
-    expect(await valuesOf(names)).toEqual([0, 0, 0]);
+    await expect.poll(() => valuesOf(names), PATIENTLY).toEqual([0, 0, 0]);
     await cluster.stopBroker(3);
     // Each partition accepts records until a second broker stops.
     await until(async () => (await total('partitions_at_min_isr')) === (await cluster.metric(1, 'partitions')).get(''));
     await cluster.stopBroker(2);
     const held = await total('partitions');
     await until(async () => (await total('partitions_leaderless')) === held);
-    expect(await valuesOf(names)).toEqual([held, held, held]);
-    expect(await valuesOf(quorum)).toEqual([1, 3, 0]);
+    await expect.poll(() => valuesOf(names), PATIENTLY).toEqual([held, held, held]);
+    await expect.poll(() => valuesOf(quorum), PATIENTLY).toEqual([1, 3, 0]);
     expect(await total('consumer_group_lag')).toBe(lag);
     expect(await total('partition_high_watermark')).toBe(highWatermark);
     await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
     await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
     await until(async () => (await total('ready')) === 3);
     await until(async () => (await total('partitions_at_min_isr')) === 0);
-    expect(await valuesOf(names)).toEqual([0, 0, 0]);
+    await expect.poll(() => valuesOf(names), PATIENTLY).toEqual([0, 0, 0]);
   });
 
   test('count what a scrub reads, compares, finds and repairs', async () => {

@@ -107,7 +107,8 @@ test('the HTTP port uses TLS, and serves only health checks without a token', as
 });
 
 // Other systems have one loopback address only.
-test.skipIf(process.platform !== 'linux')('clients can connect despite many silent connections', async () => {
+test('clients can connect despite many silent connections', async ({ skip }) => {
+  skip(process.platform !== 'linux', 'It needs the loopback address 127.0.0.2');
   const crowd = Array.from({ length: 100 }, () => {
     const port = Number(cluster.externalBootstrap[0]!.split(':')[1]);
     return connect({ host: '127.0.0.1', port, localAddress: '127.0.0.2' }).on('error', () => {});

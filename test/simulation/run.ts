@@ -1,4 +1,5 @@
 /** The simulation's command line. See `npm run simulate -- --help`. */
+import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { commaList, positiveNumber, seedRange, wholeNumber } from '../../src/cli/option-values.ts';
 import { CLUSTER_FAULTS } from './cluster/cluster-plan.ts';
@@ -53,7 +54,12 @@ const command = new Command('npm run simulate --')
   .option('--trace', 'print events as they happen', false)
   .option('--repeat-every <K>', 'run every K-th seed twice to check determinism; 0 disables this', wholeNumber(0), 50)
   .option('--keep-going', 'continue after a failed seed', false)
-  .option('--jobs <N>', 'worker processes (this and the options below: cluster only)', wholeNumber(1), 1)
+  .option(
+    '--jobs <N>',
+    'worker processes (this and the options below: cluster only)',
+    wholeNumber(1),
+    availableParallelism(),
+  )
   .option('--totals <FILE>', 'accumulate results in this file, and resume from it')
   .option('--commit <NAME>', 'the commit to record in --totals (default: the checked-out one)')
   .option('--hashes', 'print the hash of each seed', false)
@@ -88,7 +94,7 @@ function run(): Promise<number> {
     ...range,
     totalsPath: options.totals,
     commit: options.commit,
-    jobs: options.jobs,
+    jobs: trace ? 1 : Math.min(options.jobs, last - first + 1),
     hashes: options.hashes,
     shrink: options.shrink,
     limits: limitsGiven(),

@@ -1,11 +1,11 @@
-/** Polls until the condition holds. Without `timeoutMs`, the test's own timeout ends the wait. */
-export async function until(
-  condition: () => boolean | Promise<boolean>,
-  timeoutMs = Number.POSITIVE_INFINITY,
-): Promise<void> {
+/** vitest.config.ts sets it. The long runs wait for minutes, and have time limits of their own. */
+const TIMEOUT_MS = Number(process.env.UNTIL_TIMEOUT_MS ?? Number.POSITIVE_INFINITY);
+
+/** Polls until the condition holds. The error quotes the condition. */
+export async function until(condition: () => boolean | Promise<boolean>, timeoutMs = TIMEOUT_MS): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`The condition did not hold within ${timeoutMs} ms`);
+    if (performance.now() > deadlineMs) throw new Error(`This did not hold within ${timeoutMs} ms: ${condition}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -45,7 +45,8 @@ describe('DirectoryLock', () => {
     await lock.release();
   });
 
-  it.runIf(hasNamespaces)('refuses a second holder from another container', async () => {
+  it('refuses a second holder from another container', async ({ skip }) => {
+    skip(!hasNamespaces, 'It needs the right to create Linux namespaces');
     const child = await holdElsewhere(OTHER_NAMESPACE);
     await expect(DirectoryLock.acquire(directory)).rejects.toThrow(DirectoryLockedError);
     await child.kill();
@@ -65,25 +66,23 @@ describe('DirectoryLock', () => {
     await (await DirectoryLock.acquire(directory)).release();
   });
 
-  it.runIf(process.platform === 'linux')(
-    'is mutually exclusive with older brokers that use only the socket',
-    async () => {
-      const { dev, ino } = statSync(directory);
-      const listenAsBefore = () =>
-        new Promise<() => Promise<void>>((resolve, reject) => {
-          const server = createServer().once('error', reject);
-          server.listen(`\0flotilla-${dev}-${ino}`, () =>
-            resolve(() => new Promise((closed) => server.close(() => closed()))),
-          );
-        });
-      const release = await listenAsBefore();
-      await expect(DirectoryLock.acquire(directory)).rejects.toThrow(DirectoryLockedError);
-      await release();
-      const lock = await DirectoryLock.acquire(directory);
-      await expect(listenAsBefore()).rejects.toThrow('EADDRINUSE');
-      await lock.release();
-    },
-  );
+  it('is mutually exclusive with older brokers that use only the socket', async ({ skip }) => {
+    skip(process.platform !== 'linux', 'Only Linux has abstract sockets');
+    const { dev, ino } = statSync(directory);
+    const listenAsBefore = () =>
+      new Promise<() => Promise<void>>((resolve, reject) => {
+        const server = createServer().once('error', reject);
+        server.listen(`\0flotilla-${dev}-${ino}`, () =>
+          resolve(() => new Promise((closed) => server.close(() => closed()))),
+        );
+      });
+    const release = await listenAsBefore();
+    await expect(DirectoryLock.acquire(directory)).rejects.toThrow(DirectoryLockedError);
+    await release();
+    const lock = await DirectoryLock.acquire(directory);
+    await expect(listenAsBefore()).rejects.toThrow('EADDRINUSE');
+    await lock.release();
+  });
 });
 
 /** A process that holds the directory, started by `command`. */

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { tryLockFile } from './file-lock.ts';
 
-test.runIf(process.platform === 'linux')('a process limit is not mistaken for a file system without locks', () => {
+test('a process limit is not mistaken for a file system without locks', ({ skip }) => {
+  skip(process.platform !== 'linux', 'Only Linux locks with flock');
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-lock-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const error = Object.assign(new Error('spawnSync flock EAGAIN'), { code: 'EAGAIN' });

@@ -126,7 +126,8 @@ describe('FolderObjectStore', () => {
     await writing;
   });
 
-  it('times out every call when the file system hangs', async () => {
+  it('times out every call when the file system hangs', async ({ skip, onTestFinished }) => {
+    skip(process.platform === 'win32', 'It needs mkfifo');
     const root = newRoot();
     const store = await FolderObjectStore.open(root, { callMs: 100 });
     // Opening a pipe for reading blocks until there is a writer.
@@ -137,7 +138,9 @@ describe('FolderObjectStore', () => {
       const reason = expect.objectContaining({ kind: 'unavailable', message: expect.stringContaining('100 ms') });
       expect(result).toEqual({ status: 'rejected', reason });
     }
-    for (const pipe of pipes) closeSync(openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK));
+    // The writers stay, because on a busy machine a read may time out before it has begun to open its pipe.
+    for (const writer of pipes.map((pipe) => openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK)))
+      onTestFinished(() => closeSync(writer));
     await expect.poll(() => store.sizeOf('a').catch(() => 'hangs'), { timeout: 10_000 }).toBeUndefined();
   });
 
@@ -198,7 +201,8 @@ describe('FolderObjectStore', () => {
     expect(await store.create('a', [])).toBe('created');
   });
 
-  it.skipIf(process.getuid?.() === 0)('distinguishes permission errors from other failures', async () => {
+  it('distinguishes permission errors from other failures', async ({ skip }) => {
+    skip(process.getuid?.() === 0, 'Permissions do not apply to root');
     const root = newRoot();
     const store = await FolderObjectStore.open(root);
     chmodSync(root, 0o500);

@@ -87,7 +87,8 @@ describe('createTableEncoder()', () => {
     expect(plain(await encoder.encode(taskOf(300, share)))).toEqual(plain(await encoder.encode(taskOf(300))));
   });
 
-  it.runIf(process.platform === 'linux')('runs at a lower priority than the other threads', async () => {
+  it('runs at a lower priority than the other threads', async ({ skip }) => {
+    skip(process.platform !== 'linux', 'Only Linux has a priority for each thread');
     const own = getPriority();
     await encoder.encode(taskOf(1));
     const priorities = readdirSync('/proc/self/task').map((thread) => {

@@ -36,7 +36,7 @@ process.kill(process.pid, 'SIGKILL');
 let directory: string;
 let control: ShimControl;
 let library: string;
-beforeEach(() => {
+beforeEach(({ skip }) => {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-shim-'));
   mkdirSync(join(directory, 'broker-1', 'data'), { recursive: true });
   writeFileSync(join(directory, 'pretender.mjs'), PRETENDER);
@@ -44,6 +44,7 @@ beforeEach(() => {
   library = 'path' in compiled ? compiled.path : '';
   control = new ShimControl(join(directory, 'broker-1.control'));
   control.set('journal', 1);
+  if ('missing' in compiled) skip(compiled.missing);
 });
 afterEach(() => {
   control.close();
@@ -73,7 +74,7 @@ const content = (name: string): string | undefined => {
   return existsSync(path) ? readFileSync(path, 'utf8') : undefined;
 };
 
-describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
+describe('losePower()', () => {
   it('drops what was not flushed and keeps what was', () => {
     run(
       ['write', 'a', 'AAAA', 0],
@@ -166,7 +167,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
   });
 });
 
-describe.skipIf('missing' in compileShim(tmpdir()))('the shim', () => {
+describe('the shim', () => {
   it('fails flushes and writes as told, and counts what took effect', () => {
     control.set('syncFailures', 1);
     expect(run(['write', 'a', 'A', 0], ['sync', 'a'], ['sync', 'a']).output).toEqual(['EIO']);

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { V8_OPTIONS } from '../v8-options.ts';
 import { withBundle } from '../with-bundle.ts';
 import type { TotalsData } from './run-totals.ts';
 
@@ -14,7 +15,7 @@ export function runBundledSeeds(first: number, last: number, options: readonly s
   return withBundle('test/simulation/run.ts', async (program) => {
     const totals = `${program}.json`;
     const range = ['--seeds', `${first}..${last}`, '--totals', totals, '--commit', 'here'];
-    await run(['--max-semi-space-size=32', program, ...range, ...options]);
+    await run([...V8_OPTIONS, program, '--jobs', '1', ...range, ...options]);
     return JSON.parse(readFileSync(totals, 'utf8')) as TotalsData;
   });
 }
