@@ -54,7 +54,7 @@ describe.concurrent.each([
     await Promise.all([consumer.run({ eachMessage: async () => {} }), bothWaited]);
     expect(errors).toEqual([]);
     const logs = [1, 2, 3].map((id) => readFileSync(join(cluster.directory, `broker-${id}`, 'broker.log'), 'utf8'));
-    expect(logs.join('').match(/.*Closing a client connection.*/g)).toBeNull();
+    expect(logs.join('').match(/.*"event":"client-dropped".*/g)).toBeNull();
     await consumer.disconnect();
   });
 

@@ -55,7 +55,7 @@ afterAll(async () => {
   await cluster.kill(cluster.ids);
   const log = cluster.ids.flatMap((id) => readFileSync(join(directory, `broker-${id}/broker.log`), 'utf8').split('\n'));
   rmSync(directory, { recursive: true, force: true });
-  expect(log.filter((line) => line.includes('Closing a client connection'))).toEqual([]);
+  expect(log.filter((line) => line.includes('"event":"client-dropped"'))).toEqual([]);
 });
 
 async function metric(broker: number, name: string): Promise<number> {

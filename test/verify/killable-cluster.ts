@@ -52,9 +52,9 @@ export class KillableCluster {
       rmSync(this.directory, { recursive: true, force: true });
       expect(exitedUnexpectedly).toEqual([]);
       // A broker closes the connection on an unsupported request, and clients hide that by retrying.
-      expect(
-        log.filter((line) => line.includes('Closing a client connection') && !line.includes('is stopping')),
-      ).toEqual([]);
+      expect(log.filter((line) => line.includes('"event":"client-dropped"') && !line.includes('is stopping'))).toEqual(
+        [],
+      );
     });
   }
 

@@ -314,7 +314,8 @@ export class Arrivals {
     visitor.isDropped = true;
     if (visitor.served !== undefined) visitor.served.close(reason);
     else {
-      this.#options.log.warn({ client: visitor.socket.remoteAddress, reason }, 'Closing a client connection');
+      const client = visitor.socket.remoteAddress;
+      this.#options.log.warn({ event: 'client-dropped', client, reason }, 'Closing a client connection');
       visitor.socket.destroy();
     }
     this.leave(visitor);

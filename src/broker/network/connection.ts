@@ -211,7 +211,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   close(reason: string): void {
     if (!this.#isClosed) {
       const client = this.#socket.remoteAddress;
-      this.#environment.log.warn({ client, reason }, 'Closing a client connection');
+      this.#environment.log.warn({ event: 'client-dropped', client, reason }, 'Closing a client connection');
     }
     this.destroy();
   }
