@@ -31,7 +31,8 @@ export interface Canary extends Edit {
    * - raft: cores, driver and WAL, with a list as the state machine
    * - partition: the same with real partitions
    * - cluster: whole brokers and clients
-   * - lake, backup, kafkajs, schemas: the cluster seeds with an Iceberg export, a backup, kafkajs or a registry
+   * - backup: the backup, with models of the partitions
+   * - lake, kafkajs, schemas: the cluster seeds with an Iceberg export, kafkajs or a registry
    * - story: a scripted scenario from test/simulation/stories
    */
   readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'schemas' | 'story';
@@ -57,18 +58,6 @@ const FIXED_PRODUCER_START: Edit = {
   file: 'src/broker/cluster/changes/allocate-producer-ids.ts',
   find: 'nextId % PRODUCER_IDS_SKIPPED === 0',
   replace: 'false',
-};
-
-/** A replica that is told to campaign forgets the announced leader, which it needs to accept a snapshot. */
-const LEAVES_ANNOUNCED_LEADER: Edit = {
-  file: 'src/raft/core/raft-core.ts',
-  find: "(replica.role.kind === 'follower' && !replica.role.held)",
-  replace: "replica.role.kind === 'follower'",
-};
-const MAY_LEAVE_ANNOUNCED_LEADER: Edit = {
-  file: 'src/raft/core/election.ts',
-  find: "kind === 'candidate' || replica.role.kind !== 'follower' || !replica.role.held,",
-  replace: 'true,',
 };
 
 export const CANARIES: readonly Canary[] = [
@@ -409,7 +398,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'wiped-store-keeps-replicas',
     bug: 'A broker that lost its data directory returns with its old replica ids (dragonboat 256, ZooKeeper 2268)',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'oneDiskLost',
     file: 'src/broker/cluster/changes/register-broker.ts',
     find: `        replicaId: replicaId(nextReplicaId++),
         brokerId: broker,`,
@@ -509,7 +499,6 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/raft/driver/catch-up-receiver.ts',
     find: '    if (replica !== undefined) this.#followAgain(peer, replica, item);\n',
     replace: '    void this.#followAgain;\n',
-    also: [LEAVES_ANNOUNCED_LEADER, MAY_LEAVE_ANNOUNCED_LEADER],
   },
   {
     name: 'catch-up-outlives-office',
@@ -581,7 +570,9 @@ export const CANARIES: readonly Canary[] = [
     name: 'campaign-leaves-leader',
     bug: 'The preferred replica of a new group abandons the announced leader to campaign (found by this simulation)',
     harness: 'core',
-    ...LEAVES_ANNOUNCED_LEADER,
+    file: 'src/raft/core/raft-core.ts',
+    find: "(replica.role.kind === 'follower' && !replica.role.held)",
+    replace: "replica.role.kind === 'follower'",
   },
   {
     name: 'silent-channel-unnoticed',
@@ -979,7 +970,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'hole-in-a-restored-log',
     bug: 'A restore skips a missing object, and leaves an offset gap in the middle of a log',
-    harness: 'backup',
+    harness: 'story',
+    story: 'holeInBackup',
     file: 'src/modules/restore/repair-point.ts',
     find: '    if (problem !== undefined) break;\n',
     replace: '    if (problem !== undefined) continue;\n',
@@ -1433,6 +1425,24 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/compaction/rebuild-segment.ts',
     find: 'Math.max(offset, localStartOffset)',
     replace: 'offset',
+  },
+  {
+    name: 'deleted-batches-withheld',
+    bug: 'Peers serve nothing below the log start, so the corrupt segment that holds it is never repaired',
+    harness: 'story',
+    story: 'damageBelowLogStart',
+    file: 'src/broker/partition/scrub/scrubber.ts',
+    find: 'await deletedBatches(log, offset, maxBytes)',
+    replace: 'undefined',
+  },
+  {
+    name: 'late-retry-out-of-order',
+    bug: 'The retry of a stored batch is called out of order, because more than five batches have followed it',
+    harness: 'story',
+    story: 'lateRetry',
+    file: 'src/broker/partition/producer-states.ts',
+    find: '? OLD_DUPLICATE : OUT_OF_ORDER',
+    replace: '? OUT_OF_ORDER : OUT_OF_ORDER',
   },
   {
     name: 'late-joiner-not-linked',

@@ -178,7 +178,8 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   {
     name: 'restored-taken-for-compacted',
     bug: 'A restored replica assumes that its backup is compacted and drops tombstones, so deleted keys return',
-    harness: 'backup',
+    harness: 'story',
+    story: 'restoredCompactedTopic',
     file: 'src/broker/partition/restored-partition.ts',
     find: 'segments: [],\n    epochs: epochs.rows,',
     replace: 'segments: [],\ncompacted: { to: state.compaction.to, removeTo: 0 },\nepochs: epochs.rows,',

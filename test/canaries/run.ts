@@ -1,9 +1,9 @@
 /**
  * `npm run canaries`: puts each known bug into a bundle of the sources, and runs the simulation until a check finds it.
- * Exits with 1 if a canary was not caught or no longer fits the code.
+ * Exits with 1 if a canary was not caught or no longer fits the code, or if its seed also fails without the bug.
  *
  * seeds.json has the seed that last caught each canary, unless that was seed 1. It is tried first, and `--save-seeds`
- * updates the file. The high seeds were chosen for the faults in their plans.
+ * updates the file. It is only a cache: a bug that the default search does not find needs a story.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -39,44 +39,37 @@ const options = command.opts<{
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SEEDS_FILE = join(ROOT, 'test/canaries/seeds.json');
 const SIMULATION = 'test/simulation/run.ts';
-/** The program, and its options. */
-const COMMANDS: Record<Canary['harness'], readonly [string, ...string[]]> = {
-  core: ['test/canaries/core-seeds.ts'],
-  story: [SIMULATION, '--repeat-every', '0'],
-  raft: [SIMULATION, '--repeat-every', '0', '--scenario', 'raft'],
-  partition: [SIMULATION, '--repeat-every', '0', '--scenario', 'partition'],
-  cluster: [SIMULATION, '--repeat-every', '0', '--jobs', '1'],
-  lake: ['test/canaries/lake-seeds.ts'],
-  backup: ['test/canaries/backup-seeds.ts'],
-  kafkajs: ['test/canaries/kafkajs-seeds.ts'],
-  schemas: ['test/canaries/schema-seeds.ts'],
+/** Calm periods and consumer groups take the most time, and do not affect the required features. */
+const BRIEF = '--jobs 1 --calm-seconds 0 --group-members 0';
+/** The options of the simulation, with the slowest harness first. */
+const HARNESSES: Record<Canary['harness'], string> = {
+  cluster: '--jobs 1',
+  core: '--scenario core',
+  raft: '--scenario raft',
+  partition: '--scenario partition',
+  lake: `--require lake ${BRIEF}`,
+  backup: '--scenario backup',
+  kafkajs: `--require kafkajs ${BRIEF} --topics 1 --partitions 1`,
+  schemas: `--require schemas ${BRIEF}`,
+  story: '--scenario',
 };
-const RANKS: Record<Canary['harness'], number> = {
-  cluster: 0,
-  core: 1,
-  raft: 2,
-  partition: 3,
-  lake: 4,
-  backup: 5,
-  kafkajs: 6,
-  schemas: 7,
-  story: 8,
-};
-/** Seeds of the core harness are very cheap. */
-const CORE_SEEDS_FACTOR = 10;
+/** Seeds of the core harness are very cheap, and only a third of each thousand has a registry. */
+const SEEDS_FACTORS: Partial<Record<Canary['harness'], number>> = { core: 10, schemas: 3 };
 
 type Outcome =
   | { readonly kind: 'caught'; readonly seed: number; readonly check: string }
-  | { readonly kind: 'missed'; readonly why: string };
+  | { readonly kind: 'passed' | 'inconclusive'; readonly why: string };
 
+/** The runs without a bug, by scenario and seed. */
+const controls = new Map<string, Promise<Outcome>>();
 const lastSeeds = JSON.parse(readFileSync(SEEDS_FILE, 'utf8')) as Record<string, number>;
 const chosen = options.only?.map(canaryNamed) ?? CANARIES;
 // Start the slowest first, so that the jobs finish at about the same time.
-const waiting = chosen.toSorted((some, other) => RANKS[some.harness] - RANKS[other.harness]);
+const waiting = Object.keys(HARNESSES).flatMap((name) => chosen.filter(({ harness }) => harness === name));
 const startedMs = performance.now();
 let missed = 0;
 console.log('| canary | bug | harness | seed | caught by |\n|---|---|---|---|---|');
-await Promise.all(Array.from({ length: options.jobs }, work));
+await withBundle(SIMULATION, (original) => Promise.all(Array.from({ length: options.jobs }, () => work(original))));
 const caught = chosen.length - missed;
 console.log(`\n${caught} of ${chosen.length} caught in ${secondsSince(startedMs)} s`);
 if (options.saveSeeds) saveSeeds();
@@ -95,12 +88,12 @@ function canaryNamed(name: string): Canary {
   );
 }
 
-async function work(): Promise<void> {
+async function work(original: string): Promise<void> {
   for (let canary = waiting.shift(); canary !== undefined; canary = waiting.shift()) {
     const beganMs = performance.now();
-    const outcome = await release(canary);
+    const outcome = await confirm(canary, await release(canary), original);
     console.error(`${canary.name}: ${secondsSince(beganMs)} s`);
-    if (outcome.kind === 'missed') missed++;
+    if (outcome.kind !== 'caught') missed++;
     else lastSeeds[canary.name] = outcome.seed;
     const result =
       outcome.kind === 'caught' ? `${outcome.seed} | ${outcome.check}` : `– | **not caught**: ${outcome.why}`;
@@ -118,13 +111,13 @@ async function release(canary: Canary): Promise<Outcome> {
     const path = join(ROOT, file);
     const text = texts.get(path) ?? readFileSync(path, 'utf8');
     const found = text.split(find).length - 1;
-    if (found !== 1) return { kind: 'missed', why: `the patch matches ${file} ${found} times` };
+    if (found !== 1) return { kind: 'inconclusive', why: `the patch matches ${file} ${found} times` };
     texts.set(
       path,
       text.replace(find, () => replace),
     );
   }
-  return withBundle(COMMANDS[canary.harness][0], (program) => search(canary, program), [withBug(texts)]);
+  return withBundle(SIMULATION, (program) => search(canary, program), [withBug(texts)]);
 }
 
 async function search(canary: Canary, program: string): Promise<Outcome> {
@@ -133,8 +126,19 @@ async function search(canary: Canary, program: string): Promise<Outcome> {
     const outcome = await hunt(canary, program, lastSeed, 1);
     if (outcome.kind === 'caught') return outcome;
   }
-  const seeds = options.seeds * (canary.harness === 'core' ? CORE_SEEDS_FACTOR : 1);
+  const seeds = options.seeds * (SEEDS_FACTORS[canary.harness] ?? 1);
   return hunt(canary, program, options.first, seeds);
+}
+
+/** A failure is a catch only if the original program passes the same seed. */
+async function confirm(canary: Canary, outcome: Outcome, original: string): Promise<Outcome> {
+  if (outcome.kind !== 'caught') return outcome;
+  const key = `${canary.story ?? canary.harness} ${outcome.seed}`;
+  if (!controls.has(key)) controls.set(key, hunt(canary, original, outcome.seed, 1));
+  const control = await controls.get(key)!;
+  if (control.kind === 'passed') return outcome;
+  const reason = control.kind === 'caught' ? control.check : control.why;
+  return { kind: 'inconclusive', why: `seed ${outcome.seed} does not pass without the bug: ${reason}` };
 }
 
 /** Only the bundle has the bug; no file of the sources is touched. */
@@ -154,8 +158,8 @@ function withBug(texts: ReadonlyMap<string, string>): Plugin {
 function hunt(canary: Canary, program: string, first: number, seeds: number): Promise<Outcome> {
   const { minutes } = options;
   const range = `${first}..${first + seeds - 1}`;
-  const programOptions = COMMANDS[canary.harness].slice(1);
-  if (canary.story !== undefined) programOptions.push('--scenario', canary.story);
+  const programOptions = ['--repeat-every', '0', ...HARNESSES[canary.harness].split(' ')];
+  if (canary.story !== undefined) programOptions.push(canary.story);
   const child = spawn(process.execPath, [...V8_OPTIONS, program, ...programOptions, '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -180,13 +184,13 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
         const check = checkOf(failure[2]!);
         // The compiler never sees a patch, so it may use a name that no longer exists.
         if (/is not (defined|a function)/.test(check))
-          resolve({ kind: 'missed', why: `the patch is broken: ${check}` });
+          resolve({ kind: 'inconclusive', why: `the patch is broken: ${check}` });
         else resolve({ kind: 'caught', seed: Number(failure[1]), check });
-      } else if (isTooLate) resolve({ kind: 'missed', why: `nothing in ${minutes} minutes` });
-      else if (code === 0) resolve({ kind: 'missed', why: `nothing in ${seeds} seeds` });
+      } else if (isTooLate) resolve({ kind: 'inconclusive', why: `nothing in ${minutes} minutes` });
+      else if (code === 0) resolve({ kind: 'passed', why: `nothing in ${seeds} seeds` });
       else
         resolve({
-          kind: 'missed',
+          kind: 'inconclusive',
           why: `the process exited: ${output.trim().split('\n').at(-1) ?? ''}`,
         });
     });

@@ -1,4 +1,7 @@
-/** The scenarios other than the whole cluster: drivers and WALs with lists or real partitions, and stories. */
+/** The scenarios other than the whole cluster: single layers under random faults, and stories. */
+import { RandomCluster } from '../scenarios/random-cluster.ts';
+import { runBackupScenario } from './backup/backup-scenario.ts';
+import { runTakeOverScenario } from './backup/take-over-scenario.ts';
 import { RaftSimulation } from './raft-simulation.ts';
 import type { MachineKind } from './simulated-broker.ts';
 import { STORIES } from './stories/stories.ts';
@@ -12,6 +15,8 @@ export interface PlainResult {
 /** Rejects on failure. Not every scenario supports `trace`. */
 export type PlainScenario = (seed: number, trace: ((line: string) => void) | undefined) => Promise<PlainResult>;
 
+const CORE_STEPS = 800;
+
 function drivers(machines: MachineKind): PlainScenario {
   return async (seed, trace) => {
     const { hash, faults, ...counts } = await new RaftSimulation(seed, { trace, machines }).run();
@@ -19,15 +24,17 @@ function drivers(machines: MachineKind): PlainScenario {
   };
 }
 
-function story(tell: (seed: number) => Promise<void>): PlainScenario {
+function withoutResult(run: (seed: number) => unknown): PlainScenario {
   return async (seed) => {
-    await tell(seed);
+    await run(seed);
     return { hash: undefined, counts: {} };
   };
 }
 
 export const PLAIN_SCENARIOS: Readonly<Record<string, PlainScenario>> = {
+  core: withoutResult((seed) => new RandomCluster(seed).run(CORE_STEPS)),
+  backup: withoutResult((seed) => runBackupScenario(seed).then(() => runTakeOverScenario(seed))),
   raft: drivers('list'),
   partition: drivers('partition'),
-  ...Object.fromEntries(Object.entries(STORIES).map(([name, tell]) => [name, story(tell)])),
+  ...Object.fromEntries(Object.entries(STORIES).map(([name, tell]) => [name, withoutResult(tell)])),
 };

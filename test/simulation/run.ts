@@ -5,6 +5,7 @@ import { commaList, positiveNumber, seedRange, wholeNumber } from '../../src/cli
 import { CLUSTER_FAULTS } from './cluster/cluster-plan.ts';
 import type { PlanLimits } from './cluster/plan-limits.ts';
 import { runCluster } from './cluster/run-cluster.ts';
+import { FEATURES, type Feature, hasFeature } from './cluster/seed-features.ts';
 import { serveSeeds, WORKER_OPTION } from './cluster/seed-workers.ts';
 import { PLAIN_SCENARIOS } from './plain-scenarios.ts';
 import { runPlain } from './run-plain.ts';
@@ -20,6 +21,7 @@ interface Options {
   readonly totals?: string;
   readonly commit?: string;
   readonly jobs: number;
+  readonly require?: Feature;
   readonly hashes: boolean;
   readonly shrink: boolean;
   readonly onlyFaults?: readonly string[];
@@ -41,7 +43,7 @@ const COMMON = new Set(['scenario', 'seed', 'seeds', 'minutes', 'trace', 'repeat
 
 const command = new Command('npm run simulate --')
   .description(
-    'Runs the deterministic simulation: whole brokers and clients under faults, or a smaller scenario (Raft and WAL only, or a scripted story).',
+    'Runs the deterministic simulation: whole brokers and clients under faults, or a smaller scenario (a single layer, or a scripted story).',
   )
   .addOption(
     new Option('--scenario <NAME>', 'the scenario to run')
@@ -62,11 +64,16 @@ const command = new Command('npm run simulate --')
   )
   .option('--totals <FILE>', 'accumulate results in this file, and resume from it')
   .option('--commit <NAME>', 'the commit to record in --totals (default: the checked-out one)')
+  .addOption(
+    new Option('--require <FEATURE>', 'skip the seeds without this feature').choices(FEATURES).conflicts('totals'),
+  )
   .option('--hashes', 'print the hash of each seed', false)
   .option('--shrink', 'look for a smaller plan under which a failing seed still fails', false)
   .option('--only-faults <A,B|none>', 'limit the plan to these faults', faultList)
   .option('--seconds <S>', 'limit the length of the busy period', positiveNumber)
-  .option('--calm-seconds <S>', 'limit the length of the calm period', positiveNumber)
+  .option('--calm-seconds <S>', 'limit the length of the calm period', (text) =>
+    text === '0' ? 0 : positiveNumber(text),
+  )
   .option('--topics <N>', 'upper limit for the plan', wholeNumber(1))
   .option('--partitions <N>', 'upper limit for the plan', wholeNumber(1))
   .option('--group-members <N>', 'upper limit for the plan', wholeNumber(0))
@@ -90,8 +97,13 @@ function run(): Promise<number> {
     refuseClusterOptions();
     return runPlain({ ...range, scenario, name });
   }
+  const isWanted = (seed: number): boolean => options.require === undefined || hasFeature(seed, options.require);
+  for (let seed = first; !isWanted(seed); seed++) {
+    if (seed === last) command.error(`error: no seed of ${first}..${last} has the feature ${options.require}`);
+  }
   return runCluster({
     ...range,
+    isWanted,
     totalsPath: options.totals,
     commit: options.commit,
     jobs: trace ? 1 : Math.min(options.jobs, last - first + 1),

@@ -323,7 +323,7 @@ export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
   };
 }
 
-/** The last quarter of each thousand. A random draw would change the seeds that canaries and regressions record. */
+/** The last quarter of each thousand. A random draw would change the seeds that canaries record. */
 export function hasTwoVolumes(seed: number): boolean {
   return seed % 1_000 >= 750;
 }

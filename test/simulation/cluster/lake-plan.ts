@@ -73,7 +73,7 @@ export function rejectsOf(name: string): string {
   return name.endsWith('__rejects') ? name : `${name}__rejects`;
 }
 
-/** Selects nearly a quarter of the seeds. The range avoids the regression seeds that need a plan without export. */
+/** Selects nearly a quarter of the seeds. */
 const LAKES = { from: 0.395, to: 0.625 };
 /** A retention hold limit that no run reaches. */
 export const ROOMY_HOLD_BYTES = 2 ** 30;

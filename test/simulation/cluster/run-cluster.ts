@@ -23,6 +23,8 @@ export interface ClusterRunOptions extends RunRange {
   /** Looks for a smaller plan under which a failing seed still fails. */
   readonly shrink: boolean;
   readonly limits: PlanLimits;
+  /** Other seeds of the range are skipped. */
+  readonly isWanted: (seed: number) => boolean;
 }
 
 const REPORT_EVERY_MS = 30_000;
@@ -40,6 +42,7 @@ export async function runCluster(options: ClusterRunOptions): Promise<number> {
   let failed = 0;
   let reportedMs = startedMs;
   const next = (): SeedTask | undefined => {
+    while (Number.isFinite(nextSeed) && !options.isWanted(nextSeed)) nextSeed++;
     if (nextSeed > last || performance.now() >= untilMs) return undefined;
     const seed = nextSeed++;
     return { seed, limits, twice: options.repeatEvery > 0 && seed % options.repeatEvery === 0 };

@@ -3,6 +3,7 @@
 import type { TopicRestoreRequest } from '../../../src/admin-api/restore.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -50,4 +51,12 @@ export async function restoreTopic(cluster: StoryCluster, request: TopicRestoreR
   };
   const outcome = await cluster.retry(start, STEP_MS, 'The restore of the topic does not start');
   if (outcome !== true) throw new Violation(outcome);
+}
+
+/** `row` is the first partition that has records. */
+export function newestPoint({ bucket }: SimulatedBackup): { point: Point; row: PointRow; folder: string } {
+  const keys = bucket.keys().filter((each) => /points\/0*[1-9]/.test(each));
+  const key = keys.sort().at(-1)!;
+  const point = decodePoint(bucket.contentOf(key)!);
+  return { point, row: point.rows.find(({ extents }) => extents.length > 0)!, folder: key.replace(/points\/.*/, '') };
 }

@@ -11,7 +11,12 @@ const CATCH_UP_MS = 20_000;
 export async function campaignBeforeCatchUp(seed: number): Promise<void> {
   const { time, random, until, write, leader, follower, expectComplete } = await laggingFollower(seed);
   damageFoundOnce(leader, () => {
-    time.after(random.next() * 0.9 * PAUSE_MS, () => follower.driver?.get(GROUP)?.campaign());
+    time.after(random.next() * 0.9 * PAUSE_MS, () => {
+      const driver = follower.driver!;
+      const replica = driver.replicas.get(GROUP)!;
+      // A follower that knows of an announced leader ignores `campaign()`.
+      driver.enqueue(() => driver.step(replica, { kind: 'leaderLost', nowMs: driver.nowMs, delayMs: 0 }));
+    });
   });
   follower.start();
   const isInstalled = (): boolean => follower.driver?.metrics.catchUpsInstalled === 1;

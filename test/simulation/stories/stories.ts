@@ -24,6 +24,7 @@ import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { GROUP_STORIES } from './groups/group-stories.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
+import { holeInBackup } from './hole-in-backup.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
@@ -52,6 +53,7 @@ import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
 import { lostForGood } from './lost-for-good.ts';
+import { mergedFiles } from './merged-files.ts';
 import { deletedObject, emptiedFolder, expiredObjects } from './missing-objects.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
@@ -60,7 +62,7 @@ import { oneDiskLost } from './one-disk-lost.ts';
 import { oversizedSegment } from './oversized-segment.ts';
 import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
-import { pipelinedProducer } from './pipelined-producer.ts';
+import { lateRetry, pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
 import { rackReturns } from './rack-returns.ts';
 import { recoveredMarker } from './recovered-marker.ts';
@@ -94,7 +96,7 @@ import { takenOver } from './taken-over.ts';
 import { TOOL_STORIES } from './tools/tool-stories.ts';
 import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
-import { trimmedDamage } from './trimmed-damage.ts';
+import { damageBelowLogStart, trimmedDamage } from './trimmed-damage.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
 import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-volumes.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
@@ -117,6 +119,7 @@ export const STORIES = {
   copiedNodeId,
   crowdedCompaction,
   crowdedFetch,
+  damageBelowLogStart,
   deletedObject,
   deletedUser,
   diskStaysFull,
@@ -140,6 +143,7 @@ export const STORIES = {
   interruptedFill,
   interruptedRecovery,
   grownAndShrunk,
+  holeInBackup,
   hostLost,
   hostRenamed,
   unequalHosts,
@@ -152,7 +156,9 @@ export const STORIES = {
   lateFounder,
   lateJoiner,
   lateRequests,
+  lateRetry,
   leaderBeginsAgain,
+  mergedFiles,
   movedCoordinator,
   movedOntoAbsent,
   movedWal,

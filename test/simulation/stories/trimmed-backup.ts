@@ -2,10 +2,9 @@
  * Retention meets the backup. Odd seeds: it overtakes a backup whose bucket is away, and leaves more than one round can
  * upload. Even seeds: it moves the log start into a backup object that then goes missing.
  */
-import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
-import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
+import type { PointRow } from '../../../src/modules/remote/backup/point.ts';
 import { Violation } from '../raft-oracle.ts';
-import { formBackedUpCluster } from './backed-up-stage.ts';
+import { formBackedUpCluster, newestPoint } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';
 
 const TOPIC = 'orders';
@@ -28,11 +27,11 @@ async function overtaken(seed: number): Promise<void> {
   backup.bucket.faults.unavailable = false;
   for (let looks = 0; looks < 120; looks++) {
     await cluster.time.runFor(5_000);
-    const { point, row } = newest(backup);
+    const { point, row } = newestPoint(backup);
     const isWhole = row.logEndOffset === 135 && row.extents[0]!.base <= row.logStartOffset;
     if (isWhole && point.gaps.length === 0) return;
   }
-  throw new Violation(`The backup stays at offset ${newest(backup).row.logEndOffset}`);
+  throw new Violation(`The backup stays at offset ${newestPoint(backup).row.logEndOffset}`);
 }
 
 async function missingObject(seed: number): Promise<void> {
@@ -41,14 +40,14 @@ async function missingObject(seed: number): Promise<void> {
   await write(cluster, 75, 2_000);
   await cluster.time.runFor(10_000);
   const startsInside = ({ extents, logStartOffset }: PointRow): boolean => extents[0]!.base < logStartOffset;
-  for (let bytes = 130_000; !startsInside(newest(backup).row); bytes -= 10_000) {
+  for (let bytes = 130_000; !startsInside(newestPoint(backup).row); bytes -= 10_000) {
     await cluster.configure(TOPIC, { 'retention.bytes': `${bytes}` });
     await cluster.time.runFor(3_000);
   }
-  const { row, folder } = newest(backup);
+  const { row, folder } = newestPoint(backup);
   backup.bucket.change(folder + row.extents[0]!.key, undefined);
   await cluster.time.runFor(30_000);
-  const missing = [...newest(backup).point.objects.keys()].find((key) => !backup.bucket.contentOf(folder + key));
+  const missing = [...newestPoint(backup).point.objects.keys()].find((key) => !backup.bucket.contentOf(folder + key));
   if (missing !== undefined) throw new Violation(`The newest recovery point names the missing object ${missing}`);
 }
 
@@ -56,11 +55,4 @@ async function write(cluster: StoryCluster, count: number, sizeBytes: number): P
   for (let left = count; left > 0; left--) {
     await cluster.append(TOPIC, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
   }
-}
-
-function newest({ bucket }: SimulatedBackup): { point: Point; row: PointRow; folder: string } {
-  const keys = bucket.keys().filter((each) => /points\/0*[1-9]/.test(each));
-  const key = keys.sort().at(-1)!;
-  const point = decodePoint(bucket.contentOf(key)!);
-  return { point, row: point.rows.find(({ extents }) => extents.length > 0)!, folder: key.replace(/points\/.*/, '') };
 }
