@@ -54,6 +54,7 @@ import { OFTEN_COMPACTED, TransactionalTopic } from './transactions/transactiona
 import { ADMIN_USER } from './users-plan.ts';
 import type { VirtualClientOptions } from './virtual-client.ts';
 import { NOT_COMPACTED, whyUnsettled } from './why-unsettled.ts';
+import type { Workload } from './workload.ts';
 
 export interface ClusterResult {
   readonly hash: number;
@@ -118,12 +119,13 @@ export class ClusterSimulation {
   readonly #faults: ClusterFaults;
   readonly #lake: LakeStage | undefined;
   readonly #backup: BackupParts | undefined;
-  readonly #compacted: CompactedTopic | undefined;
   readonly #combined: CombinedTopic | undefined;
-  readonly #transactional: TransactionalTopic | undefined;
+  /** It is not among `#workloads`, because it starts before the faults. */
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #fleet: ConsumerFleet | undefined;
   readonly #schemas: SchemaWorkload | undefined;
+  /** An entry is undefined if the plan lacks its feature. */
+  readonly #workloads: readonly (Workload | undefined)[];
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
   readonly #seed: number;
@@ -153,13 +155,12 @@ export class ClusterSimulation {
       wallOffsetMs: () => Math.ceil(this.#time.wallMs() - this.#time.now),
     });
     this.#lake = this.#createLake(fail);
-    this.#combined = this.#createCombined(fail);
+    this.#combined = plan.combined && new CombinedTopic(plan.combined, { ...this.#workloadOptions(), plan });
     this.#backup = this.#createBackup();
-    this.#compacted = this.#createCompacted(fail);
-    this.#transactional = this.#createTransactional(fail);
     this.#schemas = hasRegistry(seed)
       ? new SchemaWorkload({ ...plan, seed, client: this.#clientOptions(), fail })
       : undefined;
+    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas];
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
@@ -275,38 +276,31 @@ export class ClusterSimulation {
     const oracle = new BackupOracle(backup, applied);
     const restorer = new TopicRestorer({
       random: new SeededRandom(this.plan.backup.seed),
-      client: this.#clientOptions(),
+      ...this.#workloadOptions(),
       oracle,
       applied,
       combined: this.#combined,
-      log: (line) => this.#log(line),
-      fail: (error) => this.#fail(error),
     });
     return { backup, applied, oracle, restorer, tier: new TierOracle(backup.bucket, applied) };
   }
 
-  #createCompacted(fail: (error: unknown) => void): CompactedTopic | undefined {
-    const { compaction, faults, replicationFactor } = this.plan;
+  #createCompacted(): CompactedTopic | undefined {
+    const { compaction, faults } = this.plan;
     if (compaction === undefined) return undefined;
     return new CompactedTopic({
       random: new SeededRandom(compaction.seed),
-      client: this.#clientOptions(),
-      replicationFactor,
+      ...this.#workloadOptions(),
       isTimeWrong: faults.includes('clockJump') || faults.includes('daysPass'),
-      log: (line) => this.#log(line),
-      fail,
     });
   }
 
-  #createCombined(fail: (error: unknown) => void): CombinedTopic | undefined {
-    const { plan } = this;
-    if (plan.combined === undefined) return undefined;
-    return new CombinedTopic(plan.combined, {
-      plan,
+  #workloadOptions() {
+    return {
       client: this.#clientOptions(),
-      log: (line) => this.#log(line),
-      fail,
-    });
+      replicationFactor: this.plan.replicationFactor,
+      log: (line: string): void => this.#log(line),
+      fail: (error: unknown): void => this.#fail(error),
+    };
   }
 
   #clientOptions(): Omit<VirtualClientOptions, 'random'> {
@@ -320,35 +314,30 @@ export class ClusterSimulation {
     };
   }
 
-  #createTransactional(fail: (error: unknown) => void): TransactionalTopic | undefined {
-    const { transactions, lake, tier, replicationFactor } = this.plan;
+  #createTransactional(): TransactionalTopic | undefined {
+    const { transactions, lake, tier } = this.plan;
     if (transactions === undefined) return undefined;
     return new TransactionalTopic({
       random: new SeededRandom(transactions.seed),
-      client: this.#clientOptions(),
-      replicationFactor,
+      ...this.#workloadOptions(),
       configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...this.#compactionConfigs() },
       oracle: this.#oracle.transactions,
-      log: (line) => this.#log(line),
-      fail,
     });
   }
 
   #createKafkajs(): KafkajsWorkload | undefined {
-    const { kafkajs, tier, compaction, faults, replicationFactor } = this.plan;
+    const { kafkajs, tier, compaction, faults } = this.plan;
     if (kafkajs === undefined) return undefined;
     const isUpgraded = faults.includes('upgrade');
     // A slow cleaner would take minutes for what these clients write.
     const isFast = compaction !== undefined && !this.#hasSlowCleaner;
     return new KafkajsWorkload({
       plan: kafkajs,
-      client: this.#clientOptions(),
+      ...this.#workloadOptions(),
       nodes: this.#nodes,
-      replicationFactor,
       // A lower feature level rejects these configs, and the clients have to run before it is raised.
       configs: isUpgraded ? {} : { ...tier?.topicConfigs, ...(isFast && this.#compactionConfigs()) },
       mayLackGateway: isUpgraded,
-      log: (line) => this.#log(line),
     });
   }
 
@@ -420,10 +409,7 @@ export class ClusterSimulation {
     this.#lake?.faults.start();
     this.#backup?.backup.startFaults(this.#tempo);
     this.#backup?.restorer.start();
-    this.#compacted?.start();
-    this.#combined?.start();
-    this.#transactional?.start();
-    this.#schemas?.start();
+    for (const workload of this.#workloads) workload?.start();
     this.#fleet?.churn();
     await this.#runUntil(this.#time.now + plan.chaosMs / 2);
     const halfway = this.#backup?.backup.snapshot();
@@ -452,12 +438,8 @@ export class ClusterSimulation {
     await this.#becomeEmpty(core);
     await this.#progressDuringFault(core);
     for (const node of this.#nodes) this.#collect(node);
-    this.#lake?.addCoverage(this.#coverage);
-    this.#fleet?.addCoverage(this.#coverage);
-    this.#combined?.addCoverage(this.#coverage);
-    this.#kafkajs?.addCoverage(this.#coverage);
-    this.#schemas?.addCoverage(this.#coverage);
-    for (const reader of this.#workload.sessionReaders) reader.addCoverage(this.#coverage);
+    const parts = [this.#lake, this.#fleet, this.#kafkajs, ...this.#workloads, ...this.#workload.sessionReaders];
+    for (const part of parts) part?.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
     return {
@@ -560,17 +542,15 @@ export class ClusterSimulation {
     this.#tempo.scale = 1;
     this.#log('every partition acknowledges');
     // They stop together, or the others would keep writing at full speed while one finishes.
-    const stops: Record<string, Promise<unknown> | undefined> = {
-      'The requests of the clients': this.#workload.stop(),
-      'A send of kafkajs to every partition': this.#kafkajs?.stop(),
-      'The clients of the compacted topic': this.#compacted?.stop(),
-      'The clients of the combined topic': this.#combined?.stop(),
-      'The last transactions': this.#transactional?.stop(),
-      'Requests to the registry': this.#schemas?.stop(),
-    };
-    Promise.all(Object.values(stops)).catch((error: unknown) => this.#fail(error));
-    for (const [what, stopped] of Object.entries(stops))
-      await this.#settle(Promise.resolve(stopped), CONVERGE_MS, what);
+    const workloads = [
+      { name: 'the main topics', stop: () => this.#workload.stop() },
+      this.#kafkajs,
+      ...this.#workloads,
+    ];
+    const stops = workloads.map((workload) => Promise.resolve(workload?.stop()));
+    Promise.all(stops).catch((error: unknown) => this.#fail(error));
+    for (const [at, stopped] of stops.entries())
+      await this.#settle(stopped, CONVERGE_MS, `The requests to ${workloads[at]?.name}`);
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
     await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
@@ -756,23 +736,8 @@ export class ClusterSimulation {
   async #judge(core: readonly SimulatedNode[]): Promise<Verdict> {
     const read = await this.#settle(this.#workload.readEverything(), CONVERGE_MS, 'Reading everything at the end');
     this.#history.nemesis(Mark.finalReads, read);
-    if (this.#compacted !== undefined) {
-      await this.#settle(this.#compacted.readLast(), CONVERGE_MS, 'Reading the compacted topic');
-      this.#coverage['compaction.reads'] = this.#compacted.counts.reads;
-      this.#coverage['compaction.written'] = this.#compacted.counts.written;
-      this.#coverage['compaction.records'] = this.#compacted.counts.records;
-    }
-    if (this.#combined !== undefined)
-      await this.#settle(this.#combined.check(), CONVERGE_MS, 'Reading the combined topic');
-    if (this.#transactional !== undefined) {
-      const { ledger } = this.#transactional;
-      await this.#settle(this.#transactional.readLast(), CONVERGE_MS, 'Reading what was committed in transactions');
-      this.#coverage['transactions.committed'] = ledger.count('committed');
-      this.#coverage['transactions.aborted'] = ledger.count('aborted');
-      this.#coverage['transactions.unknown'] = ledger.count('unknown');
-    }
-    if (this.#kafkajs !== undefined) {
-      await this.#settle(this.#kafkajs.readLast(), CONVERGE_MS, 'Reading everything with kafkajs');
+    for (const workload of [...this.#workloads, this.#kafkajs]) {
+      if (workload?.readLast) await this.#settle(workload.readLast(), CONVERGE_MS, `Reading ${workload.name}`);
     }
     // The last records can start another round of compaction, which is as slow as the one before.
     const compactionMs = this.plan.compaction === undefined ? 0 : this.plan.calmMs;

@@ -12,7 +12,9 @@ import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
+import type { Coverage } from './coverage.ts';
 import { RoutedConnection, VirtualClient, type VirtualClientOptions } from './virtual-client.ts';
+import type { Workload } from './workload.ts';
 
 export const COMPACTED = 'compacted';
 const KEYS = 8;
@@ -48,7 +50,8 @@ interface KeyHistory {
   isUncertain: boolean;
 }
 
-export class CompactedTopic {
+export class CompactedTopic implements Workload {
+  readonly name = 'the compacted topic';
   readonly #options: CompactedTopicOptions;
   readonly #keys: KeyHistory[] = Array.from({ length: KEYS }, () => ({
     versions: [],
@@ -76,6 +79,10 @@ export class CompactedTopic {
   async stop(): Promise<void> {
     this.#isActive = false;
     await Promise.all(this.#ended);
+  }
+
+  addCoverage(coverage: Coverage): void {
+    for (const [name, count] of Object.entries(this.counts)) coverage[`compaction.${name}`] = count;
   }
 
   /** Call after the faults are healed. */

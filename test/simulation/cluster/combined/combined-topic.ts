@@ -10,6 +10,7 @@ import { Violation } from '../../raft-oracle.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
 import type { Coverage } from '../coverage.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import type { Workload } from '../workload.ts';
 import { COMBINED, type CombinedPlan } from './combined-plan.ts';
 import { FeatureSwitch } from './feature-switch.ts';
 import { KeyedHistory, type OffsetRange } from './keyed-history.ts';
@@ -27,7 +28,8 @@ export interface CombinedTopicOptions {
   readonly fail: (error: unknown) => void;
 }
 
-export class CombinedTopic {
+export class CombinedTopic implements Workload {
+  readonly name = 'the combined topic';
   readonly features: FeatureSwitch;
   isCreated = false;
   readonly #plan: CombinedPlan;
@@ -70,11 +72,11 @@ export class CombinedTopic {
     await this.#ended;
     if (!this.isCreated) return;
     await this.features.end();
-    await this.check();
+    await this.readLast();
   }
 
   /** Checks the topic through a consumer. */
-  async check(): Promise<void> {
+  async readLast(): Promise<void> {
     if (!this.isCreated) return;
     const client = this.#newClient();
     for (const [partition, history] of this.#histories.entries()) {

@@ -5,6 +5,7 @@ import type { Coverage } from '../coverage.ts';
 import { newestImage } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import type { Workload } from '../workload.ts';
 import { Application } from './application.ts';
 import { asFailure } from './client-failure.ts';
 import { type ClientOptions, ClientProcess, type ClientSettings, DEFAULT_SETTINGS } from './client-process.ts';
@@ -37,7 +38,8 @@ export interface KafkajsWorkloadOptions {
   readonly log: (line: string) => void;
 }
 
-export class KafkajsWorkload {
+export class KafkajsWorkload implements Workload {
+  readonly name = 'the kafkajs topic';
   readonly ledger = new SendLedger();
   readonly topics: readonly string[];
   readonly applications: Application[] = [];

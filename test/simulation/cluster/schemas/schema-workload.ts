@@ -15,6 +15,7 @@ import type { LakePlan } from '../lake-plan.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { RoutedConnection, VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import type { Workload } from '../workload.ts';
 import { checkContested, RegistryUser } from './registry-user.ts';
 import { SchemaLedger } from './schema-ledger.ts';
 import { GENERATIONS, isUnreadable, schemaIdOf, TYPED, typedRecord } from './typed-records.ts';
@@ -33,7 +34,8 @@ export interface SchemaWorkloadOptions {
   readonly fail: (error: unknown) => void;
 }
 
-export class SchemaWorkload {
+export class SchemaWorkload implements Workload {
+  readonly name = 'the registry';
   readonly ledger = new SchemaLedger();
   readonly #options: SchemaWorkloadOptions;
   readonly #random: SeededRandom;

@@ -4,7 +4,9 @@ import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { Violation } from '../../raft-oracle.ts';
+import type { Coverage } from '../coverage.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import type { Workload } from '../workload.ts';
 import { AGED } from './aged-ids.ts';
 import { LedgerReader } from './ledger-reader.ts';
 import { INPUTS_OF, ProcessedInputs } from './processed-inputs.ts';
@@ -33,7 +35,8 @@ export interface TransactionalTopicOptions {
   readonly fail: (error: unknown) => void;
 }
 
-export class TransactionalTopic {
+export class TransactionalTopic implements Workload {
+  readonly name = 'the transactional topic';
   readonly ledger = new TransactionLedger();
   readonly #options: TransactionalTopicOptions;
   readonly #partitions: number;
@@ -62,6 +65,11 @@ export class TransactionalTopic {
     await this.#ended;
     const client = this.#newClient();
     while (this.#options.oracle.unsettled > 0) await client.sleep(RETRY_MS);
+  }
+
+  addCoverage(coverage: Coverage): void {
+    for (const end of ['committed', 'aborted', 'unknown'] as const)
+      coverage[`transactions.${end}`] = this.ledger.count(end);
   }
 
   /** After the healing: checks that transactions are atomic, and that all consumers got the same records. */
