@@ -2,8 +2,10 @@
  * One Produce request at a gateway. Its batches are forwarded to their leaders and retried until they are stored, the
  * request times out, or the client disconnects.
  */
+
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
@@ -224,6 +226,7 @@ export class ForwardedProduce implements ProduceRoute {
       this.#endCall(call);
       if (outcome.kind === 'stale' && this.#options.acks !== 0) closeClient(parts, this.#context, 'paused');
       const results = outcome.kind === 'answered' ? readResults(outcome.response) : undefined;
+      assert(results === undefined || results.length === batches.length, 'A leader responds to each batch of a call');
       for (const [position, batch] of batches.entries()) this.#settle(batch, results?.[position] ?? NOT_LEADER);
     };
     const body = writeBatches(this.#options, batches, parts.clock.monotonicMs());
@@ -272,6 +275,8 @@ export class ForwardedProduce implements ProduceRoute {
 
   #answer(batch: Batch, result: ProduceResult): void {
     const wasSent = batch.state === 'sent';
+    assert(batch.state !== 'answered', 'A batch gets one response');
+    assert(wasSent || result.errorCode !== ErrorCode.NONE, 'Only a leader can acknowledge a batch');
     batch.state = 'answered';
     if (wasSent) batch.lane.ended(batch, false);
     else this.#waiting--;

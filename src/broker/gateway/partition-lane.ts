@@ -1,3 +1,4 @@
+import { assert } from '../../std/assert.ts';
 import { SequenceWitness } from './sequence-witness.ts';
 
 export interface SentBatch {
@@ -52,7 +53,9 @@ export class PartitionLane {
   }
 
   ended(batch: SentBatch, willRetry: boolean): void {
-    this.#inFlight.splice(this.#inFlight.indexOf(batch), 1);
+    const position = this.#inFlight.indexOf(batch);
+    assert(position !== -1, 'Only a batch in flight can end');
+    this.#inFlight.splice(position, 1);
     batch.onOldest = undefined;
     this.#hasFailure = !this.isIdle && (this.#hasFailure || willRetry);
     this.#inFlight[0]?.onOldest?.();

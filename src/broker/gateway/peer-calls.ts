@@ -127,6 +127,7 @@ export class PeerCalls {
     if (!this.canCall(to)) return undefined;
     const link = this.#links.get(to)!;
     const slot = link.freeSlots.at(-1) ?? link.calls.length;
+    assert(link.calls[slot] === undefined, 'A slot has one call, or a reply could reach the wrong request');
     const call: OpenCall = { serial: ++this.#serial, done };
     const writer = callMessage(KIND.call, slot, call.serial);
     writer.int32(link.status!.epoch);

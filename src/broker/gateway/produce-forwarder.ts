@@ -1,4 +1,5 @@
 /** Manages the order, deadlines and memory of the Produce requests that a gateway holds. */
+import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { ProduceRoute } from '../handlers/produce.ts';
@@ -109,7 +110,9 @@ export class ProduceForwarder {
   }
 
   #countInFlight(leader: BrokerId, bytes: number): void {
-    this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
+    const totalBytes = (this.#inFlightBytes.get(leader) ?? 0) + bytes;
+    assert(totalBytes >= 0, 'A call releases its bytes once');
+    this.#inFlightBytes.set(leader, totalBytes);
     if (bytes > 0 || !this.#lacksRoom) return;
     this.#lacksRoom = false;
     this.wake();

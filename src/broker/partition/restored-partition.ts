@@ -1,4 +1,5 @@
 /** Builds the initial state of a partition that is restored from a backup. */
+import { assert } from '../../std/assert.ts';
 import { encodeCatchUpPiece, PIECE_BODY_BYTES_MAX } from './catch-up-codec.ts';
 import { NOT_COMPACTED } from './compaction/compaction-state.ts';
 import { EpochTable } from './log/epoch-table.ts';
@@ -66,6 +67,7 @@ export function restoredState(
   const known = decodeProducers(state.producers);
   const transactions = PartitionTransactions.decode(state.transactions, known);
   const committers = transactions.endOpen(state.logEndOffset, logs.committed);
+  assert(transactions.firstOpenOffset >= state.logEndOffset, 'No transaction stays open in a restored partition');
   const producers = logs.forgetsProducers ? new ProducerStates() : known;
   return encodePartitionState({
     ...state,

@@ -13,6 +13,7 @@ import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import { ownUsers } from '../../broker/cluster/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { assert } from '../../std/assert.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
 import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
@@ -85,6 +86,8 @@ export class ClusterRestore {
       skipsDamaged: request.skipDamaged === true,
       isCheck,
     });
+    const allHoles = [...whole.holes, ...holes, ...sourceless];
+    assert(allHoles.length === 0 || request.skipDamaged === true, 'A restore skips data only with --skip-damaged');
     const needs = { replicationFactor: request.replicationFactor, staysInBucket };
     await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
     const { rows } = point;
@@ -99,7 +102,7 @@ export class ClusterRestore {
       bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
       incomplete: rows.filter(isIncomplete).length,
       passedOver: passedOver && describePartial(passedOver),
-      holes: describeHoles([...whole.holes, ...holes, ...sourceless], captured),
+      holes: describeHoles(allHoles, captured),
       ownUsers: ownUsers(controller.image.security, captured.security),
     };
     if (isCheck) return description;

@@ -22,7 +22,8 @@ it.each([
   const place = { key: 'records', position: 0, sizeBytes: bytes.length, checksum: crc32c(bytes) };
   const extents = [{ ...place, base: 0, next: end, level: 0 }];
   const row = { topicId: 't', partition: 0, logEndOffset: end, state: { ...place, key: 'missing' }, extents };
-  const point = { number: 1, featureLevel: 10, objects: new Map(), rows: [row] } as unknown as Point;
+  const objects = new Map([['records', bytes.length]]);
+  const point = { number: 1, featureLevel: 10, objects, rows: [row] } as unknown as Point;
   const environment = { timers: new SimulatedTime(), random: new SeededRandom(1) };
 
   const repaired = await repairPoint({ folder, point }, { environment, isCheck: false });

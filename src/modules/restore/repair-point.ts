@@ -15,6 +15,7 @@ import { decodePartitionState, encodePartitionState } from '../../broker/partiti
 import { NO_PARTITION } from '../../broker/partition/restored-partition.ts';
 import { TransactionScan } from '../../broker/partition/transactions/transaction-scan.ts';
 import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
+import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { createObject } from '../../std/create-object.ts';
 import type { Environment } from '../../std/environment.ts';
@@ -68,6 +69,7 @@ export async function repairPoint(
   });
   const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map((extent) => extent.key)]));
   const objects = new Map([...sizes].filter(([name]) => named.has(name)));
+  assert(objects.size === named.size, 'A repaired point lists every object that it needs, so that its hold keeps them');
   return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 

@@ -96,6 +96,7 @@ export class Checkpointer {
   }
 
   #start(replica: GroupReplica): void {
+    assert(!replica.checkpointing, 'A replica makes one checkpoint at a time');
     replica.checkpointing = true;
     this.#running++;
     const isAgain = this.#again.delete(replica);

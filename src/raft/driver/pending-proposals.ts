@@ -123,6 +123,7 @@ export class PendingProposals {
 
   #release(proposal: Proposal): void {
     this.#bytes -= proposal.bytes;
+    assert(this.#bytes >= 0, 'A proposal has one outcome');
     this.#released(proposal.bytes);
   }
 }

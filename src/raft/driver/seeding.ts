@@ -5,6 +5,7 @@
  * Each replica reads the same state itself, frozen as in a catch-up. Failures are retried. Between attempts, a leader
  * that the others elected may send a catch-up, so a late replica does not depend on the backup.
  */
+import { assert } from '../../std/assert.ts';
 import { CatchUpDataError } from '../catch-up-data-error.ts';
 import type { GroupSeed, RaftGroup } from '../raft-group.ts';
 import type { StateCheckpoint } from '../state-machine.ts';
@@ -90,6 +91,7 @@ export class Seeding {
   }
 
   #install(replica: GroupReplica, unseeded: Unseeded): void {
+    assert(!unseeded.isReading, 'A replica has one read of its initial state at a time');
     this.#reads++;
     unseeded.isReading = true;
     replica.frozen = true;
@@ -130,6 +132,8 @@ export class Seeding {
   #installed(replica: GroupReplica, unseeded: Unseeded, checkpoint: StateCheckpoint): void {
     if (replica.removed) return this.#ended(replica, unseeded);
     const { groupId, membership } = replica;
+    const { index, term } = unseeded.seed;
+    assert(checkpoint.index === index && checkpoint.term === term, 'All restored replicas begin at the same entry');
     installState(this.#context, replica, checkpoint, membership, () => {
       if (!replica.removed) {
         this.#context.log.debug(
