@@ -43,6 +43,14 @@ async function createTopic(numPartitions = PARTITIONS, configs: Record<string, s
   const topic = `topic-${topics++}`;
   const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
   await (await connected(kafkaOf().admin())).createTopics({ topics: [{ topic, numPartitions, configEntries }] });
+  // kafkajs does not wait for the real leaders, because it sees its gateway in their place.
+  for (const id of cluster.ids) {
+    const connection = await connectionOf('java', id);
+    await until(async () => {
+      const led = (await partitionsOf(connection, topic)).filter(({ isrNodes }) => isrNodes.length === 3);
+      return led.length === numPartitions && led.every(({ leaderId }) => leaderId !== -1);
+    });
+  }
   return topic;
 }
 
@@ -287,7 +295,7 @@ test('only kafkajs is sent to the first replica, by a response without records',
   const { leader, stranger } = await rolesIn(topic);
   const connection = await connectionOf('kafkajs', stranger);
   const [home] = (await partitionsOf(connection, topic))[0]!.replicaNodes;
-  await produce(await connectionOf('kafkajs', leader), topic, plainBatch('one'));
+  expect(await produce(await connectionOf('kafkajs', leader), topic, plainBatch('one'))).toBe(0);
   await fetch(connection, topic, [1], 100);
   const partitions = [{ partition: 0, fetchOffset: 0, logStartOffset: 0, partitionMaxBytes: MIB }];
   const asSarama = await connection.request(fetchApi, 11, {
@@ -320,7 +328,7 @@ test('a gateway retries a batch after a retriable error, and finally forwards th
       encodeRecordBatch([{ timestamp: 1, value: null }], { leaderEpoch }),
     );
     const retries = (await count('retried_batches')) - retried;
-    expect((await count('forwarded_requests')) - forwarded).toBe(retries + 1);
+    expect((await count('forwarded_requests')) - forwarded, `${result}`).toBe(retries + 1);
     return { result, isRetried: retries > 0 };
   };
   expect(await outcomeOf(0)).toEqual({ result: 'error 19', isRetried: true });

@@ -234,7 +234,10 @@ describe('metrics', () => {
     await expect.poll(() => valuesOf(names), PATIENTLY).toEqual([held, held, held]);
     await expect.poll(() => valuesOf(quorum), PATIENTLY).toEqual([1, 3, 0]);
     expect(await total('consumer_group_lag')).toBe(lag);
-    expect(await total('partition_high_watermark')).toBe(highWatermark);
+    const ends = [...(await cluster.metric(1, 'partition_high_watermark'))].filter(([labels]) =>
+      labels.includes(TOPIC),
+    );
+    expect(ends.reduce((sum, [, end]) => sum + end, 0)).toBe(highWatermark);
     await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
     await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
     await until(async () => (await total('ready')) === 3);

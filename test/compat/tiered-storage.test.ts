@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { BrokerProcess } from '../support/broker-process.ts';
+import { BrokerProcess, builtProgram } from '../support/broker-process.ts';
 import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { truePartitions } from '../support/true-partitions.ts';
@@ -18,6 +18,7 @@ const VALUE_PADDING = 'x'.repeat(500);
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-tiered-'));
 const bucket = join(directory, 'bucket');
 const brokers = new Map<number, BrokerProcess>();
+const program = builtProgram();
 let claimed: ClaimedPorts;
 
 beforeAll(async () => {
@@ -53,7 +54,7 @@ function start(id: number): void {
     'wal.segment.bytes': 2 ** 22,
     'wal.max.bytes': 2 ** 25,
   };
-  brokers.set(id, BrokerProcess.start(join(directory, `${id}.properties`), properties));
+  brokers.set(id, BrokerProcess.start(join(directory, `${id}.properties`), properties, {}, program));
 }
 
 async function untilReady(id: number): Promise<void> {

@@ -1,10 +1,22 @@
 /** A broker in a child process, which a test can stop and kill. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { ROOT } from './script-cluster.ts';
 import { until } from './until.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/bin/main.ts', import.meta.url));
+const MAIN = join(ROOT, 'src/bin/main.ts');
+/** Compiling the sources takes most of this on a busy machine. */
+const START_MS = 120_000;
+
+/** The built broker, which starts many times faster than its sources. cluster.sh builds what is out of date. */
+export function builtProgram(): string[] {
+  execFileSync(join(ROOT, 'cluster.sh'), ['--help'], {
+    stdio: 'pipe',
+    env: { ...process.env, FLOTILLA_NO_INSTALL: '1' },
+  });
+  return [join(ROOT, 'dist/src/flotilla-broker.cjs')];
+}
 
 export class BrokerProcess {
   output = '';
@@ -48,7 +60,7 @@ export class BrokerProcess {
   }
 
   async ended(): Promise<number | null> {
-    await until(() => this.exitCode !== undefined);
+    await until(() => this.exitCode !== undefined, START_MS);
     return this.exitCode!;
   }
 
@@ -56,7 +68,7 @@ export class BrokerProcess {
     await until(() => {
       if (this.exitCode !== undefined) throw new Error(`The broker ended: ${this.output}`);
       return this.output.includes('Serving clients');
-    });
+    }, START_MS);
   }
 
   get lastLine(): string {
