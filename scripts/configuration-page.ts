@@ -11,36 +11,27 @@ import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.
 
 export const CONFIGURATION_PAGE = fileURLToPath(new URL('../docs/configuration.md', import.meta.url));
 
+const BACKUP_OVERRIDE = /^remote\.storage\.(s3|gcs|adls)\./;
+const INT_MAX = '2147483647';
+const LONG_MAX = '9223372036854775807';
+
 export function configurationPage(): string {
   const dynamic = DYNAMIC_BROKER_PROPERTIES as ReadonlySet<string>;
-  const brokerRows = Object.entries<ConfigDefinition<unknown>>(BROKER_PROPERTIES).map(([name, definition]) =>
-    row([
-      code(name) + (dynamic.has(name) ? ' \\*' : ''),
-      defaultOf(definition),
-      definition.allowed,
-      definition.documentation,
-    ]),
+  const brokerRows = rowsOf<ConfigDefinition<unknown>>(
+    Object.entries(BROKER_PROPERTIES).filter(([name]) => !BACKUP_OVERRIDE.test(name)),
+    (_, definition) => defaultOf(definition),
+    (name) => code(name) + (dynamic.has(name) ? ' \\*' : ''),
   );
+  const overrides = Object.keys(BROKER_PROPERTIES).filter((name) => BACKUP_OVERRIDE.test(name));
   const ownRows = Object.entries(PER_BROKER_CONFIGS).map(([name, { allowed, documentation }]) =>
-    row([code(name), allowed, documentation]),
+    row([code(name), shorten(allowed), documentation]),
   );
-  const topicRows = Object.entries(TOPIC_CONFIGS)
-    .sort(([some], [other]) => (some < other ? -1 : 1))
-    .map(([name, definition]) =>
-      row([
-        code(name),
-        definition.synonyms.map(({ property }) => code(property)).join(', ') || defaultOf(definition),
-        definition.allowed,
-        definition.documentation,
-      ]),
-    );
-  const groupRows = Object.entries(GROUP_CONFIGS).map(([name, definition]) =>
-    row([
-      code(name),
-      isGroupTime(name) ? code(GROUP_TIMES[name].property) : defaultOf(definition),
-      definition.allowed,
-      definition.documentation,
-    ]),
+  const topicRows = rowsOf(
+    Object.entries(TOPIC_CONFIGS).sort(([some], [other]) => (some < other ? -1 : 1)),
+    (_, definition) => definition.synonyms.map(({ property }) => code(property)).join(', ') || defaultOf(definition),
+  );
+  const groupRows = rowsOf(Object.entries(GROUP_CONFIGS), (name, definition) =>
+    isGroupTime(name) ? code(GROUP_TIMES[name].property) : defaultOf(definition),
   );
   return `# Configuration
 
@@ -48,10 +39,11 @@ A broker reads one Java properties file: \`flotilla-broker FILE.properties\`. Pr
 has an equivalent. An invalid value stops the broker with an error that gives the property, the value and what is
 allowed. An unknown property logs a warning. \`cluster.sh start KEY=VALUE ...\` adds properties to every broker's file.
 
-Earlier releases ignored \`group.consumer.*\` and \`compression.*.level\`, so an invalid value there only logs a warning,
+As an exception, an invalid value of \`group.consumer.*\` or \`compression.*.level\` only logs a warning,
 and the default applies. Times of groups that contradict their bounds or each other also log a warning.
 
-This page is generated from the code.
+This page is generated from the code. Ranges are of integers unless they say otherwise, and "at least" ends at the largest
+32-bit or 64-bit integer.
 
 ## Broker properties
 
@@ -61,6 +53,10 @@ the broker resource with an empty name.
 | property | default | allowed | meaning |
 |---|---|---|---|
 ${brokerRows.join('\n')}
+
+The backup and tiered storage can have [their own bucket settings](buckets.md#separate-settings-for-backup-and-tables).
+If one is set, they ignore all of that store's properties without the prefix:
+${overrides.map(code).join(', ')}.
 
 ## Replication throttle rates
 
@@ -116,6 +112,29 @@ makes an empty voter skip the wait in which brokers of an existing cluster can s
 `;
 }
 
+/** Configs that have no effect for the same reason share a row, without defaults or ranges. */
+function rowsOf<Definition extends ConfigDefinition<unknown>>(
+  configs: readonly (readonly [string, Definition])[],
+  fallbackOf: (name: string, definition: Definition) => string,
+  label: (name: string) => string = code,
+): string[] {
+  const rows = configs.map(([name, definition]) => {
+    const { allowed, documentation } = definition;
+    if (!/^[\w ]+, but has no effect\./.test(documentation))
+      return row([label(name), fallbackOf(name, definition), shorten(allowed), documentation]);
+    const alike = configs.filter(([, other]) => other.documentation === documentation);
+    return row([alike.map(([other]) => label(other)).join(', '), '', '', documentation]);
+  });
+  return [...new Set(rows)];
+}
+
+function shorten(allowed: string): string {
+  if (allowed === `an integer from ${-(2n ** 63n)} to ${LONG_MAX}`) return 'any integer';
+  return allowed.replace(/an integer from (\S+) to ([\w.]+)/, (_, min: string, max: string) =>
+    max === INT_MAX || max === LONG_MAX ? `at least ${min}` : `${min} to ${max}`,
+  );
+}
+
 function row(cells: readonly string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 }
@@ -125,6 +144,8 @@ function code(text: string): string {
 }
 
 function defaultOf({ defaultText, required }: ConfigDefinition<unknown>): string {
+  if (defaultText === LONG_MAX) return 'no limit';
+  if (defaultText === '') return '';
   if (defaultText !== null) return code(defaultText);
   return required ? 'must be set' : '';
 }

@@ -32,7 +32,11 @@ function exists(target: string): boolean {
 }
 
 test('every relative link in a Markdown file leads to an existing file and heading', () => {
-  const files = [...readdirSync(ROOT), ...filesUnder('docs', 'src', 'scripts', 'test', 'deploy', 'monitoring')];
+  const files = [
+    ...readdirSync(ROOT),
+    'examples/lakehouse/README.md',
+    ...filesUnder('docs', 'src', 'scripts', 'test', 'deploy', 'monitoring'),
+  ];
   const links = files
     .filter((path) => path.endsWith('.md'))
     .flatMap((page) => (proseOf(page).match(/(?<=\]\()(?![a-z]+:)[^)\s]+/g) ?? []).map((link) => ({ page, link })));

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the Spark pipeline on a scratch cluster through five kinds of failure. See docs/lakehouse.md, or pass --help.
+# Runs the Spark pipeline on a scratch cluster through five kinds of failure. See README.md, or pass --help.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

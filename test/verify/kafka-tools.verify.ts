@@ -1,4 +1,4 @@
-/** Runs the commands of Kafka 4.3's tools. Those that cannot work fail as docs/programs.md says. */
+/** Runs the commands of Kafka 4.3's tools. Those that cannot work fail as docs/clients.md says. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
