@@ -12,7 +12,7 @@ import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';
 
 /** They need a second cluster or a login: restore.test.ts, take-over.test.ts and sasl.test.ts run them. */
-const RUN_ELSEWHERE = /^(restore --from|backup take-over|users) ?/;
+const RUN_ELSEWHERE = /^(restore --from|users) ?/;
 
 let folder: string;
 let cluster: InspectedCluster;
