@@ -38,15 +38,16 @@ const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
 };
 /** Folder of src/broker → the others that it may import. `.` stands for the files directly in src/broker. */
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
+  calls: [],
   security: [],
   config: ['security'],
   network: ['config', 'security'],
-  partition: ['config'],
-  cluster: ['config', 'partition', 'security'],
+  partition: ['calls', 'config'],
+  cluster: ['calls', 'config', 'partition', 'security'],
   coordinator: ['cluster', 'config', 'partition', 'security'],
   events: ['cluster'],
   replicas: ['cluster', 'config', 'coordinator', 'partition'],
-  recovery: ['cluster', 'coordinator', 'partition'],
+  recovery: ['calls', 'cluster', 'coordinator', 'partition'],
   handlers: ['cluster', 'config', 'coordinator', 'network', 'partition', 'security'],
   gateway: ['cluster', 'config', 'coordinator', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security'],
@@ -190,6 +191,11 @@ describe('source tree', () => {
     );
     const raw = /.*(process\.std(out|err)\.write|console\.(log|error))\((?!.*printableLines).*/g;
     expect(writing.flatMap(({ path, text }) => text.match(raw)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);
+  });
+
+  it('serves calls between brokers only through their declarations', () => {
+    const serving = files.filter((file) => !isTest(file) && /\b(raft|driver)\s*\.serve\(/.test(file.text));
+    expect(serving.map(({ path }) => path)).toEqual(['src/broker/calls/peer-service.ts']);
   });
 
   it('has no compound assignment of an awaited value, which would read the field before the wait', () => {

@@ -41,6 +41,7 @@ export const RELEASED_FILE = new URL('released.json', import.meta.url);
 export const RELEASED = JSON.parse(readFileSync(RELEASED_FILE, 'utf8')) as Interfaces;
 /** Only a running broker shows which metric has which label: test/compat/metrics.test.ts checks this list. */
 export const METRIC_LABELS = 'labels of metrics';
+export const PEER_SERVICES = 'services between brokers';
 
 export async function listInterfaces(): Promise<Interfaces> {
   const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as Record<
@@ -91,6 +92,11 @@ export async function listInterfaces(): Promise<Interfaces> {
       ]);
       lists[`results of ${api} requests`] = json.ofResults(`src/admin-api/${api}.ts`);
     }
+    const services = json.ofPeerServices();
+    lists[PEER_SERVICES] = [...services.keys()];
+    lists[`JSON of ${PEER_SERVICES}`] = [...services].flatMap(([name, keys]) =>
+      leavesOf(keys).map((key) => `${name} ${key}`),
+    );
     for (const [name, file] of Object.entries(TOOLS)) {
       lists[`npm run ${name} --`] = matchesIn([file], /'(--[a-z-]+)(?: <[^>]+>)?'/g);
     }
@@ -98,6 +104,11 @@ export async function listInterfaces(): Promise<Interfaces> {
   } finally {
     json.close();
   }
+}
+
+/** Omits each path that a longer one contains. */
+function leavesOf(paths: readonly string[]): string[] {
+  return paths.filter((path) => !paths.some((other) => other.startsWith(path) && /^\W/.test(other.slice(path.length))));
 }
 
 function commandLists(name: string, program: Command, keysOf: (words: readonly string[]) => string[]): Interfaces {

@@ -2,7 +2,8 @@
  * The keys of JSON output, read from its types: a run would show only the keys of the states that it reaches.
  * Nested keys are paths, such as `partitions[].leader`.
  */
-import { basename, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import * as ast from 'typescript/unstable/ast';
 import { API, type Project, SymbolFlags, type Type } from 'typescript/unstable/sync';
 import { ROOT, sourceFiles } from './source-files.ts';
@@ -49,6 +50,29 @@ export class JsonKeys {
     });
   }
 
+  /** Each service between brokers, with the keys and the fixed strings of its JSON messages. */
+  ofPeerServices(): Map<string, string[]> {
+    const { checker } = this.#project;
+    const files = sourceFiles('src').filter((path) => readFileSync(path, 'utf8').includes('definePeerService'));
+    const calls = files
+      .flatMap((path) => this.#nodesIn(relative(ROOT, path)))
+      .filter((node) => calledName(node) === 'definePeerService');
+    return new Map(
+      calls.map((call) => {
+        const fields = descendants(call).filter(ast.isPropertyAssignment);
+        const service = checker.getTypeAtLocation(fields.find(({ name }) => name.getText() === 'name')!.initializer);
+        if (!service?.isStringLiteralType()) throw new Error(`The name is not a constant: ${call.getText()}`);
+        const keys = fields.flatMap(({ name, initializer }) => {
+          const codec = calledName(initializer) === 'json' ? checker.getTypeAtLocation(initializer) : undefined;
+          return codec?.isTypeReference()
+            ? this.#keysOf(checker.getTypeArguments(codec)[0], name.getText(), [], true)
+            : [];
+        });
+        return [service.value, keys];
+      }),
+    );
+  }
+
   #nodesIn(folder: string): ast.Node[] {
     return sourceFiles(folder).flatMap((path) => descendants(this.#project.program.getSourceFile(path)!));
   }
@@ -92,10 +116,12 @@ export class JsonKeys {
     return this.#keysOf(this.#project.checker.getTypeAtLocation(node), '', []);
   }
 
-  #keysOf(type: Type | undefined, path: string, outer: readonly Type[]): string[] {
+  #keysOf(type: Type | undefined, path: string, outer: readonly Type[], withStrings = false): string[] {
     const { checker } = this.#project;
     if (type === undefined || outer.includes(type)) return [];
-    const within = (inner: Type | undefined, at: string): string[] => this.#keysOf(inner, at, [...outer, type]);
+    const within = (inner: Type | undefined, at: string): string[] =>
+      this.#keysOf(inner, at, [...outer, type], withStrings);
+    if (withStrings && type.isStringLiteralType()) return [`${path}=${type.value}`];
     if (type.isUnionType()) return type.getTypes().flatMap((each) => within(each, path));
     if (!type.isObjectType() && !type.isIntersectionType()) return [];
     if (type.isTypeReference() && checker.isArrayLikeType(type)) {

@@ -13,10 +13,10 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
+import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
-import { type ChangeClient, SERVICE } from './change-client.ts';
+import type { ChangeClient } from './change-client.ts';
 import { hostObstacle, type KnownBroker } from './host-obstacle.ts';
-import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { BrokerRegistration } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
@@ -32,10 +32,16 @@ export class StoreReplacedError extends Error {
 interface LeaderView {
   readonly membership: Membership | null;
   /** The registered brokers. Omitted by a controller that is not ready or runs an older version. */
-  readonly brokers?: readonly number[];
+  readonly brokers?: readonly number[] | undefined;
   /** Omitted below the feature level that stores hosts. */
-  readonly hosts?: readonly KnownBroker[];
+  readonly hosts?: readonly KnownBroker[] | undefined;
 }
+
+export const MEMBERSHIP = definePeerService({
+  name: 'metadata.membership',
+  request: emptyJson,
+  response: json<LeaderView>(),
+});
 
 export interface BrokerRegistrarOptions {
   readonly broker: BrokerEndpoints;
@@ -66,13 +72,13 @@ export class BrokerRegistrar {
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    raft.serve(SERVICE.membership, () => {
+    MEMBERSHIP.serve(raft, () => {
       const group = raft.get(METADATA_GROUP_ID);
       const membership = group?.role === 'leader' ? group.membership : null;
       const { image } = options.stateMachine;
       const brokers = group?.isReady ? [...image.brokers.keys()] : undefined;
       const hosts = image.featureLevel < LEVEL.hosts ? undefined : [...image.brokers.values()];
-      return Promise.resolve(encodeMessage({ membership, brokers, hosts }));
+      return { membership, brokers, hosts };
     });
   }
 
@@ -160,10 +166,7 @@ export class BrokerRegistrar {
     const { raft, changes, broker } = this.#options;
     const { leader } = changes;
     if (leader === undefined || leader === broker.brokerId) return undefined;
-    return raft.request(leader, SERVICE.membership, encodeMessage({}), TIMEOUT_MS).then(
-      (payload) => decodeMessage<LeaderView>(payload),
-      () => undefined,
-    );
+    return MEMBERSHIP.call(raft, leader, {}, TIMEOUT_MS).catch(() => undefined);
   }
 
   /** Creates the local replica once it is in the controller's Raft configuration. */

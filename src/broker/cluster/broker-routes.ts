@@ -4,22 +4,26 @@
  *
  * The far broker itself responds to every probe, so a dead one is never taken for alive on hearsay. Raft's messages and
  * records take no detours.
- *
- *     peer.relay: broker uvarint | service compact string | timeout uvarint | payload → that broker's response
- *     peer.describe: → its client addresses and leaderships
  */
-import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
-import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import type { LeaderAnnouncement, RaftGroups } from '../../raft/raft-group.ts';
 import type { NamedAddress } from '../../raft/transport.ts';
-import { type BrokerId, brokerId, type GroupId } from '../../std/brands.ts';
+import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { binary, compactString, type Layout, remainingBytes, struct, uvarint } from '../calls/binary.ts';
+import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import type { Routes } from './cluster.ts';
-import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 
-const RELAY = 'peer.relay';
-const DESCRIBE = 'peer.describe';
+/** Passes a request on, and returns the far broker's response. */
+export const RELAY = definePeerService({
+  name: 'peer.relay',
+  request: binary(
+    struct({ to: uvarint as Layout<BrokerId>, service: compactString, timeoutMs: uvarint, payload: remainingBytes }),
+  ),
+  response: binary(remainingBytes),
+});
+export const DESCRIBE = definePeerService({ name: 'peer.describe', request: emptyJson, response: json<Description>() });
+
 const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_INTERVAL_MS = 250;
 const PROBE_INTERVAL_MAX_MS = 1_000;
@@ -64,8 +68,11 @@ export class BrokerRoutes implements Routes {
   constructor(options: BrokerRoutesOptions) {
     this.#options = options;
     const { raft, stateMachine } = options;
-    raft.serve(DESCRIBE, async () => encodeMessage(this.#describe()));
-    raft.serve(RELAY, (_, payload) => this.#relay(payload));
+    DESCRIBE.serve(raft, () => this.#describe());
+    RELAY.serve(raft, ({ to, service, payload, timeoutMs }) => {
+      if (!this.#hasLink(to)) throw new Error(`The link to broker ${to} is down`);
+      return raft.request(to, service, payload, timeoutMs);
+    });
     raft.onBrokerLivenessChanged(() => this.#review());
     // A broken link hides a peer's leaderships before that peer counts as offline.
     raft.onLeadersChanged(() => this.#review());
@@ -106,8 +113,8 @@ export class BrokerRoutes implements Routes {
 
   request(to: BrokerId, service: string, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const detour = this.#detours.get(to);
-    if (detour === undefined) return this.#options.raft.request(to, service, payload, timeoutMs);
-    return this.#requestVia(detour.via, to, service, payload, timeoutMs);
+    const route = detour === undefined ? this.#options.raft : this.#routeVia(detour.via);
+    return route.request(to, service, payload, timeoutMs);
   }
 
   #hasLink(broker: BrokerId): boolean {
@@ -168,10 +175,7 @@ export class BrokerRoutes implements Routes {
   /** Undefined if either broker does not respond, or runs a release without detours. */
   async #describeVia(via: BrokerId | undefined, broker: BrokerId): Promise<Description | undefined> {
     if (via === undefined) return undefined;
-    return this.#requestVia(via, broker, DESCRIBE, encodeMessage({}), PROBE_TIMEOUT_MS).then(
-      (payload) => decodeMessage<Description>(payload),
-      () => undefined,
-    );
+    return DESCRIBE.call(this.#routeVia(via), broker, {}, PROBE_TIMEOUT_MS).catch(() => undefined);
   }
 
   #describe(): Description {
@@ -180,24 +184,11 @@ export class BrokerRoutes implements Routes {
     return { addresses: raft.clientAddressesOf(own), leaderships: announced.filter(({ leader }) => leader === own) };
   }
 
-  #requestVia(
-    via: BrokerId,
-    to: BrokerId,
-    service: string,
-    payload: Uint8Array,
-    timeoutMs: number,
-  ): Promise<Uint8Array> {
-    const header = new ByteWriter();
-    header.uvarint(to);
-    header.compactString(service);
-    header.uvarint(Math.max(0, Math.ceil(timeoutMs)));
-    return this.#options.raft.request(via, RELAY, Buffer.concat([...header.finish(), payload]), timeoutMs);
-  }
-
-  async #relay(message: Uint8Array): Promise<Uint8Array> {
-    const header = new ByteReader(message);
-    const [to, service, timeoutMs] = [brokerId(header.uvarint()), header.compactString(), header.uvarint()];
-    if (!this.#hasLink(to)) throw new Error(`The link to broker ${to} is down`);
-    return this.#options.raft.request(to, service, message.subarray(message.length - header.remaining), timeoutMs);
+  #routeVia(via: BrokerId): Pick<RaftGroups, 'request'> {
+    const { raft } = this.#options;
+    return {
+      request: (to, service, payload, timeoutMs) =>
+        RELAY.call(raft, via, { to, service, timeoutMs: Math.max(0, Math.ceil(timeoutMs)), payload }, timeoutMs),
+    };
   }
 }

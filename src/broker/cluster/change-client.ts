@@ -8,27 +8,29 @@
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
+import { definePeerService, emptyJson, json, type PeerService } from '../calls/peer-service.ts';
 import type { ChangeExecutor } from './change-executor.ts';
 import type { ConditionWaiters } from './condition-waiters.ts';
-import {
-  type ChangeKind,
-  type ChangeOf,
-  type ChangeReply,
-  type ChangeRequest,
-  type ChangeResults,
-  decodeMessage,
-  encodeMessage,
-  type MetadataChange,
+import type {
+  ChangeKind,
+  ChangeOf,
+  ChangeReply,
+  ChangeRequest,
+  ChangeResults,
+  MetadataChange,
 } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 
-export const SERVICE = {
-  change: 'metadata.change',
-  readIndex: 'metadata.readIndex',
-  awaitApplied: 'metadata.awaitApplied',
-  membership: 'metadata.membership',
-  wallClock: 'metadata.wallClock',
-} as const;
+export const CHANGE = definePeerService({
+  name: 'metadata.change',
+  request: json<ChangeRequest>(),
+  response: json<ChangeReply>(),
+});
+export const READ_INDEX = definePeerService({
+  name: 'metadata.readIndex',
+  request: emptyJson,
+  response: json<{ index: number }>(),
+});
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 200;
@@ -63,10 +65,8 @@ export class ChangeClient {
   constructor(options: ChangeClientOptions) {
     this.#options = options;
     const { raft, executor } = options;
-    raft.serve(SERVICE.change, async (_, payload) =>
-      encodeMessage(await executor.execute(decodeMessage<ChangeRequest>(payload))),
-    );
-    raft.serve(SERVICE.readIndex, async () => encodeMessage({ index: (await this.#readHere()) ?? -1 }));
+    CHANGE.serve(raft, (request) => executor.execute(request));
+    READ_INDEX.serve(raft, async () => ({ index: (await this.#readHere()) ?? -1 }));
   }
 
   /** The controller, or undefined during an election. */
@@ -108,7 +108,7 @@ export class ChangeClient {
   async readIndex(timeoutMs: number): Promise<number | undefined> {
     return this.#untilAnswered(timeoutMs, async (leader, leftMs) => {
       if (leader === this.#options.brokerId) return this.#readHere();
-      const answer = await this.#request<{ index: number }>(leader, SERVICE.readIndex, {}, leftMs);
+      const answer = await this.#request(leader, READ_INDEX, {}, leftMs);
       return typeof answer === 'string' || answer.index < 0 ? undefined : answer.index;
     });
   }
@@ -116,7 +116,7 @@ export class ChangeClient {
   async #ask(leader: BrokerId, request: ChangeRequest): Promise<ChangeReply> {
     const { brokerId, executor } = this.#options;
     if (leader === brokerId) return executor.execute(request);
-    const answer = await this.#request<ChangeReply>(leader, SERVICE.change, request, request.timeoutMs);
+    const answer = await this.#request(leader, CHANGE, request, request.timeoutMs);
     if (typeof answer === 'object') return answer;
     return { kind: 'unknown', reason: `The controller (broker ${leader}) did not respond: ${answer}` };
   }
@@ -125,17 +125,17 @@ export class ChangeClient {
    * Returns the response, or an error text. Gives up when the controller changes, because the new one either has the
    * change or it will never commit.
    */
-  async #request<Message extends object>(
+  async #request<Request, Response extends object>(
     leader: BrokerId,
-    service: string,
-    message: object,
+    service: PeerService<Request, Response>,
+    request: Request,
     timeoutMs: number,
-  ): Promise<Message | string> {
+  ): Promise<Response | string> {
     const { raft, waiters } = this.#options;
-    let answer: Message | string | undefined;
-    raft.request(leader, service, encodeMessage(message), timeoutMs).then(
-      (payload) => {
-        answer = decodeMessage<Message>(payload);
+    let answer: Response | string | undefined;
+    service.call(raft, leader, request, timeoutMs).then(
+      (response) => {
+        answer = response;
         waiters.check();
       },
       (error: unknown) => {

@@ -9,11 +9,18 @@ import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { type ChangeClient, SERVICE } from './change-client.ts';
+import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
+import type { ChangeClient } from './change-client.ts';
 import type { ClusterTime } from './cluster-time.ts';
-import { encodeMessage } from './metadata-change.ts';
 import type { MetadataImage } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
+
+/** Only older controllers call this. */
+export const WALL_CLOCK = definePeerService({
+  name: 'metadata.wallClock',
+  request: emptyJson,
+  response: json<{ wallMs: number }>(),
+});
 
 const INTERVAL_MS = 10_000;
 const COMMIT_TIMEOUT_MS = 5_000;
@@ -53,8 +60,7 @@ export class ClusterClock {
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    // Used by older controllers.
-    raft.serve(SERVICE.wallClock, () => Promise.resolve(encodeMessage({ wallMs: clock.wallMs() })));
+    WALL_CLOCK.serve(raft, () => ({ wallMs: clock.wallMs() }));
     stateMachine.onImageChanged(() => this.#observe());
   }
 

@@ -10,11 +10,12 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
+import { definePeerService, json } from '../calls/peer-service.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { type Authorizer, NO_AUTHORIZER } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import { BrokerRoutes } from './broker-routes.ts';
-import { ChangeClient, type Executed, SERVICE } from './change-client.ts';
+import { ChangeClient, type Executed } from './change-client.ts';
 import { ChangeExecutor, type ClusterDefaults, type JudgeStore } from './change-executor.ts';
 import type { Outcome } from './change-outcomes.ts';
 import { OK, refuse } from './change-outcomes.ts';
@@ -23,7 +24,7 @@ import type { NewPartitions } from './changes/create-partitions.ts';
 import type { BrokerAddress, Changed, ChangeOptions, Cluster } from './cluster.ts';
 import { ConditionWaiters } from './condition-waiters.ts';
 import { hasLiveQuorum } from './election-advice.ts';
-import { type ChangeKind, type ChangeOf, decodeMessage, encodeMessage } from './metadata-change.ts';
+import type { ChangeKind, ChangeOf } from './metadata-change.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { MetadataState } from './metadata-state.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
@@ -55,6 +56,12 @@ export interface ClusterControllerOptions {
 
 /** Changes that can revoke a credential or a permission. */
 const REVOKING: ReadonlySet<ChangeKind> = new Set(['alterScramCredentials', 'createAcls', 'deleteAcls']);
+
+export const AWAIT_APPLIED = definePeerService({
+  name: 'metadata.awaitApplied',
+  request: json<AwaitRequest>(),
+  response: json<{ isMet: boolean }>(),
+});
 
 interface AwaitRequest {
   readonly index: number;
@@ -117,11 +124,9 @@ export class ClusterController implements Cluster {
     });
     raft.onBrokerLivenessChanged(() => this.#waiters.check());
     raft.onBrokerStalled(() => this.#waiters.check());
-    raft.serve(SERVICE.awaitApplied, async (_, payload) => {
-      const { index, topicIds, timeoutMs } = decodeMessage<AwaitRequest>(payload);
-      const isMet = await this.#awaitHere(index, topicIds, Math.min(timeoutMs, TIMEOUT_MAX_MS));
-      return encodeMessage({ isMet });
-    });
+    AWAIT_APPLIED.serve(raft, async ({ index, topicIds, timeoutMs }) => ({
+      isMet: await this.#awaitHere(index, topicIds, Math.min(timeoutMs, TIMEOUT_MAX_MS)),
+    }));
   }
 
   /** Opens the local partitions and starts following the image. Call after the local replicas are recovered. */
@@ -394,19 +399,17 @@ export class ClusterController implements Cluster {
     for (;;) {
       const timeoutMs = this.#leftMs(endMs);
       let answer: boolean | undefined;
-      this.#options.raft
-        .request(broker, SERVICE.awaitApplied, encodeMessage({ ...awaited, timeoutMs }), timeoutMs)
-        .then(
-          (payload) => {
-            answer = decodeMessage<{ isMet: boolean }>(payload).isMet;
-            this.#waiters.check();
-          },
-          // A broken link or a timeout is handled below.
-          () => {
-            answer = false;
-            this.#waiters.check();
-          },
-        );
+      AWAIT_APPLIED.call(this.#options.raft, broker, { ...awaited, timeoutMs }, timeoutMs).then(
+        ({ isMet }) => {
+          answer = isMet;
+          this.#waiters.check();
+        },
+        // A broken link or a timeout is handled below.
+        () => {
+          answer = false;
+          this.#waiters.check();
+        },
+      );
       await this.#waiters.until(() => answer !== undefined || isExcused(), timeoutMs);
       if (answer === true || isExcused()) return true;
       if (this.#leftMs(endMs) <= 0) return false;

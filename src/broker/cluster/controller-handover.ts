@@ -7,10 +7,11 @@ import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { decodeMessage, encodeMessage } from './metadata-change.ts';
+import { definePeerService, json } from '../calls/peer-service.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 
-const SERVICE = 'metadata.reach';
+export const REACH = definePeerService({ name: 'metadata.reach', request: json<Brokers>(), response: json<Brokers>() });
+
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;
 
@@ -39,9 +40,7 @@ export class ControllerHandover {
     this.#options = options;
     const { raft, timers, fail } = options;
     this.task = new BackgroundTask({ timers, intervalMs: INTERVAL_MS, run: () => this.#run(), fail });
-    raft.serve(SERVICE, async (_, payload) =>
-      encodeMessage({ brokers: await this.#reached(decodeMessage<Brokers>(payload).brokers) }),
-    );
+    REACH.serve(raft, async ({ brokers }) => ({ brokers: await this.#reached(brokers) }));
   }
 
   async #run(): Promise<void> {
@@ -89,8 +88,8 @@ export class ControllerHandover {
 
   /** Asks `broker` which of `brokers` it reaches. Undefined if it does not respond. */
   #ask(broker: BrokerId, brokers: readonly BrokerId[], timeoutMs: number): Promise<readonly BrokerId[] | undefined> {
-    return this.#options.raft.request(broker, SERVICE, encodeMessage({ brokers }), timeoutMs).then(
-      (answer) => decodeMessage<Brokers>(answer).brokers,
+    return REACH.call(this.#options.raft, broker, { brokers }, timeoutMs).then(
+      (answer) => answer.brokers,
       () => undefined,
     );
   }

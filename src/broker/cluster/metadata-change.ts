@@ -2,7 +2,6 @@
  * Messages that forward a metadata change to the controller. Every change is safe to retry after an unknown outcome.
  * For example, the forwarding broker chooses the ids of new topics, and deletes topics by id.
  */
-import { assert } from '../../std/assert.ts';
 import type { Client } from '../security/authorizer.ts';
 import type { Principal } from '../security/principal.ts';
 import type { ChangeDefinition } from './changes/change-definition.ts';
@@ -49,18 +48,3 @@ export interface Payer {
 
 /** Further changes are rejected, and the forwarding broker retries them. */
 export const CHANGES_QUEUED_MAX = 1000;
-
-const MESSAGE_VERSION = 1;
-
-/** Versioned JSON is enough, because metadata requests between brokers are rare and small. */
-export function encodeMessage(message: object): Uint8Array {
-  return Buffer.from(JSON.stringify({ version: MESSAGE_VERSION, message }));
-}
-
-/** Throws on a malformed message or another version. */
-export function decodeMessage<Message extends object>(payload: Uint8Array): Message {
-  const envelope: unknown = JSON.parse(Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength).toString());
-  assert(typeof envelope === 'object' && envelope !== null && 'message' in envelope, 'A message has no content');
-  assert('version' in envelope && envelope.version === MESSAGE_VERSION, 'A message has an unsupported version');
-  return envelope.message as Message;
-}

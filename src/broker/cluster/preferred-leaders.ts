@@ -9,13 +9,18 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { definePeerService, json } from '../calls/peer-service.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Routes } from './cluster.ts';
-import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PartitionRegistry } from './partition-registry.ts';
 
-const SERVICE = 'partition.prefer';
+export const PREFER = definePeerService({
+  name: 'partition.prefer',
+  request: json<Question>(),
+  response: json<{ errorCodes: readonly ErrorCode[] }>(),
+});
+
 /** Time reserved for the response. */
 const MARGIN_MS = 100;
 
@@ -38,9 +43,7 @@ export class PreferredLeaders {
 
   constructor(options: PreferredLeadersOptions) {
     this.#options = options;
-    options.raft.serve(SERVICE, async (_, payload) =>
-      encodeMessage({ errorCodes: await this.#preferHere(decodeMessage<Question>(payload)) }),
-    );
+    PREFER.serve(options.raft, async (question) => ({ errorCodes: await this.#preferHere(question) }));
   }
 
   /** Per group: NONE, ELECTION_NOT_NEEDED, or an error such as PREFERRED_LEADER_NOT_AVAILABLE (offline or lagging). */
@@ -63,8 +66,7 @@ export class PreferredLeaders {
     const all = (errorCode: ErrorCode) => question.groupIds.map(() => errorCode);
     if (leader === undefined) return all(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE);
     try {
-      const payload = await this.#options.routes.request(leader, SERVICE, encodeMessage(question), timeoutMs);
-      return decodeMessage<{ errorCodes: readonly ErrorCode[] }>(payload).errorCodes;
+      return (await PREFER.call(this.#options.routes, leader, question, timeoutMs)).errorCodes;
     } catch {
       return all(ErrorCode.REQUEST_TIMED_OUT);
     }

@@ -5,10 +5,16 @@ import { type BrokerId, METADATA_GROUP_ID, type ReplicaId } from '../../std/bran
 import type { Clock, Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { sleep } from '../../std/sleep.ts';
+import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import type { Cluster } from './cluster.ts';
-import { decodeMessage, encodeMessage } from './metadata-change.ts';
 
-const SERVICE = 'metadata.quorum';
+export const QUORUM = definePeerService({
+  name: 'metadata.quorum',
+  since: LEVEL.consumerGroups,
+  request: emptyJson,
+  response: json<{ report: QuorumReport | undefined }>(),
+});
+
 const ATTEMPT_MS = 2_000;
 const RETRY_MS = 100;
 
@@ -47,7 +53,7 @@ export class QuorumReporter {
   constructor(options: QuorumReporterOptions) {
     this.#options = options;
     const { cluster, raft } = options;
-    raft.serve(SERVICE, async () => encodeMessage({ report: await this.#reportHere() }));
+    QUORUM.serve(raft, async () => ({ report: await this.#reportHere() }));
     let before = cluster.image.appliedIndex;
     cluster.onImageChanged(({ appliedIndex }) => {
       const followers = raft.followersOf(METADATA_GROUP_ID);
@@ -63,12 +69,9 @@ export class QuorumReporter {
     while (clock.monotonicMs() < endMs && !isAbandoned()) {
       const controller = cluster.controllerId;
       if (controller !== undefined) {
-        if ((raft.featureLevelOf(controller) ?? LEVEL.consumerGroups) < LEVEL.consumerGroups) return 'tooOld';
-        const report = await raft.request(controller, SERVICE, encodeMessage({}), ATTEMPT_MS).then(
-          (payload) => decodeMessage<{ report?: QuorumReport }>(payload).report,
-          () => undefined,
-        );
-        if (report !== undefined) return report;
+        if (QUORUM.isUnknownTo(raft, controller)) return 'tooOld';
+        const response = await QUORUM.call(raft, controller, {}, ATTEMPT_MS).catch(() => undefined);
+        if (response?.report !== undefined) return response.report;
       }
       await sleep(timers, RETRY_MS);
     }

@@ -4,12 +4,12 @@
  *
  *     producers.crowded  version int8 (0) | is full int8 | keep int32 | group id int64 …  → nothing
  */
-import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
-import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { binary, bool, int32, int64, nothing, repeated, struct, versioned } from '../calls/binary.ts';
+import { definePeerService } from '../calls/peer-service.ts';
 
 export interface BudgetedPartition {
   readonly group: { readonly groupId: GroupId };
@@ -35,8 +35,12 @@ export interface Crowding {
   readonly topic: string;
 }
 
-const SERVICE = 'producers.crowded';
-const VERSION = 0;
+export const CROWDED = definePeerService({
+  name: 'producers.crowded',
+  request: versioned(struct({ isFull: bool, keep: int32, groupIds: repeated(int64) })),
+  response: binary(nothing),
+});
+
 const TIMEOUT_MS = 5_000;
 /** Fractions of the limit. The headroom above FULL_SHARE is for producers that arrive between checks. */
 const KEPT_SHARE = 0.6;
@@ -58,7 +62,7 @@ export class ProducerBudget {
   constructor(options: ProducerBudgetOptions) {
     this.#options = options;
     this.limit = options.limit;
-    options.raft.serve(SERVICE, async (_, payload) => this.#shrink(new ByteReader(payload)));
+    CROWDED.serve(options.raft, ({ groupIds, keep, isFull }) => this.#shrink(new Set(groupIds), keep, isFull));
   }
 
   get count(): number {
@@ -94,26 +98,16 @@ export class ProducerBudget {
     this.#crowding = { isFull, topic: all.at(-1)!.topic, atMs: clock.monotonicMs() };
     for (const [leader, led] of groupBy(crowded, ({ group }) => raft.leaderOf(group.groupId)?.leader)) {
       if (leader === undefined) continue;
-      const message = new ByteWriter();
-      message.int8(VERSION);
-      message.int8(Number(isFull));
-      message.int32(keep);
-      for (const { group } of led) message.int64(group.groupId);
+      const groupIds = led.map(({ group }) => group.groupId);
       // The next check retries.
-      raft.request(leader, SERVICE, Buffer.concat(message.finish()), TIMEOUT_MS).catch(() => undefined);
+      CROWDED.call(raft, leader, { isFull, keep, groupIds }, TIMEOUT_MS).catch(() => undefined);
     }
   }
 
-  #shrink(message: ByteReader): Uint8Array {
-    const version = message.int8();
-    if (version !== VERSION) throw new Error(`Unsupported request version ${version}`);
-    const [isFull, keep] = [message.int8() === 1, message.int32()];
-    const groupIds = new Set<number>();
-    while (message.remaining > 0) groupIds.add(message.int64());
+  #shrink(groupIds: ReadonlySet<number>, keep: number, isFull: boolean): void {
     for (const partition of this.#options.partitions()) {
       if (groupIds.has(partition.group.groupId)) partition.shrinkProducersTo(keep, isFull);
     }
-    return new Uint8Array(0);
   }
 }
 

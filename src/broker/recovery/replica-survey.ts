@@ -3,12 +3,21 @@ import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
-import { decodeMessage, encodeMessage } from '../cluster/metadata-change.ts';
+import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 
-const SURVEY = 'recovery.survey';
-const APPOINT = 'recovery.appoint';
+export const SURVEY = definePeerService({
+  name: 'recovery.survey',
+  request: json<{ groupIds: readonly GroupId[] }>(),
+  response: json<SurveyAnswer>(),
+});
+export const APPOINT = definePeerService({
+  name: 'recovery.appoint',
+  request: json<readonly LeaderAppointment[]>(),
+  response: emptyJson,
+});
+
 const TIMEOUT_MS = 5_000;
 
 interface ReplicaExtent {
@@ -46,25 +55,19 @@ export class ReplicaSurvey {
 
   constructor(raft: Groups) {
     this.#raft = raft;
-    raft.serve(SURVEY, async (_, payload) =>
-      encodeMessage(this.#answer(decodeMessage<{ groupIds: GroupId[] }>(payload).groupIds)),
-    );
-    raft.serve(APPOINT, async (_, payload) => {
-      await Promise.all(decodeMessage<LeaderAppointment[]>(payload).map((each) => this.#appointHere(each)));
-      return encodeMessage({});
+    SURVEY.serve(raft, ({ groupIds }) => this.#answer(groupIds));
+    APPOINT.serve(raft, async (appointments) => {
+      await Promise.all(appointments.map((each) => this.#appointHere(each)));
+      return {};
     });
   }
 
   /** Brokers of older versions do not respond. */
   async take(groupIds: readonly GroupId[]): Promise<Survey> {
     const asked = await Promise.allSettled(
-      this.#raft
-        .linkedBrokers()
-        .map((broker) => this.#raft.request(broker, SURVEY, encodeMessage({ groupIds }), TIMEOUT_MS)),
+      this.#raft.linkedBrokers().map((broker) => SURVEY.call(this.#raft, broker, { groupIds }, TIMEOUT_MS)),
     );
-    const answers = asked.flatMap((each) =>
-      each.status === 'fulfilled' ? decodeMessage<SurveyAnswer>(each.value) : [],
-    );
+    const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
     answers.push(this.#answer(groupIds));
     return {
       storeIds: new Set(answers.map(({ storeId }) => storeId)),
@@ -79,7 +82,7 @@ export class ReplicaSurvey {
   async appoint(appointments: readonly LeaderAppointment[]): Promise<void> {
     const byBroker = groupBy(appointments, ({ survivor }): BrokerId => survivor.brokerId);
     await Promise.allSettled(
-      Array.from(byBroker, ([broker, own]) => this.#raft.request(broker, APPOINT, encodeMessage(own), TIMEOUT_MS)),
+      Array.from(byBroker, ([broker, own]) => APPOINT.call(this.#raft, broker, own, TIMEOUT_MS)),
     );
   }
 

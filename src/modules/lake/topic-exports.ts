@@ -3,6 +3,8 @@
  * leaderships. A brief overlap of two exporters does no harm.
  */
 import type { RegistryClient } from '../../admin-api/registry-client.ts';
+import { binary, bool, remainingBytes } from '../../broker/calls/binary.ts';
+import { definePeerService } from '../../broker/calls/peer-service.ts';
 import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
@@ -34,7 +36,13 @@ export interface TopicExportsOptions extends BrokerCore {
   readonly registry: RegistryClient | undefined;
 }
 
-const SEES_SERVICE = 'export.sees';
+/** Returns whether a broker finds this key in its warehouse. */
+export const SEES_KEY = definePeerService({
+  name: 'export.sees',
+  request: binary(remainingBytes),
+  response: binary(bool),
+});
+
 const SEES_TIMEOUT_MS = 10_000;
 
 export function createTopicExports(options: TopicExportsOptions, machine: LakeMachine): Lake {
@@ -72,10 +80,7 @@ function withoutCatalog(
 ): Pick<LakeOptions, 'catalog' | 'examineWarehouse'> {
   const { raft, environment } = options;
   const { store, folder } = warehouse;
-  raft.serve(SEES_SERVICE, async (_, key) => {
-    const sizeBytes = await store.sizeOf(Buffer.from(key).toString());
-    return Uint8Array.of(sizeBytes === undefined ? 0 : 1);
-  });
+  SEES_KEY.serve(raft, async (key) => (await store.sizeOf(Buffer.from(key).toString())) !== undefined);
   let isSound = false;
   return {
     catalog: new FolderCatalog({ store, warehouse: folder, environment }),
@@ -110,13 +115,13 @@ async function examineFolder(
   await store.create(key, [Buffer.from('Written by a broker to see whether the others find it\n')]);
   try {
     for (const broker of others) {
-      const answer = await raft.request(broker, SEES_SERVICE, Buffer.from(key), SEES_TIMEOUT_MS).catch(() => undefined);
-      if (answer === undefined)
+      const isSeen = await SEES_KEY.call(raft, broker, Buffer.from(key), SEES_TIMEOUT_MS).catch(() => undefined);
+      if (isSeen === undefined)
         throw new ExportError(
           'unavailable',
           `Cannot check whether broker ${broker} shares iceberg.warehouse: it did not respond`,
         );
-      if (answer[0] === 1) continue;
+      if (isSeen) continue;
       throw new ExportError(
         'unsupported',
         `iceberg.warehouse=${config['iceberg.warehouse']} is a folder that broker ${broker} does not share: use a shared file system or a bucket`,

@@ -2,39 +2,64 @@
  * Reads a topic for its exporter, from a local replica if that has the records and otherwise from the leader. Reads
  * stop at the last stable offset. Aborted batches are replaced by control batches, so only compaction leaves gaps.
  *
- * Requests between brokers start with a version (int8, 0) and the topic id (uuid). Responses start with the version.
- *
- *     export.positions  → count × (partition int32 | log start int64 | last stable offset int64 | exported int64 or -1)
- *                         | count × leader epoch int32, which older versions omit
- *     export.read       partition int32 | offset int64 | bytes int32 → record batches from that offset
- *     export.own        → count × (partition int32 | offset int64): records below came from a backup
- *     export.kept       count × (partition int32 | offset int64 | epoch int32)
- *                       → count × (partition int32 | offset int64): see keptUpTo
- *     export.note       count × (partition int32 | next int64) → nothing: records below are exported
- *
  * Except for read and note, a broker responds only for partitions whose ready leader it is. Notes go to all brokers.
  */
 
+import {
+  int32,
+  int64,
+  list,
+  nothing,
+  remainingBytes,
+  repeated,
+  struct,
+  uuid,
+  versioned,
+} from '../../broker/calls/binary.ts';
+import { definePeerService, type PeerService } from '../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
 import { originOf } from '../../broker/cluster/origin-of.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
-import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
-import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { eraOf } from '../../std/term-era.ts';
 
-const VERSION = 0;
-const SERVICE = {
-  positions: 'export.positions',
-  read: 'export.read',
-  own: 'export.own',
-  kept: 'export.kept',
-  note: 'export.note',
-} as const;
+const offsets = list(struct({ partition: int32, offset: int64 }));
+
+export const POSITIONS = definePeerService({
+  name: 'export.positions',
+  request: versioned(uuid),
+  response: versioned(
+    struct({
+      positions: list(struct({ partition: int32, logStartOffset: int64, endOffset: int64, exported: int64 })),
+      // Older versions omit the leader epochs.
+      epochs: repeated(int32),
+    }),
+  ),
+});
+export const READ = definePeerService({
+  name: 'export.read',
+  request: versioned(struct({ topicId: uuid, partition: int32, from: int64, maxBytes: int32 })),
+  response: versioned(remainingBytes),
+});
+export const OWN = definePeerService({ name: 'export.own', request: versioned(uuid), response: versioned(offsets) });
+export const KEPT = definePeerService({
+  name: 'export.kept',
+  request: versioned(
+    struct({ topicId: uuid, positions: list(struct({ partition: int32, offset: int64, epoch: int32 })) }),
+  ),
+  response: versioned(offsets),
+});
+/** Tells a broker that the records below these offsets are exported. */
+export const NOTE = definePeerService({
+  name: 'export.note',
+  request: versioned(struct({ topicId: uuid, offsets })),
+  response: versioned(nothing),
+});
+
 const TIMEOUT_MS = 10_000;
 
 export interface PartitionPosition {
@@ -85,22 +110,19 @@ export class TopicSource {
 
   /** Omits partitions whose leaders do not respond. */
   async positions(): Promise<readonly PartitionPosition[]> {
-    const answers = await this.#askAll(SERVICE.positions, start(this.topicId));
-    return answers.flatMap((answer) => {
-      const positions: Omit<PartitionPosition, 'epoch'>[] = [];
-      for (let left = answer.int32(); left > 0; left--) {
-        const partition = answer.int32();
-        const [logStartOffset, endOffset, exported] = [answer.int64(), answer.int64(), answer.int64()];
-        const exportedOffset = exported === -1 ? undefined : exported;
-        positions.push({ partition, logStartOffset, endOffset, exportedOffset });
-      }
-      return positions.map((position) => ({ ...position, epoch: answer.remaining > 0 ? answer.int32() : -1 }));
-    });
+    const answers = await this.#askAll(POSITIONS, this.topicId);
+    return answers.flatMap(({ positions, epochs }) =>
+      positions.map(({ exported, ...position }, at) => ({
+        ...position,
+        exportedOffset: exported === -1 ? undefined : exported,
+        epoch: epochs[at] ?? -1,
+      })),
+    );
   }
 
   /** For each reachable partition, the first offset that was written in this cluster and not restored. */
   async ownSince(): Promise<ReadonlyMap<number, number>> {
-    return offsetsIn(await this.#askAll(SERVICE.own, start(this.topicId)));
+    return offsetsIn(await this.#askAll(OWN, this.topicId));
   }
 
   /** For each reachable partition, the given offset, or a lower one from which a recovery lost the records. */
@@ -108,14 +130,8 @@ export class TopicSource {
     if (this.#options.cluster.image.featureLevel < LEVEL.recovery) {
       return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
     }
-    const question = start(this.topicId);
-    question.int32(next.size);
-    for (const [partition, { offset, epoch }] of next) {
-      question.int32(partition);
-      question.int64(offset);
-      question.int32(epoch);
-    }
-    return offsetsIn(await this.#askAll(SERVICE.kept, question));
+    const positions = Array.from(next, ([partition, { offset, epoch }]) => ({ partition, offset, epoch }));
+    return offsetsIn(await this.#askAll(KEPT, { topicId: this.topicId, positions }));
   }
 
   /** Whole batches, starting with the one containing `from` or the next after compaction. Undefined if unavailable. */
@@ -129,44 +145,29 @@ export class TopicSource {
     const placement = cluster.image.topics.get(topic)?.partitions[partition];
     const leader = placement === undefined ? undefined : raft.leaderOf(placement.groupId)?.leader;
     if (leader === undefined || leader === cluster.brokerId) return undefined;
-    const question = start(topicId);
-    question.int32(partition);
-    question.int64(from);
-    question.int32(maxBytes);
-    const answer = await this.#ask(leader, SERVICE.read, question);
-    return answer === undefined || answer.remaining === 0 ? undefined : answer.view(answer.remaining);
+    const batches = await this.#ask(leader, READ, { topicId, partition, from, maxBytes });
+    return batches?.length === 0 ? undefined : batches;
   }
 
   /** Best effort: the next commit sends it again, and retention waits until then. */
   async noteExported(next: ReadonlyMap<number, number>): Promise<void> {
-    const note = start(this.topicId);
-    note.int32(next.size);
-    for (const [partition, offset] of next) {
-      note.int32(partition);
-      note.int64(offset);
-    }
-    await this.#askAll(SERVICE.note, note);
+    const offsets = Array.from(next, ([partition, offset]) => ({ partition, offset }));
+    await this.#askAll(NOTE, { topicId: this.topicId, offsets });
   }
 
-  async #askAll(service: string, question: ByteWriter): Promise<readonly ByteReader[]> {
-    const payload = Buffer.concat(question.finish());
+  async #askAll<Request, Response>(service: PeerService<Request, Response>, request: Request): Promise<Response[]> {
     const brokers = this.#options.cluster.liveBrokers();
-    const answers = await Promise.all(brokers.map((broker) => this.#askBytes(broker, service, payload)));
+    const answers = await Promise.all(brokers.map((broker) => this.#ask(broker, service, request)));
     return answers.filter((answer) => answer !== undefined);
   }
 
-  #ask(to: BrokerId, service: string, question: ByteWriter): Promise<ByteReader | undefined> {
-    return this.#askBytes(to, service, Buffer.concat(question.finish()));
-  }
-
-  async #askBytes(to: BrokerId, service: string, payload: Uint8Array): Promise<ByteReader | undefined> {
-    try {
-      const answer = new ByteReader(await this.#options.raft.request(to, service, payload, TIMEOUT_MS));
-      return answer.int8() === VERSION ? answer : undefined;
-    } catch {
-      // The broker is offline, busy or too old for this service. The next cycle retries.
-      return undefined;
-    }
+  /** Undefined if the broker is offline, busy or too old for this service. The next cycle retries. */
+  #ask<Request, Response>(
+    to: BrokerId,
+    service: PeerService<Request, Response>,
+    request: Request,
+  ): Promise<Response | undefined> {
+    return service.call(this.#options.raft, to, request, TIMEOUT_MS).catch(() => undefined);
   }
 }
 
@@ -175,59 +176,32 @@ export function serveTopicSources(
   raft: Pick<RaftGroups, 'serve'>,
   cluster: Pick<Cluster, 'image' | 'partition'>,
 ): void {
-  const serve = (service: string, handle: (logs: LocalLogs, question: ByteReader, answer: ByteWriter) => unknown) =>
-    raft.serve(service, async (_, payload) => {
-      const question = new ByteReader(payload);
-      const version = question.int8();
-      if (version !== VERSION) throw new Error(`Unknown version ${version} of an export request`);
-      const topicId = question.uuid();
-      const answer = new ByteWriter();
-      answer.int8(VERSION);
-      await handle(new LocalLogs(cluster, topicId), question, answer);
-      return Buffer.concat(answer.finish());
-    });
-  serve(SERVICE.positions, (logs, _, answer) => {
-    const led = logs.all().filter((log) => log.isReady);
-    answer.int32(led.length);
-    for (const { partition, logStartOffset, lastStableOffset, exportedOffset } of led) {
-      answer.int32(partition);
-      answer.int64(logStartOffset);
-      answer.int64(lastStableOffset);
-      answer.int64(exportedOffset ?? -1);
-    }
-    for (const { leaderEpoch } of led) answer.int32(leaderEpoch);
-  });
-  serve(SERVICE.own, (logs, _, answer) => {
-    const led = logs.all().filter((log) => log.isReady);
-    answer.int32(led.length);
-    for (const log of led) {
-      answer.int32(log.partition);
-      answer.int64(logs.ownSince(log));
-    }
-  });
-  serve(SERVICE.kept, async (logs, question, answer) => {
-    const asked = Array.from({ length: question.int32() }, () => ({
-      log: logs.get(question.int32()),
-      position: { offset: question.int64(), epoch: question.int32() },
+  POSITIONS.serve(raft, (topicId) => {
+    const led = new LocalLogs(cluster, topicId).led();
+    const positions = led.map(({ partition, logStartOffset, lastStableOffset, exportedOffset }) => ({
+      partition,
+      logStartOffset,
+      endOffset: lastStableOffset,
+      exported: exportedOffset ?? -1,
     }));
-    const kept = await Promise.all(asked.map(({ log, position }) => log && keptUpTo(log, position)));
-    answer.int32(kept.filter((offset) => offset !== undefined).length);
-    for (const [at, offset] of kept.entries()) {
-      if (offset === undefined) continue;
-      answer.int32(asked[at]!.log!.partition);
-      answer.int64(offset);
-    }
+    return { positions, epochs: led.map(({ leaderEpoch }) => leaderEpoch) };
   });
-  serve(SERVICE.read, async (logs, question, answer) => {
-    const log = logs.get(question.int32());
-    const batches = log === undefined ? undefined : await readBatches(log, question.int64(), question.int32());
-    if (batches !== undefined) answer.raw(batches);
+  OWN.serve(raft, (topicId) => {
+    const logs = new LocalLogs(cluster, topicId);
+    return logs.led().map((log) => ({ partition: log.partition, offset: logs.ownSince(log) }));
   });
-  serve(SERVICE.note, (logs, question) => {
-    for (let left = question.int32(); left > 0; left--) {
-      const log = logs.get(question.int32());
-      log?.noteExported(question.int64());
-    }
+  KEPT.serve(raft, async ({ topicId, positions }) => {
+    const logs = new LocalLogs(cluster, topicId);
+    const kept = await Promise.all(positions.map((position) => keptUpTo(logs.get(position.partition), position)));
+    return kept.flatMap((offset, at) => (offset === undefined ? [] : { partition: positions[at]!.partition, offset }));
+  });
+  READ.serve(raft, async ({ topicId, partition, from, maxBytes }) => {
+    const log = new LocalLogs(cluster, topicId).get(partition);
+    return (log && (await readBatches(log, from, maxBytes))) ?? new Uint8Array(0);
+  });
+  NOTE.serve(raft, ({ topicId, offsets }) => {
+    const logs = new LocalLogs(cluster, topicId);
+    for (const { partition, offset } of offsets) logs.get(partition)?.noteExported(offset);
   });
 }
 
@@ -256,35 +230,26 @@ class LocalLogs {
     return Math.min(restoredEnd, Math.max(log.logStartOffset, log.abortedSince(restoredEnd - 1)));
   }
 
-  all(): PartitionLog[] {
-    const logs = this.#topic?.partitions.map(({ partition }) => this.get(partition)) ?? [];
-    return logs.filter((log) => log !== undefined);
+  led(): PartitionLog[] {
+    const logs = this.#topic?.partitions.flatMap(({ partition }) => this.get(partition) ?? []) ?? [];
+    return logs.filter((log) => log.isReady);
   }
 }
 
 /** Undefined unless this broker leads. */
-async function keptUpTo(log: PartitionLog, { offset, epoch }: Position): Promise<number | undefined> {
-  if (!log.isReady) return undefined;
+async function keptUpTo(log: PartitionLog | undefined, { offset, epoch }: Position): Promise<number | undefined> {
+  if (!log?.isReady) return undefined;
   if (eraOf(log.group.currentTerm) <= eraOf(Math.max(epoch, 0))) return offset;
   if (!(await new Promise<boolean>((resolve) => log.group.readBarrier(resolve)))) return undefined;
   return Math.min(offset, epoch < 0 ? log.highWatermark : log.endOffsetForEpoch(epoch).endOffset);
 }
 
-function offsetsIn(answers: readonly ByteReader[]): ReadonlyMap<number, number> {
-  const pairsIn = (answer: ByteReader): [number, number][] =>
-    Array.from({ length: answer.int32() }, () => [answer.int32(), answer.int64()]);
-  return new Map(answers.flatMap(pairsIn));
+function offsetsIn(answers: (readonly { partition: number; offset: number }[])[]): ReadonlyMap<number, number> {
+  return new Map(answers.flat().map(({ partition, offset }) => [partition, offset]));
 }
 
 async function readBatches(log: PartitionLog, from: number, maxBytes: number): Promise<Uint8Array | undefined> {
   const { errorCode, records } = await log.read(from, maxBytes, true, 'committedWithoutGaps');
   if (errorCode !== ErrorCode.NONE || records.length === 0) return undefined;
   return records.length === 1 ? records[0] : Buffer.concat(records);
-}
-
-function start(topicId: string): ByteWriter {
-  const writer = new ByteWriter(64);
-  writer.int8(VERSION);
-  writer.uuid(topicId);
-  return writer;
 }

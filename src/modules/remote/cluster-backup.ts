@@ -1,8 +1,8 @@
 /** Connects the backup to a broker: its view of the cluster, and the requests between brokers. */
 
+import { definePeerService, json, type PeerService } from '../../broker/calls/peer-service.ts';
 import { isController } from '../../broker/cluster/is-controller.ts';
 import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
@@ -44,7 +44,15 @@ export interface BackupPlace {
 const REFRESH_TIMEOUT_MS = 5_000;
 const CHANGE_TIMEOUT_MS = 5_000;
 const SWEEP_MS = 3_600_000;
-const REQUEST_KINDS: readonly BackupRequestKind[] = ['capture', 'upload', 'settle', 'cover'];
+
+export const BACKUP_SERVICES: {
+  readonly [Kind in BackupRequestKind]: PeerService<BackupRequests[Kind]['question'], BackupRequests[Kind]['answer']>;
+} = {
+  capture: definePeerService({ name: 'backup.capture', request: json(), response: json() }),
+  upload: definePeerService({ name: 'backup.upload', request: json(), response: json() }),
+  settle: definePeerService({ name: 'backup.settle', request: json(), response: json() }),
+  cover: definePeerService({ name: 'backup.cover', request: json(), response: json() }),
+};
 
 export function createClusterBackup(options: ClusterBackupOptions, place: BackupPlace): Backup {
   const { cluster, raft, config, environment, log, pace, ownership } = options;
@@ -66,11 +74,9 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
       return replica?.topicId === topicId ? new BackupReplica(replica) : undefined;
     },
   });
-  for (const kind of REQUEST_KINDS) {
-    raft.serve(serviceOf(kind), async (_, payload) => {
-      return encodeMessage(await backup.answer(kind, decodeMessage<BackupRequests[typeof kind]['question']>(payload)));
-    });
-  }
+  const serve = <Kind extends BackupRequestKind>(kind: Kind): void =>
+    BACKUP_SERVICES[kind].serve(raft, (request) => backup.answer(kind, request));
+  for (const kind of Object.keys(BACKUP_SERVICES)) serve(kind as BackupRequestKind);
   return backup;
 }
 
@@ -93,15 +99,7 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
     topicOf: (topicId) => cluster.image.topicById(topicId)?.name ?? topicId,
     isNameTaken: (name) => cluster.image.topics.has(name),
     topicNamesIn: (metadata) => new Map(decodeMetadataState(metadata).topicNames),
-    async ask<Kind extends BackupRequestKind>(
-      broker: number,
-      kind: Kind,
-      question: BackupRequests[Kind]['question'],
-      timeoutMs: number,
-    ) {
-      const answer = await raft.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
-      return decodeMessage<BackupRequests[Kind]['answer']>(answer);
-    },
+    ask: (broker, kind, request, timeoutMs) => BACKUP_SERVICES[kind].call(raft, brokerId(broker), request, timeoutMs),
     withoutCommits(hold, work) {
       const brokers = cluster.image.topics.has(TRANSACTION_STATE_TOPIC) ? cluster.liveBrokers() : [];
       return withoutCommits(raft, { ...hold, brokers }, work);
@@ -172,8 +170,4 @@ function capture(image: MetadataState): MetadataCapture {
       return crc32c(bytes.subarray(0, -4));
     },
   };
-}
-
-function serviceOf(kind: BackupRequestKind): string {
-  return `backup.${kind}`;
 }

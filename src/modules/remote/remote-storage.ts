@@ -5,8 +5,8 @@
  * Reads work as soon as partitions exist. Everything else starts when the broker has joined its cluster.
  */
 
+import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import { isController } from '../../broker/cluster/is-controller.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { Pace } from '../../std/pace.ts';
@@ -20,13 +20,18 @@ import { type BackupPlace, createClusterBackup } from './cluster-backup.ts';
 import { Tier, type TieredCluster } from './tier/tier.ts';
 import { TIER_RULES, type TierRules } from './tier/tier-rules.ts';
 
+export const FINDS = definePeerService({
+  name: 'tier.finds',
+  request: json<{ key: string }>(),
+  response: json<{ isFound: boolean }>(),
+});
+
 export interface RemotePlace extends BackupPlace {
   /** For tests. */
   readonly tierRules?: TierRules;
 }
 
 const REFRESH_TIMEOUT_MS = 5_000;
-const FINDS_SERVICE = 'tier.finds';
 
 export class RemoteStorage {
   readonly tier: Tier;
@@ -74,20 +79,15 @@ export class RemoteStorage {
     const { ownership } = this;
     this.#backup = createClusterBackup({ ...this.#core, openStore, ownership, pace: this.#copyPace }, this.#place);
     this.#backup.start();
-    raft.serve(FINDS_SERVICE, async (_, payload) => {
-      const { key } = decodeMessage<{ key: string }>(payload);
-      return encodeMessage({ isFound: (await this.#place.store.sizeOf(key)) !== undefined });
-    });
+    FINDS.serve(raft, async ({ key }) => ({ isFound: (await this.#place.store.sizeOf(key)) !== undefined }));
     const tiered: TieredCluster = {
       partitions: () => partitions.tierable(),
       async othersFind(key) {
         const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
         if (others.length === 0) return undefined;
-        const asked = others.map((broker) =>
-          raft.request(broker, FINDS_SERVICE, encodeMessage({ key }), REFRESH_TIMEOUT_MS),
-        );
+        const asked = others.map((broker) => FINDS.call(raft, broker, { key }, REFRESH_TIMEOUT_MS));
         const answers = (await Promise.allSettled(asked)).filter((each) => each.status === 'fulfilled');
-        return answers.some(({ value }) => decodeMessage<{ isFound: boolean }>(value).isFound);
+        return answers.some(({ value }) => value.isFound);
       },
       async topicIds() {
         const isLeader = (): boolean => isController(raft);

@@ -1,7 +1,7 @@
 /** Prepares a restore: checks that every broker can read the backup and has space, and holds the recovery point. */
 
+import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Environment } from '../../std/environment.ts';
@@ -23,13 +23,24 @@ export interface BackupAccessOptions {
   readonly freeBytesMin: number;
 }
 
+interface PointPlace {
+  readonly address: string;
+  readonly clusterId: string;
+  readonly point: number;
+}
+
 interface Seen {
   /** The size of the recovery point's object, if the broker finds it. */
   readonly sizeBytes?: number | undefined;
   readonly freeBytes: number;
 }
 
-const SEES_SERVICE = 'restore.sees';
+export const SEES_POINT = definePeerService({
+  name: 'restore.sees',
+  request: json<PointPlace>(),
+  response: json<Seen>(),
+});
+
 const REQUEST_TIMEOUT_MS = 30_000;
 
 export class BackupAccess {
@@ -37,7 +48,7 @@ export class BackupAccess {
 
   constructor(options: BackupAccessOptions) {
     this.#options = options;
-    options.raft.serve(SEES_SERVICE, async (_, payload) => encodeMessage(await this.#sees(decodeMessage(payload))));
+    SEES_POINT.serve(options.raft, (place) => this.#sees(place));
   }
 
   /** Each broker reads the backup itself, and needs space for its share of `storedBytes`. */
@@ -49,12 +60,11 @@ export class BackupAccess {
     const shareBytes = storedBytes / brokers.length;
     await Promise.all(
       brokers.map(async (broker) => {
-        const answer = await raft
-          .request(broker, SEES_SERVICE, encodeMessage(question), REQUEST_TIMEOUT_MS)
-          .catch((error: Error) => {
+        const { sizeBytes, freeBytes } = await SEES_POINT.call(raft, broker, question, REQUEST_TIMEOUT_MS).catch(
+          (error: Error) => {
             throw new Error(`Broker ${broker} cannot read ${address}: ${error.message}`);
-          });
-        const { sizeBytes, freeBytes } = decodeMessage<Seen>(answer);
+          },
+        );
         if (sizeBytes !== expected) {
           throw new Error(
             `Broker ${broker} cannot find recovery point ${point.number} at ${address}: all brokers need access`,
@@ -94,7 +104,7 @@ export class BackupAccess {
     }
   }
 
-  async #sees({ address, clusterId, point }: { address: string; clusterId: string; point: number }): Promise<Seen> {
+  async #sees({ address, clusterId, point }: PointPlace): Promise<Seen> {
     const { openStore, environment } = this.#options;
     const { store, prefix } = await openStore(address);
     const folder = new BackupFolder(store, prefix, clusterId);

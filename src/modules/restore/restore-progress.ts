@@ -1,8 +1,8 @@
 /** Collects the progress of a restore from all brokers. */
 
 import type { Left } from '../../admin-api/restore.ts';
+import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { originOf } from '../../broker/cluster/origin-of.ts';
@@ -18,7 +18,12 @@ interface RemainingRequest {
   readonly topicId?: string | undefined;
 }
 
-const LEFT_SERVICE = 'restore.left';
+export const LEFT = definePeerService({
+  name: 'restore.left',
+  request: json<RemainingRequest>(),
+  response: json<Left>(),
+});
+
 /** Shorter than the five seconds that the client waits for a status. */
 const ANSWER_MS = 3_000;
 
@@ -32,16 +37,16 @@ export class RestoreProgress {
     this.#controller = controller;
     this.#driver = driver;
     this.#copies = copies;
-    driver.serve(LEFT_SERVICE, async (_, payload) => encodeMessage(this.#left(decodeMessage(payload))));
+    LEFT.serve(driver, (request) => this.#left(request));
   }
 
   /** Queries all brokers. `topicId` is given for a topic restore. */
   async ask(topicId?: string): Promise<ReadonlyMap<BrokerId, Left>> {
     const { image } = this.#controller;
-    const question = encodeMessage({ index: image.appliedIndex, topicId } satisfies RemainingRequest);
+    const question = { index: image.appliedIndex, topicId };
     const ask = async (broker: BrokerId): Promise<[BrokerId, Left]> => {
-      const answer = await this.#driver.request(broker, LEFT_SERVICE, question, ANSWER_MS).catch(() => undefined);
-      return [broker, answer === undefined ? { problem: 'It is not responding' } : decodeMessage<Left>(answer)];
+      const answer = await LEFT.call(this.#driver, broker, question, ANSWER_MS).catch(() => undefined);
+      return [broker, answer ?? { problem: 'It is not responding' }];
     };
     return new Map(await Promise.all([...image.brokers.keys()].map(ask)));
   }

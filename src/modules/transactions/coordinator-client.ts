@@ -5,7 +5,7 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
-import { decodeAnswers, encodeLookups, JOIN_SERVICE } from './transaction-messages.ts';
+import { JOIN } from './transaction-messages.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
 const LOOKUPS_MAX = 1_000;
@@ -48,12 +48,9 @@ export class CoordinatorClient {
   }
 
   async #request(broker: BrokerId, asked: readonly Asked[]): Promise<void> {
-    const questions = encodeLookups(asked.map(({ question }) => question));
-    const answers = await this.#options.raft.request(broker, JOIN_SERVICE, questions, REQUEST_TIMEOUT_MS).then(
-      decodeAnswers,
-      // The coordinator is unreachable, or the response was lost.
-      () => [],
-    );
+    const questions = asked.map(({ question }) => question);
+    // The call fails if the coordinator is unreachable, or the response was lost.
+    const answers = await JOIN.call(this.#options.raft, broker, questions, REQUEST_TIMEOUT_MS).catch(() => []);
     asked.forEach(({ done }, at) => {
       done(answers[at] ?? BUSY);
     });

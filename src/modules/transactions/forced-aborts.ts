@@ -3,8 +3,9 @@
  * other end, so all partitions get the same marker. A partition does not know the transactional id, so all coordinators
  * are asked.
  */
+
+import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -14,6 +15,13 @@ import { groupBy } from '../../std/group-by.ts';
 import type { AbortOutcome, TransactionKey, TransactionShard } from './transaction-shard.ts';
 
 export const ABORT_SERVICE = 'transactions.abort';
+export const ABORT = definePeerService({
+  name: ABORT_SERVICE,
+  since: LEVEL.consumerGroups,
+  request: json<AbortRequest>(),
+  response: json<readonly AbortOutcome[]>(),
+});
+
 const TIMEOUT_MS = 10_000;
 
 interface AbortRequest extends TransactionKey {
@@ -32,10 +40,7 @@ export class ForcedAborts {
 
   constructor(options: ForcedAbortsOptions) {
     this.#options = options;
-    options.raft.serve(ABORT_SERVICE, async (_, payload) => {
-      const request = decodeMessage<AbortRequest>(payload);
-      return encodeMessage(await Promise.all(request.shards.map((shard) => this.#abortHere(shard, request))));
-    });
+    ABORT.serve(options.raft, (request) => Promise.all(request.shards.map((shard) => this.#abortHere(shard, request))));
   }
 
   /** NONE once the abort is durable. Java's client retries REPLICA_NOT_AVAILABLE, but no coordinator error. */
@@ -57,11 +62,8 @@ export class ForcedAborts {
   async #ask(broker: BrokerId | undefined, request: AbortRequest): Promise<readonly (AbortOutcome | 'tooOld')[]> {
     const { cluster, raft } = this.#options;
     if (broker === undefined) return ['unavailable'];
-    if ((raft.featureLevelOf(broker) ?? LEVEL.consumerGroups) < LEVEL.consumerGroups) return ['tooOld'];
-    return cluster.routes.request(broker, ABORT_SERVICE, encodeMessage(request), TIMEOUT_MS).then(
-      (payload) => decodeMessage<AbortOutcome[]>(payload),
-      () => ['unavailable'],
-    );
+    if (ABORT.isUnknownTo(raft, broker)) return ['tooOld'];
+    return ABORT.call(cluster.routes, broker, request, TIMEOUT_MS).catch(() => ['unavailable']);
   }
 
   #abortHere(partition: number, transaction: TransactionKey): Promise<AbortOutcome> {

@@ -6,7 +6,7 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { TransactionPartition } from './transaction-command.ts';
-import { decodeMarkers, END_SERVICE, encodeOutcomes, type Marker } from './transaction-messages.ts';
+import { END, type Marker } from './transaction-messages.ts';
 
 /** A partition without a quorum must not delay the others in the request. */
 const ANSWER_AFTER_MS = 200;
@@ -24,7 +24,7 @@ export interface MarkerReceiverOptions {
 }
 
 export function receiveMarkers(options: MarkerReceiverOptions): void {
-  options.raft.serve(END_SERVICE, async (_, payload) => encodeOutcomes(await apply(decodeMarkers(payload), options)));
+  END.serve(options.raft, (markers) => apply(markers, options));
 }
 
 async function apply(markers: readonly Marker[], { timers, partitionOf }: MarkerReceiverOptions): Promise<ErrorCode[]> {

@@ -13,7 +13,7 @@ import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { TransactionPartition } from './transaction-command.ts';
-import { decodeOutcomes, END_SERVICE, encodeMarkers, type Marker } from './transaction-messages.ts';
+import { END, type Marker } from './transaction-messages.ts';
 
 const MARKERS_MAX = 1_000;
 /** Requests in flight per broker. Beyond this, load makes the batches larger. */
@@ -121,8 +121,7 @@ export class MarkerSender {
   /** Returns an empty list if the broker does not respond. */
   async #request(broker: BrokerId, markers: readonly Marker[]): Promise<readonly ErrorCode[]> {
     try {
-      const answer = await this.#options.raft.request(broker, END_SERVICE, encodeMarkers(markers), REQUEST_TIMEOUT_MS);
-      return decodeOutcomes(answer);
+      return await END.call(this.#options.raft, broker, markers, REQUEST_TIMEOUT_MS);
     } catch {
       return [];
     }

@@ -6,8 +6,8 @@
  * this is safe while producers are running.
  */
 
+import { definePeerService, emptyJson, json, type PeerService } from '../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
-import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { TransactionEnd, TransactionIdentity } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -17,9 +17,22 @@ import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 import { isUnfinished, type TransactionalId } from './transactional-id.ts';
 
-const OPEN = 'recovery.openTransactions';
-const KNOWN = 'recovery.knownTransactions';
-const END = 'recovery.endTransactions';
+export const OPEN = definePeerService({
+  name: 'recovery.openTransactions',
+  request: emptyJson,
+  response: json<OpenAnswer>(),
+});
+export const KNOWN = definePeerService({
+  name: 'recovery.knownTransactions',
+  request: json<readonly string[]>(),
+  response: json<KnownAnswer>(),
+});
+export const END = definePeerService({
+  name: 'recovery.endTransactions',
+  request: json<readonly (OpenTransaction & TransactionEnd)[]>(),
+  response: json<{ isDone: boolean }>(),
+});
+
 const TIMEOUT_MS = 10_000;
 
 interface OpenTransaction extends TransactionIdentity {
@@ -50,14 +63,11 @@ export class OrphanedTransactions {
   constructor(options: OrphanedTransactionsOptions) {
     this.#options = options;
     const { raft } = options;
-    raft.serve(OPEN, async () => encodeMessage(this.#open()));
-    raft.serve(KNOWN, async (_, payload) =>
-      encodeMessage(await this.#known(new Set(decodeMessage<string[]>(payload)))),
-    );
-    raft.serve(END, async (_, payload) => {
-      const ends = decodeMessage<(OpenTransaction & TransactionEnd)[]>(payload);
+    OPEN.serve(raft, () => this.#open());
+    KNOWN.serve(raft, (keys) => this.#known(new Set(keys)));
+    END.serve(raft, async (ends) => {
       const codes = await Promise.all(ends.map((end) => this.#endHere(end)));
-      return encodeMessage({ isDone: codes.every((code) => code === ErrorCode.NONE) });
+      return { isDone: codes.every((code) => code === ErrorCode.NONE) };
     });
   }
 
@@ -65,14 +75,14 @@ export class OrphanedTransactions {
   async end(): Promise<number | undefined> {
     const { cluster, raft } = this.#options;
     const brokers = cluster.liveBrokers();
-    const answers = await Promise.all(brokers.map((broker) => this.#ask<OpenAnswer>(broker, OPEN, {})));
+    const answers = await Promise.all(brokers.map((broker) => this.#ask(broker, OPEN, {})));
     const led = new Set(answers.flatMap((answer) => answer?.led ?? []));
     const placements = [...cluster.image.topics.values()].flatMap(({ partitions }) => partitions);
     if (placements.some(({ groupId }) => !led.has(groupId) && raft.leaderOf(groupId) !== undefined)) return undefined;
     const keys = [...new Set(answers.flatMap((answer) => answer?.open.map(keyOf) ?? []))];
     if (keys.length === 0) return 0;
 
-    const known = await Promise.all(brokers.map((broker) => this.#ask<KnownAnswer>(broker, KNOWN, keys)));
+    const known = await Promise.all(brokers.map((broker) => this.#ask(broker, KNOWN, keys)));
     const shards = new Set(known.flatMap((answer) => answer?.shards ?? []));
     if (shards.size !== cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions.length) return undefined;
     const unfinished = new Set(known.flatMap((answer) => answer?.unfinished ?? []));
@@ -82,7 +92,7 @@ export class OrphanedTransactions {
         const ends = (answers[at]?.open ?? [])
           .filter((each) => !unfinished.has(keyOf(each)))
           .map((each) => ({ ...each, isCommitted: committed.has(keyOf(each)), coordinatorTerm: 0 }));
-        return ends.length === 0 || (await this.#ask<{ isDone: boolean }>(broker, END, ends))?.isDone === true;
+        return ends.length === 0 || (await this.#ask(broker, END, ends))?.isDone === true;
       }),
     );
     return outcomes.every(Boolean) ? keys.filter((key) => !unfinished.has(key)).length : undefined;
@@ -132,11 +142,12 @@ export class OrphanedTransactions {
     return new Promise((resolve) => log.endTransactions([end], resolve));
   }
 
-  #ask<Answer extends object>(broker: BrokerId, service: string, question: object): Promise<Answer | undefined> {
-    return this.#options.raft.request(broker, service, encodeMessage(question), TIMEOUT_MS).then(
-      (payload) => decodeMessage<Answer>(payload),
-      () => undefined,
-    );
+  #ask<Request, Response>(
+    broker: BrokerId,
+    service: PeerService<Request, Response>,
+    request: Request,
+  ): Promise<Response | undefined> {
+    return service.call(this.#options.raft, broker, request, TIMEOUT_MS).catch(() => undefined);
   }
 }
 

@@ -24,7 +24,7 @@ import type { TransactionPartition } from './transaction-command.ts';
 import { encodeTransactionCommand } from './transaction-command.ts';
 import type { TransactionOutcomes } from './transaction-endings.ts';
 import { TransactionExtension } from './transaction-extension.ts';
-import { decodeLookups, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
+import { JOIN } from './transaction-messages.ts';
 import { type TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
 import { serveCommitHolds } from './without-commits.ts';
@@ -74,7 +74,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     this.ask = new CoordinatorClient({ raft: cluster.routes, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
     this.forcedAborts = new ForcedAborts({ cluster, raft, shards: this.shardsByPartition() });
     serveCommitHolds(raft, this.shardsByPartition());
-    raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeLookups(payload))));
+    JOIN.serve(raft, (lookups) => this.#answer(lookups));
     receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
   }
 

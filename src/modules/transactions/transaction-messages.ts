@@ -1,14 +1,21 @@
-/**
- * Transaction messages between brokers:
- *
- *     transactions.join  partition leader → coordinator: returns each producer's transaction number
- *     transactions.end   coordinator → partition leader: markers; returns NONE for each that is applied
- */
+/** Calls between transaction coordinators and other brokers. */
 
+import { type Codec, definePeerService } from '../../broker/calls/peer-service.ts';
 import type { TransactionEnd, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { array, bool, int8, int16, int32, int64, string } from '../../kafka-protocol/schema.ts';
+import {
+  array,
+  bool,
+  type Decoded,
+  type Encodable,
+  type Fields,
+  int8,
+  int16,
+  int32,
+  int64,
+  string,
+} from '../../kafka-protocol/schema.ts';
 import { identityFields, partitionFields, type TransactionPartition } from './transaction-command.ts';
 
 export const JOIN_SERVICE = 'transactions.join';
@@ -23,7 +30,7 @@ const VERSION = 0;
 const VERSIONS = { min: 0, max: 0 };
 const ANSWERS: readonly TransactionLookupResult['kind'][] = ['open', 'busy', 'refused'];
 
-const questions = new Message('TransactionQuestions', VERSIONS, VERSIONS, {
+const questions = message('TransactionQuestions', {
   questions: array('0+', {
     transactionalId: string('0+'),
     ...identityFields,
@@ -32,10 +39,10 @@ const questions = new Message('TransactionQuestions', VERSIONS, VERSIONS, {
     isConfirmed: bool('0+'),
   }),
 });
-const answers = new Message('TransactionAnswers', VERSIONS, VERSIONS, {
+const answers = message('TransactionAnswers', {
   answers: array('0+', { kind: int8('0+'), number: int64('0+'), errorCode: int16('0+') }),
 });
-const markers = new Message('TransactionMarkers', VERSIONS, VERSIONS, {
+const markers = message('TransactionMarkers', {
   markers: array('0+', {
     ...partitionFields,
     ...identityFields,
@@ -44,47 +51,57 @@ const markers = new Message('TransactionMarkers', VERSIONS, VERSIONS, {
     coordinatorTerm: int32('0+'),
   }),
 });
-const outcomes = new Message('TransactionMarkerOutcomes', VERSIONS, VERSIONS, { errorCodes: array('0+', 'int16') });
+const outcomes = message('TransactionMarkerOutcomes', { errorCodes: array('0+', 'int16') });
+const hold = message('CommitHold', { name: string('0+'), limitMs: int32('0+') });
+const held = message('CommitsHeld', { partitions: array('0+', 'int32') });
 
-export function encodeLookups(asked: readonly TransactionLookup[]): Uint8Array {
-  return Buffer.concat(questions.encode({ questions: asked }, VERSION));
-}
+/** A partition's leader asks the coordinator for the number of each producer's transaction. */
+export const JOIN = definePeerService<readonly TransactionLookup[], readonly TransactionLookupResult[]>({
+  name: JOIN_SERVICE,
+  request: {
+    encode: (asked) => questions.encode({ questions: asked }),
+    decode: (bytes) => questions.decode(bytes).questions,
+  },
+  response: {
+    encode(given) {
+      const flat = given.map((answer) => ({
+        kind: ANSWERS.indexOf(answer.kind),
+        number: answer.kind === 'open' ? answer.number : 0,
+        errorCode: answer.kind === 'refused' ? answer.errorCode : 0,
+      }));
+      return answers.encode({ answers: flat });
+    },
+    decode: (bytes) =>
+      answers.decode(bytes).answers.map(({ kind, number, errorCode }) => {
+        if (ANSWERS[kind] === 'open') return { kind: 'open', number };
+        return ANSWERS[kind] === 'refused' ? { kind: 'refused', errorCode: errorCode as ErrorCode } : { kind: 'busy' };
+      }),
+  },
+});
 
-export function decodeLookups(bytes: Uint8Array): readonly TransactionLookup[] {
-  return questions.decodeOwn(bytes, VERSION).questions;
-}
+/** The coordinator sends markers to a partition's leader, which returns NONE for each that is applied. */
+export const END = definePeerService<readonly Marker[], readonly ErrorCode[]>({
+  name: END_SERVICE,
+  request: {
+    encode: (sent) =>
+      markers.encode({ markers: sent.map(({ topicId, partition, end }) => ({ topicId, partition, ...end })) }),
+    decode: (bytes) =>
+      markers.decode(bytes).markers.map(({ topicId, partition, ...end }) => ({ topicId, partition, end })),
+  },
+  response: {
+    encode: (errorCodes) => outcomes.encode({ errorCodes }),
+    decode: (bytes) => outcomes.decode(bytes).errorCodes as readonly ErrorCode[],
+  },
+});
 
-export function encodeAnswers(given: readonly TransactionLookupResult[]): Uint8Array {
-  const flat = given.map((answer) => ({
-    kind: ANSWERS.indexOf(answer.kind),
-    number: answer.kind === 'open' ? answer.number : 0,
-    errorCode: answer.kind === 'refused' ? answer.errorCode : 0,
-  }));
-  return Buffer.concat(answers.encode({ answers: flat }, VERSION));
-}
+/** Both return the partitions of `__transaction_state` for which they succeeded. */
+export const HOLD = definePeerService({ name: 'transactions.hold', request: hold, response: held });
+export const RELEASE = definePeerService({ name: 'transactions.release', request: hold, response: held });
 
-export function decodeAnswers(bytes: Uint8Array): readonly TransactionLookupResult[] {
-  return answers.decodeOwn(bytes, VERSION).answers.map(({ kind, number, errorCode }): TransactionLookupResult => {
-    if (ANSWERS[kind] === 'open') return { kind: 'open', number };
-    return ANSWERS[kind] === 'refused' ? { kind: 'refused', errorCode: errorCode as ErrorCode } : { kind: 'busy' };
-  });
-}
-
-export function encodeMarkers(sent: readonly Marker[]): Uint8Array {
-  const flat = sent.map(({ topicId, partition, end }) => ({ topicId, partition, ...end }));
-  return Buffer.concat(markers.encode({ markers: flat }, VERSION));
-}
-
-export function decodeMarkers(bytes: Uint8Array): readonly Marker[] {
-  return markers
-    .decodeOwn(bytes, VERSION)
-    .markers.map(({ topicId, partition, ...end }) => ({ topicId, partition, end }));
-}
-
-export function encodeOutcomes(errorCodes: readonly ErrorCode[]): Uint8Array {
-  return Buffer.concat(outcomes.encode({ errorCodes }, VERSION));
-}
-
-export function decodeOutcomes(bytes: Uint8Array): readonly ErrorCode[] {
-  return outcomes.decodeOwn(bytes, VERSION).errorCodes as readonly ErrorCode[];
+function message<F extends Fields>(name: string, fields: F): Codec<Decoded<F>> {
+  const schema = new Message(name, VERSIONS, VERSIONS, fields);
+  return {
+    encode: (value) => Buffer.concat(schema.encode(value as Encodable<F>, VERSION)),
+    decode: (bytes) => schema.decodeOwn(bytes, VERSION),
+  };
 }

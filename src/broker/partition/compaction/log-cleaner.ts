@@ -5,14 +5,14 @@
  *
  *     partition.compacted: version int8 (0) | group int64 → version int8 (0) | offset int64 (-1: no such replica)
  */
-import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
-import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
-import { type BrokerId, type GroupId, groupId } from '../../../std/brands.ts';
+import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import { DiskError } from '../../../std/disk.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import { Pace } from '../../../std/pace.ts';
+import { group, int64, versioned } from '../../calls/binary.ts';
+import { definePeerService } from '../../calls/peer-service.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { otherBrokers } from '../scrub/partition-repair.ts';
@@ -22,8 +22,13 @@ import { MissingCodecError } from './filter-batch.ts';
 import type { AdjustLimits, CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
 import { RecordPrice } from './record-price.ts';
 
-const SERVICE = 'partition.compacted';
-const VERSION = 0;
+/** Returns the offset to which a replica is durably compacted. */
+export const COMPACTED = definePeerService({
+  name: 'partition.compacted',
+  request: versioned(group),
+  response: versioned(int64),
+});
+
 const NOT_HERE = -1;
 const ASK_TIMEOUT_MS = 5_000;
 const SECRET_BYTES = 16;
@@ -102,7 +107,7 @@ export class LogCleaner {
     this.#options = options;
     this.#pace = new Pace(options.environment, options.bytesPerSecond);
     this.#price = new RecordPrice(options.environment.clock, options.entriesApplied);
-    options.raft.serve(SERVICE, (_, question) => Promise.resolve(this.#answer(question)));
+    COMPACTED.serve(options.raft, (groupId) => options.replicaOf(groupId)?.durablyCompactedTo ?? NOT_HERE);
   }
 
   start(): void {
@@ -207,23 +212,14 @@ export class LogCleaner {
   }
 
   /** The offset to which all other replicas are durably compacted. `silent` collects brokers to skip this round. */
-  async #askOthers(
-    { groupId: group, membership }: LedPartition['group'],
-    silent: Set<BrokerId>,
-  ): Promise<number | undefined> {
+  async #askOthers({ groupId, membership }: LedPartition['group'], silent: Set<BrokerId>): Promise<number | undefined> {
     const { brokerId, raft } = this.#options;
-    const question = new ByteWriter(16);
-    question.int8(VERSION);
-    question.int64(group);
-    const bytes = Buffer.concat(question.finish());
     let least = Number.POSITIVE_INFINITY;
     const others = otherBrokers({ membership }, brokerId);
     if (others.some((broker) => silent.has(broker))) return undefined;
     for (const broker of others) {
       try {
-        const answer = new ByteReader(await raft.request(broker, SERVICE, bytes, ASK_TIMEOUT_MS));
-        if (answer.int8() !== VERSION) return undefined;
-        least = Math.min(least, answer.int64());
+        least = Math.min(least, await COMPACTED.call(raft, broker, groupId, ASK_TIMEOUT_MS));
       } catch {
         // The broker is offline, or its version lacks this service.
         silent.add(broker);
@@ -231,15 +227,5 @@ export class LogCleaner {
       }
     }
     return least;
-  }
-
-  #answer(question: Uint8Array): Uint8Array {
-    const reader = new ByteReader(question);
-    const isKnown = reader.int8() === VERSION;
-    const replica = isKnown ? this.#options.replicaOf(groupId(reader.int64())) : undefined;
-    const answer = new ByteWriter(16);
-    answer.int8(VERSION);
-    answer.int64(replica?.durablyCompactedTo ?? NOT_HERE);
-    return Buffer.concat(answer.finish());
   }
 }

@@ -20,7 +20,16 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { storedBaseOffset } from '../log/stored-batch.ts';
 import { otherBrokers, PartitionRepair, type RepairMetrics, type ScrubTarget } from './partition-repair.ts';
 import { ScrubPace } from './scrub-pace.ts';
-import { type CompactedPlace, type OffsetRange, type RangeDigest, ScrubPeers, serveScrub } from './scrub-peers.ts';
+import {
+  type CompactedPlace,
+  DIGEST,
+  type OffsetRange,
+  type RangeDigest,
+  READ,
+  READ_COMPACTED,
+  RESTORE,
+  ScrubPeers,
+} from './scrub-peers.ts';
 
 /** Limits on the range that one digest covers. */
 const RANGE_BYTES_MAX = 4 * 1024 * 1024;
@@ -107,12 +116,12 @@ export class Scrubber {
     this.#peers = new ScrubPeers(raft);
     const isStopped = (): boolean => this.#pace.isStopped;
     this.#repair = new PartitionRepair({ brokerId, raft, peers: this.#peers, resources, log, isStopped });
-    serveScrub(raft, {
-      read: (group, offset, maxBytes) => this.#read(group, offset, maxBytes),
-      readCompacted: (group, place) => this.#readCompacted(group, place),
-      digest: (group, range, isFullSpeed) => this.#digest(group, range, isFullSpeed),
-      restore: (group, range, source) => this.#restore(group, range, source),
-    });
+    READ.serve(raft, ({ group, offset, maxBytes }) => this.#read(group, offset, maxBytes));
+    READ_COMPACTED.serve(raft, ({ group, ...place }) => this.#readCompacted(group, place));
+    DIGEST.serve(raft, ({ group, range, isFullSpeed }) => this.#digest(group, range, isFullSpeed));
+    RESTORE.serve(raft, async ({ group, range, source }) => ({
+      hasFailed: !(await this.#restore(group, range, source)),
+    }));
   }
 
   get metrics(): ScrubMetrics {
