@@ -7,6 +7,7 @@ import { basename, dirname, join } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite } from 'vite';
 import { builtProgram, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
+import { buildCommit } from './build-commit.ts';
 import { bundledLicenses } from './bundled-licenses.ts';
 
 const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
@@ -44,7 +45,11 @@ const options: BuildOptions = {
   // A program that is compiled ahead cannot call import().
   supported: { 'dynamic-import': false },
   // CommonJS has no import.meta.
-  define: { 'import.meta.url': 'importMetaUrl', FLOTILLA_VERSION: JSON.stringify(version) },
+  define: {
+    'import.meta.url': 'importMetaUrl',
+    FLOTILLA_VERSION: JSON.stringify(version),
+    FLOTILLA_COMMIT: JSON.stringify(buildCommit(root, process.env.FLOTILLA_COMMIT)),
+  },
   banner: { js: banner },
 };
 const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };

@@ -19,6 +19,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { buildCommit } from '../scripts/build-commit.ts';
 import { ROOT, ScriptCluster } from './support/script-cluster.ts';
 
 const run = promisify(execFile);
@@ -120,6 +121,25 @@ describe('the installed commands', () => {
     async (file) => {
       const { stdout } = await run(process.execPath, [join(installed, 'dist/src', file), '--version']);
       expect(stdout).toBe(`${manifest.version}\n`);
+    },
+  );
+
+  it.skipIf(buildCommit(ROOT) === '')(
+    'carry a commit, by which an upgrade tells builds of one version apart',
+    async () => {
+      const { stderr } = await flotilla('--version');
+      expect(stderr).toMatch(/^commit [0-9a-f]{12}(-dirty)?\n$/);
+      const upgrade = async (): Promise<string> =>
+        (await flotilla('upgrade', '-b', `127.0.0.1:${cluster.port}`)).stdout;
+      expect(await upgrade()).toContain('All brokers run');
+
+      for (const file of ['dist/src/flotilla.cjs', 'dist/src/main.cjs']) {
+        writeFileSync(join(installed, file), read(file).replaceAll(stderr.slice('commit '.length, -1), '0123456789ab'));
+      }
+      const broker = await run(process.execPath, [join(installed, manifest.bin['flotilla-broker']), '--version']);
+      expect(broker.stderr).toBe('commit 0123456789ab\n');
+      expect(await upgrade()).toContain(`Broker 1 is ready with version ${manifest.version}\n`);
+      expect(await upgrade()).toContain('All brokers run');
     },
   );
 

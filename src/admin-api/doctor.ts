@@ -25,6 +25,8 @@ export const DOCTOR = {
 export interface HttpStatus {
   readonly nodeId: number;
   readonly version: string;
+  /** The commit of the build, if it is known. */
+  readonly commit?: string | undefined;
   /** Counts the starts on this data directory. */
   readonly session: number;
   readonly clusterId: string;

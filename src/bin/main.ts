@@ -38,7 +38,7 @@ import { checkKeys } from '../server/node/check-keys.ts';
 import { openNodeMachine } from '../server/node/node-machine.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
-import { VERSION } from '../std/version.ts';
+import { COMMIT, VERSION } from '../std/version.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
@@ -59,6 +59,8 @@ async function main(): Promise<void> {
       return;
     case 'version':
       process.stdout.write(`${VERSION}\n`);
+      // Scripts expect the version alone on standard output.
+      if (COMMIT !== undefined) process.stderr.write(`commit ${COMMIT}\n`);
       return;
     case 'refused':
       throw new RefusedStartError(`${command.reason}. ${USAGE.split('\n', 1)[0]}`);
@@ -150,7 +152,10 @@ async function run(path: string): Promise<void> {
   const directories = new BrokerDirectories(config);
   const locks = await directories.lock();
   linkToSupervisor(config['node.id']);
-  log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Starting Flotilla ${VERSION}`);
+  log.info(
+    { version: VERSION, commit: COMMIT, runtime: process.version, pid: process.pid },
+    `Starting Flotilla ${VERSION}`,
+  );
   for (const { warning } of locks) if (warning !== undefined) log.warn(warning);
   for (const warning of runtimeWarnings()) log.warn(warning);
   let isEnding = false;

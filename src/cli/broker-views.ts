@@ -19,6 +19,7 @@ export interface BrokerView {
   readonly isController: boolean;
   /** Undefined if the broker is offline or too old to report it. */
   readonly version: string | undefined;
+  readonly commit?: string | undefined;
   /** Changes with every restart. */
   readonly session: number | undefined;
   /** Why the broker is not ready. Undefined if it is. */
@@ -47,6 +48,7 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
         brokerHost: hosts.get(id),
         isController: id === controllerId,
         version: visit && versionOf(visit),
+        commit: visit?.status?.commit,
         session: visit?.status?.session,
         unready: visit !== undefined && live.includes(id) ? unreadiness(visit, isBehind) : 'it is offline',
         problems: visit?.problems ?? [],
@@ -54,7 +56,7 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
     });
 }
 
-/** Builds between two releases share a version number, so the feature level tells them apart. */
+/** Builds between two releases share a version number, and may carry no commit. Their feature levels may differ. */
 function versionOf({ status, highestLevel }: Visit): string | undefined {
   const isOtherBuild = status?.version === VERSION && highestLevel !== HIGHEST_FEATURE_LEVEL;
   return isOtherBuild ? `${VERSION} (feature level ${highestLevel})` : status?.version;

@@ -1,7 +1,7 @@
 /** The `flotilla` command. Except for `check` and `broker`, it acts as an ordinary client of the cluster. */
 
 import type { Command } from 'commander';
-import { VERSION } from '../std/version.ts';
+import { COMMIT, VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
 import { addHelp } from './add-help.ts';
 import { addBackupCommands } from './backup.ts';
@@ -20,6 +20,7 @@ import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
 import { RootCommand } from './root-command.ts';
 import { addSchemaCommands } from './schemas/schemas.ts';
+import { printError } from './terminal.ts';
 import { addTopicCommands } from './topics.ts';
 import { addTransactionCommands } from './transactions.ts';
 import { addUpgradeCommand } from './upgrade.ts';
@@ -30,7 +31,11 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   const program = new RootCommand('flotilla')
     .description('Manage Flotilla clusters and other clusters that speak the Kafka protocol.')
     .version(VERSION)
-    .exitOverride();
+    .exitOverride((exit) => {
+      // Scripts expect the version alone on standard output.
+      if (exit.code === 'commander.version' && COMMIT !== undefined) printError(`commit ${COMMIT}`);
+      throw exit;
+    });
   addLocalCommand(program);
   addTopicCommands(program);
   addProduceCommand(program);

@@ -135,6 +135,34 @@ describe('upgradeBrokers', () => {
   });
 });
 
+describe('upgradeBrokers with commits', () => {
+  const install =
+    (commit: string | undefined) =>
+    async ({ id, session }: BrokerView) =>
+      change(id, { version: '2', commit, session: session! + 1 });
+
+  test('rolls out a new version, and then another commit of it, each once', async () => {
+    for (const commit of ['a', 'b']) {
+      expect(await upgrade({ commit, restart: install(commit) })).toEqual([2, 3, 1]);
+      expect(await upgrade({ commit })).toEqual([]);
+    }
+    expect(await upgrade({ commit: undefined })).toEqual([]);
+  });
+
+  test('stops at a broker that returns with another commit, unless any version is accepted', async () => {
+    const options = { commit: 'b', restart: install('a') };
+    await expect(upgrade(options)).rejects.toThrow(/^Broker 2 runs commit a instead of b after/);
+    expect(brokers.get(3)!.session).toBe(1);
+    expect(await upgrade({ ...options, version: undefined })).toEqual([2, 3, 1]);
+  });
+
+  test('never skips a broker that was built without a commit, and accepts it after its restart', async () => {
+    change(2, { version: '2' });
+    expect(await upgrade({ commit: 'a', restart: install(undefined) })).toEqual([2, 3, 1]);
+    expect(said).toContain('Broker 2 was built without a commit, so only its version is checked');
+  });
+});
+
 test('obstacleTo() ignores harmless findings and those of the broker to be restarted', () => {
   const obstacle = () => obstacleTo([...brokers.values()], 2);
   change(2, { problems: [problem('disk-full')] });

@@ -1,5 +1,5 @@
 /**
- * Restarts hosts one at a time, each only when the cluster can do without it. Progress is derived from the versions
+ * Restarts hosts one at a time, each only when the cluster can do without it. Progress is derived from the builds
  * that brokers report, so an interrupted upgrade resumes when it is run again.
  */
 import type { BrokerView } from './broker-views.ts';
@@ -7,6 +7,8 @@ import type { BrokerView } from './broker-views.ts';
 export interface RollingUpgrade {
   /** The target version; brokers that run it are skipped. If undefined, all restart with whatever is installed. */
   readonly version: string | undefined;
+  /** The target commit. If it is known, a broker is skipped only if it reports this commit too. */
+  readonly commit?: string | undefined;
   look(): Promise<readonly BrokerView[]>;
   /** Resolves when the restart has been requested. */
   restart(broker: BrokerView): Promise<void>;
@@ -42,7 +44,7 @@ export async function upgradeBrokers(upgrade: RollingUpgrade): Promise<readonly 
   for (;;) {
     const waitMs = restarted.length === 0 ? Math.min(FIRST_WAIT_MS, upgrade.waitMs) : upgrade.waitMs;
     const host = await waitUntil(upgrade, waitMs, (brokers) => {
-      const broker = nextBroker(brokers, upgrade.version, restarted);
+      const broker = nextBroker(brokers, upgrade, restarted);
       const obstacle = obstacleTo(brokers, broker?.id);
       if (obstacle !== undefined) return { obstacle };
       return {
@@ -51,15 +53,24 @@ export async function upgradeBrokers(upgrade: RollingUpgrade): Promise<readonly 
     });
     if (host.length === 0) return restarted;
     for (const now of await restartHost(upgrade, host)) {
-      if (upgrade.version !== undefined && now.version !== upgrade.version) {
-        throw new Error(
-          `Broker ${now.id} runs ${now.version ?? 'an older version'} instead of ${upgrade.version} after its restart: install the new version on its host, or pass --all to accept any version`,
-        );
-      }
+      checkBuild(upgrade, now);
       restarted.push(now.id);
       upgrade.say(`Broker ${now.id} is ready${now.version === undefined ? '' : ` with version ${now.version}`}`);
     }
   }
+}
+
+/** Throws if a restarted broker runs another build than the target. */
+function checkBuild(upgrade: RollingUpgrade, { id, version, commit }: BrokerView): void {
+  const mismatch = (found: string, wanted: string): Error =>
+    new Error(
+      `Broker ${id} runs ${found} instead of ${wanted} after its restart: install the new version on its host, or pass --all to accept any version`,
+    );
+  if (upgrade.version === undefined) return;
+  if (version !== upgrade.version) throw mismatch(version ?? 'an older version', upgrade.version);
+  if (upgrade.commit === undefined || commit === upgrade.commit) return;
+  if (commit !== undefined) throw mismatch(`commit ${commit}`, upgrade.commit);
+  upgrade.say(`Broker ${id} was built without a commit, so only its version is checked`);
 }
 
 /**
@@ -96,7 +107,7 @@ function hostOf(brokers: readonly BrokerView[], id: number | undefined): BrokerV
 /** Hosts that are not ready go first. The controller's goes last, so that it fails over only once. */
 function nextBroker(
   brokers: readonly BrokerView[],
-  version: string | undefined,
+  { version, commit }: RollingUpgrade,
   restarted: readonly number[],
 ): BrokerView | undefined {
   const rank = ({ id }: BrokerView): number => {
@@ -104,8 +115,10 @@ function nextBroker(
     if (host.some(({ unready }) => unready !== undefined)) return 0;
     return host.some(({ isController }) => isController) ? 2 : 1;
   };
+  const isCurrent = (broker: BrokerView): boolean =>
+    version !== undefined && broker.version === version && (commit === undefined || broker.commit === commit);
   return brokers
-    .filter((broker) => !restarted.includes(broker.id) && (version === undefined || broker.version !== version))
+    .filter((broker) => !restarted.includes(broker.id) && !isCurrent(broker))
     .sort((some, other) => rank(some) - rank(other))[0];
 }
 

@@ -4,7 +4,7 @@ import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
 import { sleep } from '../std/sleep.ts';
-import { VERSION } from '../std/version.ts';
+import { COMMIT, VERSION } from '../std/version.ts';
 import { viewBrokers } from './broker-views.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber } from './option-values.ts';
@@ -53,6 +53,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
   await withClient(everywhere, async (client) => {
     const restarted = await upgradeBrokers({
       version: options.all ? undefined : VERSION,
+      commit: COMMIT,
       look: () => viewBrokers(client),
       restart: (broker) => restartBroker(command, broker),
       say: print,

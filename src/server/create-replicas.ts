@@ -11,6 +11,7 @@ import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
 import { releasedEntryBytesMax } from '../std/size-limits.ts';
+import { COMMIT, VERSION } from '../std/version.ts';
 import type { Member } from './membership.ts';
 import type { StartContext } from './start-context.ts';
 
@@ -45,6 +46,7 @@ export function createReplicas(
       clusterId: formed.clusterId,
       featureLevel: highestFeatureLevel,
       clientAddresses: config.advertised,
+      build: COMMIT === undefined ? VERSION : `${VERSION}+${COMMIT}`,
     },
     sessions,
     timers,

@@ -294,7 +294,8 @@ describe('metrics', () => {
 
   test('report the version and the process under standard Prometheus names', async () => {
     expect([...(await cluster.metric(1, 'build_info'))]).toEqual([['version="development"', 1]]);
-    seen.add('build_info');
+    expect([...(await cluster.metric(1, 'build_commit_info'))]).toEqual([['commit="unknown"', 1]]);
+    seen.add('build_info').add('build_commit_info');
     const { text } = await cluster.http(1, '/metrics');
     const value = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
     expect(value('process_start_time_seconds')).toBeCloseTo(performance.timeOrigin / 1000);

@@ -1,8 +1,8 @@
 /**
  * `npm run side-by-side -- DIRECTORY` runs the version in DIRECTORY (a work tree of an older commit) and this one in
  * one cluster. It upgrades, rolls back and upgrades again, broker by broker, while producers write. It exits with 1
- * unless every record is stored once and in order, all replicas are equal, and the feature level can be raised only at
- * the end. Ports start at FLOTILLA_PORT. `--tls` enables mutual TLS between brokers.
+ * unless every record is stored once and in order, all replicas are equal, and a new feature level can be raised only
+ * at the end. Ports start at FLOTILLA_PORT. `--tls` enables mutual TLS between brokers.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import kafkajs, { type Kafka } from 'kafkajs';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
+import { raiseFeatureLevel, readFeatureLevel } from '../../src/client/feature-level.ts';
 import { TestAuthority } from '../../src/local/test-authority.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
@@ -20,6 +20,7 @@ import { readEachOnce } from '../support/read-each-once.ts';
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 const BROKERS = [1, 2, 3];
 const ADDRESSES = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
+const CONNECTION = { bootstrapServer: [{ host: '127.0.0.1', port: PORT }], timeout: 30 };
 const TOPIC = 'written-all-the-time';
 const PARTITIONS = 3;
 const RECORDS_PER_SEND = 20;
@@ -53,14 +54,16 @@ async function run(tree: string, ...words: string[]): Promise<void> {
   console.log(`${tree === older ? 'older' : 'newer'} version, ${words.join(' ')}: ${stdout.trim().split('\n')[0]}`);
 }
 
-async function upgrade(...options: string[]): Promise<void> {
+async function upgrade(restarts: number, ...options: string[]): Promise<void> {
   const words = ['upgrade', ...options, '--bootstrap-server', ADDRESSES.join()];
   const { stdout } = await promisify(execFile)(join(newer, 'dist/src/flotilla.cjs'), words, { env: environment });
   console.log(`flotilla upgrade ${options.join(' ')}\n${stdout}`);
+  const restarted = stdout.match(/^Restarting broker \d+$/gm)?.length ?? 0;
+  if (restarted !== restarts) throw new Error(`${restarted} brokers were restarted instead of ${restarts}`);
 }
 
 function rollBack(): Promise<void> {
-  return upgrade('--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
+  return upgrade(BROKERS.length, '--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
 }
 
 /** The first broker must fail to start with the older version, and the rollback must stop there. */
@@ -107,10 +110,7 @@ async function check(kafka: Kafka, counts: readonly number[]): Promise<string | 
 }
 
 async function expectLevel(isRaised: boolean): Promise<void> {
-  const levels = await withClient(
-    { bootstrapServer: [{ host: '127.0.0.1', port: PORT }], timeout: 30 },
-    raiseFeatureLevel,
-  );
+  const levels = await withClient(CONNECTION, raiseFeatureLevel);
   console.log(`raise the feature level: ${levels.refusal ?? `from ${levels.before} to ${levels.now}`}`);
   if ((levels.now === HIGHEST_FEATURE_LEVEL) !== isRaised) throw new Error(`The feature level is ${levels.now}`);
 }
@@ -118,6 +118,7 @@ async function expectLevel(isRaised: boolean): Promise<void> {
 let isWriting = true;
 try {
   await run(older, 'start', ...(values.tls ? tlsProperties() : []));
+  const addsLevel = (await withClient(CONNECTION, readFeatureLevel)).highest < HIGHEST_FEATURE_LEVEL;
   const kafka = new kafkajs.Kafka({
     brokers: ADDRESSES,
     logLevel: kafkajs.logLevel.NOTHING,
@@ -130,19 +131,19 @@ try {
   const writers = Promise.all(Array.from({ length: PARTITIONS }, (_, index) => write(kafka, index, () => isWriting)));
   for (const id of BROKERS) {
     await run(newer, 'restart', `${id}`);
-    if (id < BROKERS.length) await expectLevel(false);
+    if (addsLevel && id < BROKERS.length) await expectLevel(false);
   }
   for (const id of BROKERS) {
     // A rollback does not always follow a graceful stop.
     await run(newer, 'kill', `${id}`);
     await run(older, 'restart', `${id}`);
   }
-  await upgrade();
+  await upgrade(BROKERS.length);
   await rollBack();
-  await upgrade('--raise');
+  await upgrade(BROKERS.length, '--raise');
   await expectLevel(true);
-  await expectRollbackFails();
-  await upgrade();
+  if (addsLevel) await expectRollbackFails();
+  await upgrade(addsLevel ? 1 : 0);
   isWriting = false;
   const counts = await writers;
   const problem = await check(kafka, counts);

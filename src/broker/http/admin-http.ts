@@ -4,7 +4,7 @@ import type { HttpStatus } from '../../admin-api/doctor.ts';
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { HttpReply } from '../../std/http.ts';
-import { VERSION } from '../../std/version.ts';
+import { COMMIT, VERSION } from '../../std/version.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { electionAdvice } from '../cluster/election-advice.ts';
 import { lostGroups } from '../cluster/is-lost-for-good.ts';
@@ -126,6 +126,7 @@ export class AdminHttp {
     return {
       nodeId: cluster.brokerId,
       version: VERSION,
+      commit: COMMIT,
       session,
       clusterId: cluster.image.clusterId,
       featureLevel: cluster.image.featureLevel,

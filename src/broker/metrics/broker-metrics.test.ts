@@ -301,6 +301,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('process_max_fds')).toBe(1024);
     expect(await value('process_resident_memory_bytes')).toBe(1);
     expect(await value('process_cpu_seconds_total')).toBe(4);
+    expect(await value('build_commit_info', '{commit="unknown"}')).toBe(1);
     expect(await value('build_info', '{version="development"}')).toBe(1);
     expect(await value('ready')).toBe(1);
     disk.refusesProduce = true;

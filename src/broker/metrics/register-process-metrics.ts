@@ -1,6 +1,6 @@
 /** Metrics that are available from the very start. */
 import type { Registry } from 'prom-client';
-import { VERSION } from '../../std/version.ts';
+import { COMMIT, VERSION } from '../../std/version.ts';
 import { registerCounter, registerGauge, registerHistogram, type Sample } from './collected-metric.ts';
 import type { ProcessSources } from './metric-sources.ts';
 
@@ -25,6 +25,15 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
       watch: 'two versions, when no upgrade is under way',
     },
     () => [{ labels: { version: VERSION }, value: 1 }],
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'build_commit_info',
+      help: 'Always 1; the commit of the build, or "unknown", is a label',
+      watch: 'two commits, when no upgrade is under way',
+    },
+    () => [{ labels: { commit: COMMIT ?? 'unknown' }, value: 1 }],
   );
   registerHistogram(
     registry,

@@ -1,8 +1,6 @@
 /**
  * Keeps the producer states of all replicas on a broker within `max.producer.states`. Only leaders can evict, so a
  * broker near the limit tells the leaders of its most crowded partitions how many producers to keep.
- *
- *     producers.crowded  version int8 (0) | is full int8 | keep int32 | group id int64 …  → nothing
  */
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';

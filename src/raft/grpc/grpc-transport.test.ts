@@ -183,6 +183,16 @@ describe('GrpcTransport', () => {
 
   const bothUp = (a: TestBroker, b: TestBroker): boolean => a.transport.isUp(b.id) && b.transport.isUp(a.id);
 
+  it("logs a peer's build, and links with a peer that names none", async () => {
+    const logged: object[] = [];
+    const log = { ...SILENT_LOG, info: (fields: object) => void logged.push(fields) };
+    const newer = await world.start(1, { log, local: { build: '1.2.3+0123456789ab' } });
+    const older = await world.start(2, { log });
+    await until(() => bothUp(newer, older));
+    expect(logged).toContainEqual({ peer: 1, session: 1, build: '1.2.3+0123456789ab' });
+    expect(logged).toContainEqual({ peer: 2, session: 1 });
+  });
+
   describe('with host names', () => {
     const HOST = 'broker.invalid';
     const FOUND = [{ address: '127.0.0.1', family: 4 }];

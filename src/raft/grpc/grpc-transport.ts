@@ -391,7 +391,7 @@ export class GrpcTransport implements Transport {
     peer.refusals = 0;
     peer.retryMs = 0;
     peer.loggedReason = undefined;
-    this.#options.log.info({ peer: brokerId, session: info.session }, 'Link to the peer is up');
+    this.#options.log.info({ peer: brokerId, session, build: identity.build }, 'Link to the peer is up');
     this.handlers.linkUp(info);
     link.start();
   }

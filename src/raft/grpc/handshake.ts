@@ -32,6 +32,8 @@ export interface LocalPeer extends StoreStart {
   readonly clientAddresses?: readonly NamedAddress[];
   /** Where its WAL ended at this start. */
   readonly openedLsn?: number;
+  /** Its version and commit, which peers only log. */
+  readonly build?: string;
 }
 
 /** The identity that a peer presented. */
@@ -42,6 +44,7 @@ export interface PeerIdentity extends StoreStart {
   readonly featureLevel: number;
   readonly clientAddresses?: readonly NamedAddress[] | undefined;
   readonly openedLsn?: number | undefined;
+  readonly build?: string | undefined;
 }
 
 /** `passing` refusals are temporary, during startup. The others need an operator. */
@@ -92,6 +95,7 @@ export function encodeHandshake(local: LocalPeer, target: BrokerId, linkNonce: U
     linkNonce,
     stream,
     featureLevel: local.featureLevel,
+    build: local.build ?? '',
     clientAddresses: (local.clientAddresses ?? []).map((address) => create(ClientAddressSchema, address)),
     ...(local.openedLsn === undefined ? {} : { openedLsn: BigInt(local.openedLsn) }),
   });
@@ -121,6 +125,7 @@ export function peerIdentity(handshake: Handshake): PeerIdentity {
     session: handshake.session,
     incarnation: toHex(handshake.incarnation),
     featureLevel: Math.max(1, handshake.featureLevel),
+    build: handshake.build.slice(0, NAME_MAX) || undefined,
     openedLsn: handshake.openedLsn === undefined ? undefined : Number(handshake.openedLsn),
     clientAddresses:
       handshake.clientAddresses.length === 0

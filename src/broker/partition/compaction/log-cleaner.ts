@@ -1,9 +1,7 @@
 /**
  * Schedules compaction for the partitions that this broker leads, and compacts its replicas one at a time.
  *
- * A leader asks its followers how far they are durably compacted:
- *
- *     partition.compacted: version int8 (0) | group int64 → version int8 (0) | offset int64 (-1: no such replica)
+ * A leader asks its followers how far they are durably compacted.
  */
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
