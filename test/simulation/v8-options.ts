@@ -1,2 +1,2 @@
-/** For processes that fill all cores, from which V8's background threads would only take time. */
+/** For short runs on all cores. Inlining repays its compile time only in long runs of the simulation. */
 export const V8_OPTIONS = ['--max-semi-space-size=32', '--no-turbo-inlining', '--single-threaded-gc'];
