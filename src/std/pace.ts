@@ -20,12 +20,18 @@ export class Pace {
     return this.#bytesPerSecond();
   }
 
+  /** Counts the bytes without waiting, and returns the milliseconds until they are paid off. */
+  charge(sizeBytes: number): number {
+    const nowMs = this.#environment.clock.monotonicMs();
+    this.#pacedMs = Math.max(this.#pacedMs, nowMs) + (1000 * sizeBytes) / this.#bytesPerSecond();
+    return this.#pacedMs - nowMs;
+  }
+
   /** Resolves in call order, once the bytes of earlier calls are paid off. */
   async take(sizeBytes: number): Promise<void> {
     const { clock, timers } = this.#environment;
-    const nowMs = clock.monotonicMs();
-    const waitMs = this.#pacedMs - nowMs;
-    this.#pacedMs = Math.max(this.#pacedMs, nowMs) + (1000 * sizeBytes) / this.#bytesPerSecond();
+    const waitMs = this.#pacedMs - clock.monotonicMs();
+    this.charge(sizeBytes);
     if (waitMs >= WAIT_MS_MIN) await sleep(timers, waitMs);
   }
 }

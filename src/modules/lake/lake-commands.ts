@@ -4,15 +4,15 @@ import { LAKE } from '../../admin-api/lake.ts';
 import type { ServedCommand } from '../../admin-api/serve.ts';
 import { serve } from '../../admin-api/serve.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
+import { Semaphore } from '../../std/semaphore.ts';
 import type { Lake } from './export/lake.ts';
 import type { TableExporter } from './export/table-exporter.ts';
-import { TaskGate } from './export/task-gate.ts';
 
 export function lakeCommands(lake: Lake): ServedCommand[] {
   const rules = { isHere: (topic: string) => lake.exporterOf(topic) !== undefined, reportsAllErrors: true };
   const exporter = (topic: string): TableExporter => lake.exporterOf(topic)!;
   // Each search holds tens of megabytes.
-  const searches = new TaskGate(1);
+  const searches = new Semaphore(1);
   return [
     serve(LAKE.status, () => ({ exports: Array.from(lake.exports(), describeExport) })),
     serve(LAKE.trigger, (_, topic) => trigger(exporter(topic)), rules),

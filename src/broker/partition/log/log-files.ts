@@ -302,7 +302,7 @@ export class LogFiles {
   async #syncLog(segment: LogSegment): Promise<void> {
     const { unsynced } = segment;
     if (unsynced === undefined) return;
-    await this.#resources.syncs.run(segment.unsyncedBytes, () => unsynced.file.sync());
+    await this.#resources.syncs.run(() => unsynced.file.sync(), segment.unsyncedBytes);
     segment.unsynced = undefined;
     segment.unsyncedBytes = 0;
     unsynced.release();

@@ -1,16 +1,19 @@
 /** Resources shared by all partitions of a broker. */
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
+import { Semaphore } from '../../../std/semaphore.ts';
 import { ByteCache } from './byte-cache.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
 import type { PartitionDamageError } from './partition-damage-error.ts';
-import { SyncGate } from './sync-gate.ts';
 import { TailCache } from './tail-cache.ts';
 
 /** Well below the descriptor limit. With more active partitions than this, every write opens and closes a file. */
 const FILES_MAX = 2_048;
-/** About as much as a disk writes in a few milliseconds. */
+/**
+ * About as much as a disk writes in a few milliseconds. WAL flushes queue behind the syncs of partition files, and
+ * simultaneous checkpoints would stall them for about 100 ms.
+ */
 const SYNCING_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface PartitionResources {
@@ -19,7 +22,7 @@ export interface PartitionResources {
   readonly timers: Timers;
   readonly tail: TailCache;
   readonly files: FilePool;
-  readonly syncs: SyncGate;
+  readonly syncs: Semaphore;
   readonly indexes: ByteCache;
   /** The integer timestamp for commands and appended records. Briefly undefined while the time is uncertain. */
   readonly stampMs: () => number | undefined;
@@ -63,7 +66,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024),
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
-    syncs: new SyncGate(SYNCING_BYTES_MAX),
+    syncs: new Semaphore(SYNCING_BYTES_MAX),
     indexes: new ByteCache(options.indexBytesMax ?? 16 * 1024 * 1024),
   };
 }

@@ -1,22 +1,19 @@
-/** Limits the rate of background reads. */
+/** Limits the rate of background reads, with waits that a stop ends at once. */
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
+import { Pace } from '../../../std/pace.ts';
 
 /** A shorter wait costs more than it is worth. */
 const WAIT_MS_MIN = 20;
 
 export class ScrubPace {
-  readonly #clock: Clock;
   readonly #timers: Timers;
-  readonly #bytesPerSecond: number;
-  /** When the bytes read so far will be within the rate. */
-  #paidUntilMs = 0;
+  readonly #pace: Pace;
   readonly #waiting = new Map<TimerHandle, () => void>();
   #isStopped = false;
 
   constructor(clock: Clock, timers: Timers, bytesPerSecond: number) {
-    this.#clock = clock;
     this.#timers = timers;
-    this.#bytesPerSecond = bytesPerSecond;
+    this.#pace = new Pace({ clock, timers }, bytesPerSecond);
   }
 
   get isStopped(): boolean {
@@ -25,9 +22,7 @@ export class ScrubPace {
 
   /** Call after reading `bytes`. Resolves when the next read is allowed. */
   async spend(bytes: number): Promise<void> {
-    const nowMs = this.#clock.monotonicMs();
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (bytes * 1000) / this.#bytesPerSecond;
-    const waitMs = this.#paidUntilMs - nowMs;
+    const waitMs = this.#pace.charge(bytes);
     if (waitMs >= WAIT_MS_MIN) await this.pause(waitMs);
   }
 

@@ -9,6 +9,7 @@ import type { ExportTable } from '../../../iceberg/export-table.ts';
 import type { Field } from '../../../iceberg/table-schema.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
+import { Semaphore } from '../../../std/semaphore.ts';
 import { tablePath } from '../../../std/table-settings.ts';
 import type { Encoder } from './encoder.ts';
 import { rejectsColumns } from './encoding/initial-columns.ts';
@@ -19,7 +20,6 @@ import type { TableForm } from './open-records-table.ts';
 import { openRecordsTable } from './open-records-table.ts';
 import { schemaFetchingEncoder } from './schema-fetching-encoder.ts';
 import { TableExporter } from './table-exporter.ts';
-import { TaskGate } from './task-gate.ts';
 import type { RecordSource } from './topic-cursor.ts';
 import type { ExportSettings, OpenedTable, TableKind, TableOwnership } from './topic-tables.ts';
 
@@ -65,7 +65,7 @@ interface RunningExport {
 
 export class Lake {
   readonly #options: LakeOptions;
-  readonly #gate = new TaskGate(TASKS_MAX);
+  readonly #gate = new Semaphore(TASKS_MAX);
   /** By topic id. */
   readonly #exports = new Map<string, RunningExport>();
   #timer: TimerHandle | undefined;

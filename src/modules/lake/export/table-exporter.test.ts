@@ -15,13 +15,13 @@ import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { Row } from '../../../parquet/parquet-reader.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
+import { Semaphore } from '../../../std/semaphore.ts';
 import { firstTermOf } from '../../../std/term-era.ts';
 import { columnPrefix, initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
 import { InlineEncoder } from './encoding/inline-encoder.ts';
 import { type NextOffset, WATERMARK_PREFIX } from './export-watermark.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import { TableExporter } from './table-exporter.ts';
-import { TaskGate } from './task-gate.ts';
 import { type PartitionPosition, type RecordSource, TopicCursor } from './topic-cursor.ts';
 import type { ExportSettings, TableKind, TableOwnership } from './topic-tables.ts';
 
@@ -221,7 +221,7 @@ function start(clusterId = 'cluster'): TableExporter {
     readFiles: (kind) => liveFiles(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER, environment),
     countRows: (kind) => countTableRows(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER),
     encoder: new InlineEncoder(),
-    gate: new TaskGate(2),
+    gate: new Semaphore(2),
     log: SILENT_LOG,
   });
   exporters.push(exporter);

@@ -17,13 +17,13 @@ import { TableError } from '../../../iceberg/table-error.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { TimerHandle, Timers } from '../../../std/environment.ts';
 import { messageOf } from '../../../std/message-of.ts';
+import { Semaphore } from '../../../std/semaphore.ts';
 import { errorTypeOf } from './export-error.ts';
 import type { Committed, ExportRun, Moment } from './export-run.ts';
 import { type ExportCounters, newCounters } from './export-status.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import { summarizeRejects } from './summarize-rejects.ts';
 import { type Mismatch, mismatchOf, TableRepairs } from './table-repairs.ts';
-import { TaskGate } from './task-gate.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
 import { remakeHint, TopicTables, type TopicTablesOptions } from './topic-tables.ts';
 
@@ -38,7 +38,7 @@ const COMPARE_MS = 23 * 3_600_000;
 
 export interface TableExporterOptions extends TopicTablesOptions {
   /** Shared by a broker's exporters to bound their memory. */
-  readonly gate: TaskGate;
+  readonly gate: Semaphore;
   readonly timers: Timers;
 }
 
@@ -48,7 +48,7 @@ export class TableExporter {
   readonly #tables: TopicTables;
   readonly #repairs: TableRepairs;
   /** Serializes operations on the tables. */
-  readonly #turn = new TaskGate(1);
+  readonly #turn = new Semaphore(1);
   #run: ExportRun | undefined;
   /** While there is no run, the lag counts from this time. */
   #behindSinceMs: number;

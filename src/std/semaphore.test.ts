@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { SyncGate } from './sync-gate.ts';
+import { Semaphore } from './semaphore.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-describe('SyncGate', () => {
-  it('limits the bytes in flight, keeps the order, and admits a single oversized sync', async () => {
-    const gate = new SyncGate(100);
+describe('Semaphore', () => {
+  it('limits the weight in flight, keeps the order, and admits a single oversized task', async () => {
+    const semaphore = new Semaphore(100);
     const running = new Map<string, (error?: Error) => void>();
-    const sync = (name: string, bytes: number) =>
-      gate.run(
-        bytes,
+    const run = (name: string, weight: number) =>
+      semaphore.run(
         () =>
           new Promise<void>((resolve, reject) => {
             running.set(name, (error) => {
@@ -18,8 +17,9 @@ describe('SyncGate', () => {
               else reject(error);
             });
           }),
+        weight,
       );
-    const all = [sync('a', 60), sync('b', 40), sync('c', 500), sync('d', 10), sync('e', 90)];
+    const all = [run('a', 60), run('b', 40), run('c', 500), run('d', 10), run('e', 90)];
     const states: string[][] = [];
     const end = async (name: string, error?: Error) => {
       running.get(name)!(error);
