@@ -137,6 +137,9 @@ export interface RecoverableGroups {
   appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean>;
 }
 
+/** `unchangedMs` is the time since the previous change, and undefined when the broker is first seen. */
+export type LivenessListener = (broker: BrokerId, live: boolean, unchangedMs: number | undefined) => void;
+
 export interface RaftGroups {
   get(groupId: GroupId): RaftGroup | undefined;
   all(): Iterable<RaftGroup>;
@@ -164,7 +167,9 @@ export interface RaftGroups {
   startsOf(broker: BrokerId, withinMs: number): number;
   /** A broker's client addresses, if its latest handshake had any. */
   clientAddressesOf(broker: BrokerId): readonly NamedAddress[] | undefined;
-  onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void;
+  /** When each peer last came or went, on the monotonic clock. A peer that was never live has no entry. */
+  readonly livenessChangedAtMs: ReadonlyMap<BrokerId, number>;
+  onBrokerLivenessChanged(listener: LivenessListener): void;
   /** A peer's wall clock, extrapolated from its last heartbeat even while it is offline. Undefined before the first. */
   wallClockOf(broker: BrokerId): number | undefined;
 

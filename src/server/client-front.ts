@@ -9,7 +9,6 @@ import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
 import { FetchSessions } from '../broker/handlers/fetch/fetch-sessions.ts';
 import { type HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
-import { LingeringBrokers } from '../broker/handlers/lingering-brokers.ts';
 import { HttpClients, type HttpListenerRules, type Identified } from '../broker/http/http-clients.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
@@ -163,7 +162,6 @@ export class ClientFront {
       timers,
       records: this.records,
       fetchSessions: this.fetchSessions,
-      lingering: new LingeringBrokers(raft, clock),
       audit: this.audit,
       log,
       responseMemory: this.responseMemory,

@@ -13,7 +13,6 @@ import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.t
 import type { CoordinatorCore } from '../../src/broker/coordinator/coordinator.ts';
 import { FetchSessions } from '../../src/broker/handlers/fetch/fetch-sessions.ts';
 import { type HandlerServices, RecordCounters } from '../../src/broker/handlers/handler-services.ts';
-import { LingeringBrokers } from '../../src/broker/handlers/lingering-brokers.ts';
 import type { RequestContext } from '../../src/broker/network/dispatch.ts';
 import { MemoryBudget } from '../../src/broker/network/memory-budget.ts';
 import type {
@@ -252,7 +251,7 @@ export class FakeBroker {
   recordRefusal: string | undefined;
   readonly services: HandlerServices;
   readonly transactions: TransactionCoordinator;
-  readonly #watchers: ((broker: BrokerId, isLive: boolean) => void)[] = [];
+  readonly #livenessChangedAtMs = new Map<BrokerId, number>();
   #nextGroup = 1;
 
   constructor(properties = '') {
@@ -274,7 +273,12 @@ export class FakeBroker {
     this.transactions = fakeTransactions({ cluster, clock: this.machine, timers: this.machine });
     this.services = {
       cluster,
-      raft: { ...fakeQuorum(), leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
+      raft: {
+        ...fakeQuorum(),
+        leaderOf: (id: number) => this.leaders.get(id),
+        isBrokerLive: (id: number) => this.live.has(id),
+        livenessChangedAtMs: this.#livenessChangedAtMs,
+      } as unknown as RaftGroups,
       elections: {
         elect: (groupIds) => {
           this.elected.push(...groupIds);
@@ -286,10 +290,6 @@ export class FakeBroker {
       timers: this.machine,
       records: new RecordCounters(),
       fetchSessions: new FetchSessions(config, this.machine),
-      lingering: new LingeringBrokers(
-        { onBrokerLivenessChanged: (listener) => this.#watchers.push(listener) },
-        this.machine,
-      ),
       audit: new AuditLog(SILENT_LOG, this.machine, this.time),
       log: SILENT_LOG,
       responseMemory: new MemoryBudget(1_000_000),
@@ -306,7 +306,7 @@ export class FakeBroker {
   setLive(id: number, isLive: boolean): void {
     if (isLive) this.live.add(id);
     else this.live.delete(id);
-    for (const watcher of this.#watchers) watcher(brokerId(id), isLive);
+    this.#livenessChangedAtMs.set(brokerId(id), this.machine.monotonicMs());
   }
 
   /** A topic whose partitions are led as given, by broker id. */

@@ -8,6 +8,7 @@ import type {
   CreateGroup,
   GroupSeed,
   LeaderAnnouncement,
+  LivenessListener,
   ProposalOutcome,
   RaftGroup,
   RaftGroups,
@@ -23,7 +24,7 @@ import {
   type Term,
   term,
 } from '../../src/std/brands.ts';
-import type { Timers } from '../../src/std/environment.ts';
+import type { Clock, Timers } from '../../src/std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { ENTRY_BYTES_MAX } from '../../src/std/size-limits.ts';
 
@@ -45,7 +46,7 @@ interface SharedGroup {
 }
 
 export interface FakeNetworkOptions {
-  readonly timers: Timers;
+  readonly timers: Timers & Clock;
   /** The delay of each message, and from a proposal to its apply. */
   readonly delayMs?: number;
   makeStateMachine(broker: BrokerId, group: CreateGroup): StateMachine;
@@ -55,10 +56,11 @@ export interface FakeNetworkOptions {
 export type ProposalFault = 'unknownButCommitted' | 'unknownAndLost' | 'refused';
 
 export class FakeRaftNetwork {
-  readonly timers: Timers;
+  readonly timers: Timers & Clock;
   readonly delayMs: number;
   readonly brokers = new Map<BrokerId, FakeRaftGroups>();
   readonly shared = new Map<GroupId, SharedGroup>();
+  readonly livenessChangedAtMs = new Map<BrokerId, number>();
   readonly faults: ProposalFault[] = [];
   /** New members get nothing, so no group changes its membership. */
   isMembershipStuck = false;
@@ -77,6 +79,7 @@ export class FakeRaftNetwork {
   addBroker(broker: BrokerId): FakeRaftGroups {
     const groups = new FakeRaftGroups(this, broker);
     this.brokers.set(broker, groups);
+    this.livenessChangedAtMs.set(broker, this.timers.monotonicMs());
     return groups;
   }
 
@@ -102,9 +105,11 @@ export class FakeRaftNetwork {
     const groups = this.brokers.get(broker);
     assert(groups !== undefined, 'The broker exists');
     groups.isLive = live;
+    const unchangedMs = this.timers.monotonicMs() - this.livenessChangedAtMs.get(broker)!;
+    this.livenessChangedAtMs.set(broker, this.timers.monotonicMs());
     for (const group of this.shared.values())
       if (!live && group.leader === broker) this.elect(group.groupId, undefined);
-    for (const other of this.brokers.values()) other.livenessChanged(broker, live);
+    for (const other of this.brokers.values()) other.livenessChanged(broker, live, unchangedMs);
     if (live) for (const group of this.shared.values()) this.applyEverywhere(group);
   }
 
@@ -146,7 +151,7 @@ export class FakeRaftGroups implements RaftGroups {
   readonly #groups = new Map<GroupId, FakeGroup>();
   readonly #services = new Map<string, (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>>();
   readonly #leaderListeners: ((groups: readonly GroupId[]) => void)[] = [];
-  readonly #livenessListeners: ((broker: BrokerId, live: boolean) => void)[] = [];
+  readonly #livenessListeners: LivenessListener[] = [];
 
   constructor(network: FakeRaftNetwork, brokerId: BrokerId) {
     this.#network = network;
@@ -243,7 +248,11 @@ export class FakeRaftGroups implements RaftGroups {
     return this.#network.brokers.get(broker)?.isLive ?? false;
   }
 
-  onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void {
+  get livenessChangedAtMs(): ReadonlyMap<BrokerId, number> {
+    return this.#network.livenessChangedAtMs;
+  }
+
+  onBrokerLivenessChanged(listener: LivenessListener): void {
     this.#livenessListeners.push(listener);
   }
 
@@ -290,8 +299,8 @@ export class FakeRaftGroups implements RaftGroups {
     if (this.isLive) for (const listener of this.#leaderListeners) listener(groups);
   }
 
-  livenessChanged(broker: BrokerId, live: boolean): void {
-    if (this.isLive) for (const listener of this.#livenessListeners) listener(broker, live);
+  livenessChanged(broker: BrokerId, live: boolean, unchangedMs: number): void {
+    if (this.isLive) for (const listener of this.#livenessListeners) listener(broker, live, unchangedMs);
   }
 }
 

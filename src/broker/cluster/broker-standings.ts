@@ -7,7 +7,7 @@ import type { BrokerStanding } from './next-moves.ts';
 
 export interface BrokerStandingsOptions {
   readonly brokerId: BrokerId;
-  readonly raft: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
+  readonly raft: Pick<RaftGroups, 'isBrokerLive' | 'livenessChangedAtMs'>;
   readonly image: () => Pick<MetadataImage, 'brokers' | 'drained' | 'retiredStores'>;
   readonly clock: Clock;
   /** auto.replace.after.ms */
@@ -17,12 +17,11 @@ export interface BrokerStandingsOptions {
 
 export class BrokerStandings {
   readonly #options: BrokerStandingsOptions;
-  /** When this broker last saw each broker's liveness change. */
-  readonly #sinceMs = new Map<BrokerId, number>();
+  /** A broker that this one has never seen gets its full time to appear, however long there was no controller. */
+  readonly #firstAskedMs = new Map<BrokerId, number>();
 
   constructor(options: BrokerStandingsOptions) {
     this.#options = options;
-    options.raft.onBrokerLivenessChanged((broker) => this.#sinceMs.set(broker, options.clock.monotonicMs()));
   }
 
   all(): readonly BrokerStanding[] {
@@ -41,11 +40,10 @@ export class BrokerStandings {
   }
 
   /** Time since the broker's liveness last changed. */
-  settledMs(broker: BrokerId): number {
+  unchangedMs(broker: BrokerId): number {
     const nowMs = this.#options.clock.monotonicMs();
-    const sinceMs = this.#sinceMs.get(broker) ?? nowMs;
-    this.#sinceMs.set(broker, sinceMs);
-    return nowMs - sinceMs;
+    if (!this.#firstAskedMs.has(broker)) this.#firstAskedMs.set(broker, nowMs);
+    return nowMs - (this.#options.raft.livenessChangedAtMs.get(broker) ?? this.#firstAskedMs.get(broker)!);
   }
 
   #stateOf(broker: BrokerId): BrokerStanding['state'] {
@@ -53,6 +51,6 @@ export class BrokerStandings {
     const { brokers, drained, retiredStores } = image();
     if (drained.has(broker) || retiredStores.has(brokers.get(broker)?.storeId ?? '')) return 'leaving';
     if (this.#isLive(broker)) return isDiskFull(broker) ? 'busy' : 'active';
-    return this.settledMs(broker) < replaceAfterMs ? 'busy' : 'leaving';
+    return this.unchangedMs(broker) < replaceAfterMs ? 'busy' : 'leaving';
   }
 }

@@ -25,28 +25,20 @@ export interface LeaderBalancerOptions {
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly intervalMs?: number;
-  readonly liveMinMs?: number;
   fail(error: unknown): void;
 }
 
 export class LeaderBalancer {
   readonly task: BackgroundTask;
   readonly #options: LeaderBalancerOptions;
-  readonly #liveSinceMs = new Map<BrokerId, number>();
 
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
-    const { raft, clock, timers } = options;
     this.task = new BackgroundTask({
-      timers,
-      intervalMs: options.intervalMs ?? INTERVAL_MS,
+      timers: options.timers,
+      intervalMs: INTERVAL_MS,
       run: () => this.#run(),
       fail: (error) => options.fail(error),
-    });
-    raft.onBrokerLivenessChanged((broker, live) => {
-      if (live) this.#liveSinceMs.set(broker, clock.monotonicMs());
-      else this.#liveSinceMs.delete(broker);
     });
   }
 
@@ -77,14 +69,8 @@ export class LeaderBalancer {
   }
 
   #hasLived(broker: BrokerId): boolean {
-    const { raft, clock, liveMinMs } = this.#options;
-    if (!raft.isBrokerLive(broker)) return false;
-    const sinceMs = this.#liveSinceMs.get(broker);
-    if (sinceMs === undefined) {
-      // Live since before this object existed.
-      this.#liveSinceMs.set(broker, clock.monotonicMs());
-      return false;
-    }
-    return clock.monotonicMs() - sinceMs >= (liveMinMs ?? LIVE_MIN_MS);
+    const { raft, clock } = this.#options;
+    const sinceMs = raft.livenessChangedAtMs.get(broker);
+    return raft.isBrokerLive(broker) && sinceMs !== undefined && clock.monotonicMs() - sinceMs >= LIVE_MIN_MS;
   }
 }

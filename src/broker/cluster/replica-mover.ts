@@ -33,7 +33,7 @@ const TIMEOUT_MS = 10_000;
 /** Each move copies a replica, and more of them would starve clients. */
 const MOVING_MAX = 8;
 /** The wait before filling a new broker, which may be the first of several or in a crash loop. */
-const SETTLED_MS = 60_000;
+const UNCHANGED_MS_MIN = 60_000;
 
 export interface ReplicaMoverOptions extends MembershipFacts {
   readonly raft: Pick<RaftGroups, 'get' | 'leaderOf'>;
@@ -135,7 +135,8 @@ export class ReplicaMover {
       topics: stateMachine.image.topics,
       brokers: standings.all(),
       hasLeader: ({ groupId }) => raft.leaderOf(groupId) !== undefined,
-      isSpreading: this.#isAskedToSpread || [...this.#newcomers].some((id) => standings.settledMs(id) >= SETTLED_MS),
+      isSpreading:
+        this.#isAskedToSpread || [...this.#newcomers].some((id) => standings.unchangedMs(id) >= UNCHANGED_MS_MIN),
       replicasWanted: this.#options.replicasWanted,
       movingMax: MOVING_MAX,
     };

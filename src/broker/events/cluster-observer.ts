@@ -11,7 +11,10 @@ import type { MetadataImage } from '../cluster/metadata-image.ts';
 import { type PlacedGroup, placedGroups } from './placed-groups.ts';
 
 export interface ClusterObserverOptions {
-  readonly raft: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'onBrokerLivenessChanged'>;
+  readonly raft: Pick<
+    RaftGroups,
+    'leaderOf' | 'onLeadersChanged' | 'isBrokerLive' | 'livenessChangedAtMs' | 'onBrokerLivenessChanged'
+  >;
   readonly image: () => MetadataImage;
   readonly clock: Clock;
   readonly tell: (change: ClusterChange) => void;
@@ -33,7 +36,6 @@ interface Seen {
 export class ClusterObserver {
   readonly #options: ClusterObserverOptions;
   readonly #seen = new Map<GroupId, Seen>();
-  readonly #goneSinceMs = new Map<BrokerId, number>();
   #placed: { readonly asOf: number; readonly groups: ReadonlyMap<GroupId, PlacedGroup> } | undefined;
 
   constructor(options: ClusterObserverOptions) {
@@ -42,22 +44,21 @@ export class ClusterObserver {
 
   start(): void {
     const { raft, clock } = this.#options;
-    raft.onBrokerLivenessChanged((broker, isLive) => this.#lookAtBroker(broker, isLive, clock.monotonicMs()));
+    raft.onBrokerLivenessChanged((broker, isLive, unchangedMs) =>
+      this.#lookAtBroker(broker, isLive, unchangedMs, clock.monotonicMs()),
+    );
     raft.onLeadersChanged((changed) => {
       const nowMs = clock.monotonicMs();
       for (const groupId of changed) this.#lookAtGroup(groupId, nowMs);
     });
   }
 
-  #lookAtBroker(broker: BrokerId, isLive: boolean, nowMs: number): void {
-    const sinceMs = this.#goneSinceMs.get(broker);
-    if (!isLive && sinceMs === undefined) {
-      this.#goneSinceMs.set(broker, nowMs);
+  #lookAtBroker(broker: BrokerId, isLive: boolean, unchangedMs: number | undefined, nowMs: number): void {
+    if (!isLive) {
       this.#options.tell({ kind: 'brokerGone', broker });
       for (const [groupId, { awaited }] of this.#seen) if (awaited?.includes(broker)) this.#lookAtGroup(groupId, nowMs);
-    } else if (isLive && sinceMs !== undefined) {
-      this.#goneSinceMs.delete(broker);
-      this.#options.tell({ kind: 'brokerBack', broker, goneMs: Math.round(nowMs - sinceMs) });
+    } else if (unchangedMs !== undefined) {
+      this.#options.tell({ kind: 'brokerBack', broker, goneMs: Math.round(unchangedMs) });
     }
   }
 
@@ -83,7 +84,9 @@ export class ClusterObserver {
     if (isElection) seen.electedAtMs = nowMs;
     const { announced: before, awaited = [] } = seen;
     const missing = [...before.inSync, ...awaited].filter((broker) => !inSync.includes(broker));
-    const isAwaited = (broker: BrokerId) => nowMs - seen.electedAtMs < SETTLING_MS && !this.#goneSinceMs.has(broker);
+    const { raft } = this.#options;
+    const isGone = (broker: BrokerId) => raft.livenessChangedAtMs.has(broker) && !raft.isBrokerLive(broker);
+    const isAwaited = (broker: BrokerId) => nowMs - seen.electedAtMs < SETTLING_MS && !isGone(broker);
     seen.awaited = missing.filter(isAwaited);
     const dropped = missing.filter((broker) => !isAwaited(broker));
     const returned = [...(seen.behindSinceMs ?? [])].filter(([broker]) => inSync.includes(broker));

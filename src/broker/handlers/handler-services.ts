@@ -10,7 +10,6 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { FetchSessions } from './fetch/fetch-sessions.ts';
-import type { LingeringBrokers } from './lingering-brokers.ts';
 
 /** For metrics. */
 export class RecordCounters {
@@ -35,7 +34,6 @@ export interface HandlerServices {
   readonly timers: Timers;
   readonly records: RecordCounters;
   readonly fetchSessions: FetchSessions;
-  readonly lingering: LingeringBrokers;
   readonly audit: AuditLog;
   readonly log: Log;
   /** Unsent response bytes across all connections. */

@@ -4,10 +4,9 @@
  *
  * Other clients are not told of these brokers, because they might wait for one that is frozen.
  */
-import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { Clock } from '../../std/environment.ts';
 import type { RequestContext } from '../network/dispatch.ts';
+import type { HandlerServices } from './handler-services.ts';
 
 /** Kafka's `broker.session.timeout.ms`, which is longer than a consumer's heartbeat interval. */
 const LINGER_MS = 9_000;
@@ -15,24 +14,13 @@ const PLATFORMATIC = { softwareName: 'platformatic-kafka', metadataVersion: 12 }
 
 type Sender = Pick<RequestContext, 'apiVersion' | 'connection'>;
 
-export class LingeringBrokers {
-  readonly #clock: Clock;
-  readonly #lostMs = new Map<BrokerId, number>();
-
-  constructor(raft: Pick<RaftGroups, 'onBrokerLivenessChanged'>, clock: Clock) {
-    this.#clock = clock;
-    raft.onBrokerLivenessChanged((broker, isLive) => {
-      if (isLive) this.#lostMs.delete(broker);
-      else this.#lostMs.set(broker, clock.monotonicMs());
-    });
-  }
-
-  /** For the sender of a Metadata request. */
-  listedTo(sender: Sender): BrokerId[] {
-    if (!mayBePlatformatic(sender)) return [];
-    const sinceMs = this.#clock.monotonicMs() - LINGER_MS;
-    return [...this.#lostMs].filter(([, lostMs]) => lostMs > sinceMs).map(([broker]) => broker);
-  }
+/** `sender` is that of a Metadata request. */
+export function lingeringBrokers({ raft, clock }: HandlerServices, sender: Sender): BrokerId[] {
+  if (!mayBePlatformatic(sender)) return [];
+  const sinceMs = clock.monotonicMs() - LINGER_MS;
+  return [...raft.livenessChangedAtMs]
+    .filter(([broker, atMs]) => atMs > sinceMs && !raft.isBrokerLive(broker))
+    .map(([broker]) => broker);
 }
 
 /** It sends ApiVersions on its first connection only, whereas other current clients send it on each. */

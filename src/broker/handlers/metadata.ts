@@ -19,6 +19,7 @@ import { operationsOnCluster, operationsOnTopic } from './authorized-operations.
 import { mayCreateTopic } from './create-topics.ts';
 import { distinctBy } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { lingeringBrokers } from './lingering-brokers.ts';
 import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
 import { partitionDescriber } from './partition-describer.ts';
@@ -170,8 +171,8 @@ function respond(
   context: RequestContext,
   topics: TopicResponse[],
 ): MetadataResponse | undefined {
-  const { cluster, lingering } = services;
-  const listed = listedBrokers(services, context, lingering.listedTo(context));
+  const { cluster } = services;
+  const listed = listedBrokers(services, context, lingeringBrokers(services, context));
   if (listed === undefined) return undefined;
   const { brokers, controllerId } = listed;
   return {

@@ -3,6 +3,7 @@
  * groups. leading.ts and following.ts handle the consequences for the groups.
  */
 import type { BrokerId } from '../../std/brands.ts';
+import type { LivenessListener } from '../raft-group.ts';
 import { CHANNEL, type Channel, type LinkDownReason, type LinkInfo } from '../transport.ts';
 import { isMuchSlower } from './delay-meter.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -32,12 +33,13 @@ function quietChannelsOf(peer: Peer): readonly Channel[] {
 }
 
 export class Liveness {
+  readonly changedAtMs = new Map<BrokerId, number>();
   readonly #context: DriverContext;
   readonly #list: LeadershipList;
   readonly #leading: Leading;
   readonly #following: Following;
   readonly #table: LeaderTable;
-  readonly #listeners: ((broker: BrokerId, live: boolean) => void)[] = [];
+  readonly #listeners: LivenessListener[] = [];
   readonly #stallListeners: (() => void)[] = [];
   #nextProbeMs = Number.NEGATIVE_INFINITY;
   #ownDiskStalled = false;
@@ -56,7 +58,7 @@ export class Liveness {
     this.#table = table;
   }
 
-  onChanged(listener: (broker: BrokerId, live: boolean) => void): void {
+  onChanged(listener: LivenessListener): void {
     this.#listeners.push(listener);
   }
 
@@ -209,8 +211,12 @@ export class Liveness {
     this.#changed(peer);
   }
 
-  #changed(peer: Peer): void {
-    for (const listener of this.#listeners) listener(peer.brokerId, peer.live);
+  #changed({ brokerId, live }: Peer): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    const sinceMs = this.changedAtMs.get(brokerId);
+    this.changedAtMs.set(brokerId, nowMs);
+    for (const listener of this.#listeners)
+      listener(brokerId, live, sinceMs === undefined ? undefined : nowMs - sinceMs);
   }
 
   /** Adds the due heartbeats and acknowledgements. The list and the exceptions must be up to date. */

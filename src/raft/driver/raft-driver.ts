@@ -24,6 +24,7 @@ import type {
   DegradedBy,
   FollowerState,
   LeaderAnnouncement,
+  LivenessListener,
   RaftGroup,
   RaftGroups,
   RecoverableGroups,
@@ -796,7 +797,11 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return this.peers.get(broker)?.clientAddresses;
   }
 
-  onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void {
+  get livenessChangedAtMs(): ReadonlyMap<BrokerId, number> {
+    return this.#liveness.changedAtMs;
+  }
+
+  onBrokerLivenessChanged(listener: LivenessListener): void {
     this.#liveness.onChanged(listener);
   }
 
