@@ -977,6 +977,15 @@ export const CANARIES: readonly Canary[] = [
     replace: '    if (problem !== undefined) continue;\n',
   },
   {
+    name: 'abort-marker-never-backed-up',
+    bug: 'The backup keeps aborted records whose marker compaction removed before the next recovery point',
+    harness: 'story',
+    story: 'compactedAbort',
+    file: 'src/modules/remote/backup/backup-round.ts',
+    find: 'if (log.hasCompactedAbort === true) return false;',
+    replace: '',
+  },
+  {
     name: 'last-point-thinned',
     bug: 'The last recovery point of a deleted topic is thinned out, so a restore is stale or impossible',
     harness: 'backup',

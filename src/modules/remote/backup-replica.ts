@@ -14,6 +14,7 @@ import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 export interface BackupCapture extends StateCapture {
   readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
+  readonly hasCompactedAbort: true | undefined;
   readonly tiered: TieredRecords | undefined;
   readonly hold: CompactionHold;
 }
@@ -54,16 +55,18 @@ export class BackupReplica {
   }
 
   /** Covers everything acknowledged before the call. Undefined if this broker cannot confirm its leadership. */
-  async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
+  async capture(knownIndex: number, knownTerm?: number, knownEnd = 0): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const { appliedTerm, log } = this.#machine;
+    const { appliedTerm, log, compaction, transactions } = this.#machine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
     return {
       ...this.#machine.capture(),
       knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
+      hasCompactedAbort:
+        (compaction.to > knownEnd && !transactions.aborted.within(knownEnd, knownEnd).isEmpty) || undefined,
       tiered,
       hold: this.#machine.holdCompaction(HOLD_MS),
     };

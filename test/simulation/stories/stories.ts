@@ -7,6 +7,7 @@ import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
 import { changedPolicies } from './changed-policies.ts';
+import { compactedAbort } from './compacted-abort.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
 import { CONFIG_STORIES } from './configs/config-stories.ts';
 import { copiedNodeId } from './copied-node-id.ts';
@@ -144,6 +145,7 @@ export const STORIES = {
   interruptedRecovery,
   grownAndShrunk,
   holeInBackup,
+  compactedAbort,
   hostLost,
   hostRenamed,
   unequalHosts,

@@ -15,6 +15,8 @@ export interface CaptureRequest {
     readonly knownIndex: number;
     /** After a recovery or rollback, an index can recur in another term. Older brokers do not send this. */
     readonly knownTerm?: number | undefined;
+    /** Where the backup's records end. Older brokers do not send it. */
+    readonly knownEnd?: number | undefined;
   })[];
 }
 
@@ -26,6 +28,8 @@ export interface CapturedLog {
   /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
   readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
+  /** Compaction has passed `knownEnd`, where a transaction was open that was later aborted. */
+  readonly hasCompactedAbort?: true | undefined;
 }
 
 /** In request order. `unknown` means that this broker cannot tell what is committed. */

@@ -40,7 +40,7 @@ export interface PartitionSource extends PartitionId {
    * Covers everything acknowledged before the call. Returns `same` if the partition is still at `knownIndex`, and
    * undefined if this broker cannot confirm its leadership.
    */
-  capture(knownIndex: number, knownTerm?: number): Promise<PartitionCapture | 'same' | undefined>;
+  capture(knownIndex: number, knownTerm?: number, knownEnd?: number): Promise<PartitionCapture | 'same' | undefined>;
   /**
    * Reads some committed batches, from the one containing `from` to at most the batch boundary `to`. Undefined if they
    * were deleted.

@@ -154,9 +154,9 @@ export class PartitionUploads {
 
   async #capture(
     { uploads, captured }: Round,
-    { topicId, partition, knownIndex, knownTerm }: CaptureRequest['partitions'][number],
+    { topicId, partition, knownIndex, knownTerm, knownEnd }: CaptureRequest['partitions'][number],
   ): Promise<CaptureResponse[number]> {
-    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm);
+    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm, knownEnd);
     if (capture === undefined || capture === 'same') return capture ?? 'unknown';
     const { state, tiered, hold, ...log } = capture;
     const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
