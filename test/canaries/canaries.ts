@@ -3,6 +3,7 @@
  * them. Each replaces text that must occur exactly once in a source file.
  */
 
+import type { Feature } from '../simulation/cluster/seed-features.ts';
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
@@ -37,6 +38,8 @@ export interface Canary extends Edit {
    */
   readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'schemas' | 'story';
   readonly story?: StoryName;
+  /** The features and faults that the bug needs. Cluster seeds without them are skipped. */
+  readonly requires?: readonly Feature[];
   /** Removes other safeguards that would mask the bug. */
   readonly also?: readonly Edit[];
 }
@@ -450,6 +453,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'torn-taken-for-damage',
     bug: 'A torn tail is treated as corruption, so a power loss quarantines replicas (etcd 5230, 14098)',
     harness: 'cluster',
+    requires: ['powerLoss'],
     file: 'src/wal/recovery.ts',
     find: "if (tail.verdict === 'torn') {",
     replace: "if (tail.verdict === 'torn') {\n    replay.lose('Torn');",
@@ -578,6 +582,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'silent-channel-unnoticed',
     bug: 'A link is not reset when heartbeats arrive but its append channel is silent (found by corrupt-network)',
     harness: 'cluster',
+    requires: ['muteChannel'],
     file: 'src/raft/driver/liveness.ts',
     find: ' else if (peer.link !== undefined) this.#checkChannels(peer);',
     replace: '\n      void this.#checkChannels;',
@@ -604,6 +609,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'entry-larger-than-segment',
     bug: 'A broker with smaller WAL segments than the leader crashes on an entry that does not fit',
     harness: 'cluster',
+    requires: ['largeRecords'],
     file: 'src/wal/segment-size.ts',
     find: 'if (neededBytes <= this.usualBytes) return this.usualBytes;',
     replace: 'if (neededBytes > 0) return this.usualBytes;',
@@ -645,6 +651,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'level-raised-too-early',
     bug: 'The feature level is raised while a broker runs the older version, and that broker crashes',
     harness: 'cluster',
+    requires: ['upgrade'],
     file: 'src/broker/cluster/changes/feature-level.ts',
     find: 'if (highest < level) {',
     replace: 'if (highest < 0) {',
@@ -764,6 +771,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'tag-left-behind',
     bug: 'An append does not move the tag that an older broker created',
     harness: 'lake',
+    requires: ['olderTags'],
     file: 'src/iceberg/watermark.ts',
     find: 'if (tagged === null && !createsTag)',
     replace: 'if (!createsTag)',
@@ -772,6 +780,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'hidden-history-taken-for-whole',
     bug: 'The only snapshot that Nessie shows is taken for the whole history of the table',
     harness: 'lake',
+    requires: ['nessie'],
     file: 'src/iceberg/lineage.ts',
     find: "if (hidesHistory(metadata)) return 'unknown';",
     replace: '',
@@ -780,6 +789,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'json-number-rounded',
     bug: 'A number with more digits than a double keeps is rounded without a trace',
     harness: 'lake',
+    requires: ['json'],
     file: 'src/modules/lake/export/encoding/staged-values.ts',
     find: 'this.#set(index, Write.double, number, isExact)',
     replace: 'this.#set(index, Write.double, number)',
@@ -788,6 +798,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'json-misfit-left-out',
     bug: 'A value of another type than its column is in neither the row nor the dead-letter table',
     harness: 'lake',
+    requires: ['json'],
     file: 'src/modules/lake/export/encoding/json-columns.ts',
     find: 'return isFraction && this.#inferred.addSibling(route);',
     replace: 'return !isFraction || this.#inferred.addSibling(route);',
@@ -796,6 +807,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'partition-of-record-time',
     bug: "A table that is partitioned by a field gets files that are split by the record's timestamp",
     harness: 'lake',
+    requires: ['changeLayout'],
     file: 'src/modules/lake/export/encoding/encode-json.ts',
     find: 'ofValue.timeMsIn(partitionColumn)',
     replace: 'timestampMs',
@@ -804,6 +816,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'files-under-old-spec',
     bug: 'An exporter writes files for a new partition spec, and commits them under the old one',
     harness: 'lake',
+    requires: ['changeLayout'],
     file: 'src/iceberg/table-state.ts',
     find: 'isSamePartitioning(spec.fields, fields)',
     replace: 'spec.fields.length === fields.length',
@@ -812,6 +825,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'files-of-unknown-commit-deleted',
     bug: 'The files of an append with an unknown outcome are deleted, although the table has them (iceberg 2317)',
     harness: 'lake',
+    requires: ['commitUnanswered'],
     file: 'src/modules/lake/export/table-appender.ts',
     find: 'if (isAgain) await table.refresh();',
     replace: `if (isAgain) {
@@ -823,6 +837,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'unknown-append-again',
     bug: 'An append with an unknown outcome is retried without checking whether it succeeded',
     harness: 'lake',
+    requires: ['commitUnanswered'],
     file: 'src/iceberg/append-commit.ts',
     find: "if (outcome !== 'committed') return 'again';",
     replace: `if (outcome === 'unknown') {
@@ -844,6 +859,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'cursor-before-files',
     bug: 'An exporter counts records as exported before their files are written: if that fails, they are missing',
     harness: 'lake',
+    requires: ['failedBucketWrites', 'bucketDenied'],
     file: 'src/modules/lake/export/export-run.ts',
     find: 'const slices = await cursor.take(source, positions, TASK_BYTES);',
     replace: `const slices = await cursor.take(source, positions, TASK_BYTES);
@@ -853,6 +869,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'lost-records-not-named',
     bug: 'Records that were deleted before their export are not reported as lost',
     harness: 'lake',
+    requires: ['deleteUnexported'],
     file: 'src/modules/lake/export/topic-cursor.ts',
     find: 'this.lost = [...this.lost, ...lost.map((range) => ({ partition, ...range }))];',
     replace: '',
@@ -861,6 +878,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'retention-before-export',
     bug: 'Retention deletes records that are not in the table yet',
     harness: 'lake',
+    requires: ['retention'],
     file: 'src/broker/partition/partition-retention.ts',
     find: 'if (wanted !== undefined && settings().isExported)',
     replace: 'if (wanted === -1)',
@@ -878,6 +896,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'recreated-topic-goes-on',
     bug: 'The export of a recreated topic resumes at the offset of the deleted one',
     harness: 'lake',
+    requires: ['recreateTopic'],
     file: 'src/modules/lake/export/topic-tables.ts',
     find: 'return watermark?.topicId === this.#options.source.topicId ? watermark : undefined;',
     replace: 'return watermark;',
@@ -886,6 +905,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'earlier-topic-forgotten',
     bug: 'Rows of a deleted topic count as duplicates of rows of the recreated topic',
     harness: 'lake',
+    requires: ['recreateTopic'],
     file: 'src/modules/lake/export/topic-tables.ts',
     find: 'earlier: exportedRows(before), earlierRejects',
     replace: 'earlier: [], earlierRejects',
@@ -894,6 +914,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'rejects-after-table',
     bug: 'A table is committed before its dead-letter table, so a crash in between loses rejected records',
     harness: 'lake',
+    requires: ['json'],
     file: 'src/modules/lake/export/export-run.ts',
     find: `      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
       append.isGiven = true;
@@ -917,6 +938,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'replay-forgets-the-rest',
     bug: 'A replay removes a whole dead-letter file, including the records that still do not fit',
     harness: 'lake',
+    requires: ['replayRejects'],
     file: 'src/modules/lake/export/table-repairs.ts',
     find: 'rest: written.rejects.map(factsOf)',
     replace: 'rest: []',
@@ -925,6 +947,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'refused-commit-taken-for-done',
     bug: 'An exporter treats a commit conflict (status 409) as success',
     harness: 'lake',
+    requires: ['refusedCommits'],
     file: 'src/iceberg/append-commit.ts',
     find: "if (outcome === 'conflict') this.#rejected.push(snapshot['manifest-list']);",
     replace: "if (outcome === 'conflict') return this.#options.base.snapshotId;",
@@ -1245,6 +1268,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'allow-before-deny',
     bug: 'An allow ACL overrides a deny ACL',
     harness: 'cluster',
+    requires: ['acls'],
     file: 'src/broker/security/acl-rules.ts',
     find: 'return allowed & ~deniedBy(effect);',
     replace: 'return allowed;',
@@ -1253,6 +1277,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'rights-kept',
     bug: 'Cached permissions survive an ACL change',
     harness: 'cluster',
+    requires: ['acls'],
     file: 'src/broker/security/authorizer.ts',
     find: 'if (acls !== this.#acls) this.#follow(acls);',
     replace: 'if (this.#acls === undefined) this.#follow(acls);',
@@ -1261,6 +1286,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'revoked-here-only',
     bug: 'A change of ACLs is answered before the other brokers know it',
     harness: 'cluster',
+    requires: ['acls'],
     file: 'src/broker/cluster/cluster-controller.ts',
     find: 'await this.#awaitEverywhere(executed.index, [], endMs, REVOKING.has(change.kind));',
     replace: 'true;',
@@ -1305,6 +1331,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'deletion-forgotten-at-once',
     bug: 'Compaction removes a tombstone together with its record, so a consumer misses the deletion',
     harness: 'cluster',
+    requires: ['compaction'],
     file: 'src/broker/partition/compaction/clean-log.ts',
     find: 'isTombstone && offset < Math.min(removeTo, this.#unreadableOffset)',
     replace: 'isTombstone',

@@ -14,6 +14,7 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     name: 'cut-hides-leaders',
     bug: 'A broker denies the leaders behind a cut link',
     harness: 'cluster',
+    requires: ['held.cut'],
     file: 'src/broker/handlers/partition-describer.ts',
     find: 'new Set(reachableBrokers(cluster))',
     replace: 'new Set(cluster.liveBrokers())',
@@ -94,6 +95,7 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     name: 'slow-quorum-given-up',
     bug: 'Leaders step down whenever their disk is slow, and nothing is written until the fault ends',
     harness: 'cluster',
+    requires: ['held.slowDisks'],
     file: 'src/raft/driver/liveness.ts',
     find: 'if (stalled) metrics.diskStalls++;',
     replace:

@@ -43,7 +43,7 @@ const SIMULATION = 'test/simulation/run.ts';
 const BRIEF = '--jobs 1 --calm-seconds 0 --group-members 0';
 /** The options of the simulation, with the slowest harness first. */
 const HARNESSES: Record<Canary['harness'], string> = {
-  cluster: '--jobs 1',
+  cluster: '--jobs 1 --calm-seconds 0',
   core: '--scenario core',
   raft: '--scenario raft',
   partition: '--scenario partition',
@@ -53,8 +53,8 @@ const HARNESSES: Record<Canary['harness'], string> = {
   schemas: `--require schemas ${BRIEF}`,
   story: '--scenario',
 };
-/** Seeds of the core harness are very cheap, and only a third of each thousand has a registry. */
-const SEEDS_FACTORS: Partial<Record<Canary['harness'], number>> = { core: 10, schemas: 3 };
+/** For the core harness, whose seeds are very cheap, and for canaries that skip most seeds. */
+const WIDER_SEARCH = 10;
 
 type Outcome =
   | { readonly kind: 'caught'; readonly seed: number; readonly check: string }
@@ -126,7 +126,7 @@ async function search(canary: Canary, program: string): Promise<Outcome> {
     const outcome = await hunt(canary, program, lastSeed, 1);
     if (outcome.kind === 'caught') return outcome;
   }
-  const seeds = options.seeds * (SEEDS_FACTORS[canary.harness] ?? 1);
+  const seeds = options.seeds * (canary.harness === 'core' || canary.requires !== undefined ? WIDER_SEARCH : 1);
   return hunt(canary, program, options.first, seeds);
 }
 
@@ -160,6 +160,7 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   const range = `${first}..${first + seeds - 1}`;
   const programOptions = ['--repeat-every', '0', ...HARNESSES[canary.harness].split(' ')];
   if (canary.story !== undefined) programOptions.push(canary.story);
+  if (canary.requires !== undefined) programOptions.push('--require', canary.requires.join());
   const child = spawn(process.execPath, [...V8_OPTIONS, program, ...programOptions, '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -23,6 +23,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     name: 'transactions-not-in-checkpoint',
     bug: 'A checkpoint forgets which transactions are open',
     harness: 'cluster',
+    requires: ['transactions'],
     file: 'src/broker/partition/partition-state-machine.ts',
     find: 'PartitionTransactions.decode(state.transactions, this.#producers);',
     replace: 'new PartitionTransactions(this.#producers);',

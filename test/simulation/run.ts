@@ -2,10 +2,10 @@
 import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { commaList, positiveNumber, seedRange, wholeNumber } from '../../src/cli/option-values.ts';
-import { CLUSTER_FAULTS } from './cluster/cluster-plan.ts';
+import { CLUSTER_FAULTS, drawPlan } from './cluster/cluster-plan.ts';
 import type { PlanLimits } from './cluster/plan-limits.ts';
 import { runCluster } from './cluster/run-cluster.ts';
-import { FEATURES, type Feature, hasFeature } from './cluster/seed-features.ts';
+import { FEATURE_NAMES, featuresOf } from './cluster/seed-features.ts';
 import { serveSeeds, WORKER_OPTION } from './cluster/seed-workers.ts';
 import { PLAIN_SCENARIOS } from './plain-scenarios.ts';
 import { runPlain } from './run-plain.ts';
@@ -21,7 +21,7 @@ interface Options {
   readonly totals?: string;
   readonly commit?: string;
   readonly jobs: number;
-  readonly require?: Feature;
+  readonly require?: readonly string[];
   readonly hashes: boolean;
   readonly shrink: boolean;
   readonly onlyFaults?: readonly string[];
@@ -38,6 +38,8 @@ if (process.argv.includes(WORKER_OPTION)) {
 }
 
 const CLUSTER = 'cluster';
+/** Some features never come together, and `--minutes` has no last seed. */
+const SEARCHED_MAX = 100_000;
 /** Options that apply to every scenario. */
 const COMMON = new Set(['scenario', 'seed', 'seeds', 'minutes', 'trace', 'repeatEvery', 'keepGoing']);
 
@@ -65,11 +67,15 @@ const command = new Command('npm run simulate --')
   .option('--totals <FILE>', 'accumulate results in this file, and resume from it')
   .option('--commit <NAME>', 'the commit to record in --totals (default: the checked-out one)')
   .addOption(
-    new Option('--require <FEATURE>', 'skip the seeds without this feature').choices(FEATURES).conflicts('totals'),
+    new Option('--require <A,B>', 'skip the seeds that lack one of these features or faults')
+      .argParser((text, before: readonly string[] = []) => [...before, ...listOf(text, FEATURE_NAMES)])
+      .conflicts('totals'),
   )
   .option('--hashes', 'print the hash of each seed', false)
   .option('--shrink', 'look for a smaller plan under which a failing seed still fails', false)
-  .option('--only-faults <A,B|none>', 'limit the plan to these faults', faultList)
+  .option('--only-faults <A,B|none>', 'limit the plan to these faults', (text) =>
+    text === 'none' ? [] : listOf(text, CLUSTER_FAULTS),
+  )
   .option('--seconds <S>', 'limit the length of the busy period', positiveNumber)
   .option('--calm-seconds <S>', 'limit the length of the calm period', (text) =>
     text === '0' ? 0 : positiveNumber(text),
@@ -97,9 +103,11 @@ function run(): Promise<number> {
     refuseClusterOptions();
     return runPlain({ ...range, scenario, name });
   }
-  const isWanted = (seed: number): boolean => options.require === undefined || hasFeature(seed, options.require);
+  const isWanted = (seed: number): boolean =>
+    options.require?.every((name) => featuresOf(drawPlan(seed)).has(name)) ?? true;
   for (let seed = first; !isWanted(seed); seed++) {
-    if (seed === last) command.error(`error: no seed of ${first}..${last} has the feature ${options.require}`);
+    if (seed === Math.min(last, first + SEARCHED_MAX))
+      command.error(`error: no seed of ${first}..${seed} has ${options.require}`);
   }
   return runCluster({
     ...range,
@@ -134,11 +142,9 @@ function limitsGiven(): PlanLimits {
   };
 }
 
-function faultList(text: string): readonly string[] {
-  if (text === 'none') return [];
-  const known: readonly string[] = CLUSTER_FAULTS;
-  for (const fault of commaList(text)) {
-    if (!known.includes(fault)) throw new InvalidArgumentError(`"${fault}" is none of ${known.join(', ')}.`);
+function listOf(text: string, known: readonly string[]): readonly string[] {
+  for (const name of commaList(text)) {
+    if (!known.includes(name)) throw new InvalidArgumentError(`"${name}" is none of ${known.join(', ')}.`);
   }
   return commaList(text);
 }

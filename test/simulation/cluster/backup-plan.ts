@@ -1,6 +1,6 @@
 /** The backup settings that a seed draws. */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import type { Draw } from './draw.ts';
 
 export interface BackupPlan {
   readonly seed: number;
@@ -17,15 +17,18 @@ export interface BackupPlan {
 export const BACKUP_BUCKET = 'backups';
 const SHARE = 0.2;
 
-export function drawBackup(random: SeededRandom): BackupPlan | undefined {
-  if (!random.chance(SHARE)) return undefined;
+export function drawBackup(draw: Draw): BackupPlan | undefined {
+  if (!draw('backup').chance(SHARE)) return undefined;
   return {
-    seed: random.uint32(),
+    seed: draw('backup.seed').uint32(),
     properties: { 'remote.storage.url': `s3://${BACKUP_BUCKET}/prod` },
     // Both are longer on a real machine.
-    overrides: { 'backup.interval.ms': random.pick([100, 300, 1_000]), 'backup.keep.deleted.ms': 5_000 },
-    latencyMs: random.pick([2, 10, 50]),
-    faultEveryMs: random.pick([undefined, 200, 600]),
-    excludedTopic: random.pick([undefined, undefined, 'topic-1', 'volatile']),
+    overrides: {
+      'backup.interval.ms': draw('backup.interval.ms').pick([100, 300, 1_000]),
+      'backup.keep.deleted.ms': 5_000,
+    },
+    latencyMs: draw('backup.latencyMs').pick([2, 10, 50]),
+    faultEveryMs: draw('backup.faultEveryMs').pick([undefined, 200, 600]),
+    excludedTopic: draw('backup.excludedTopic').pick([undefined, undefined, 'topic-1', 'volatile']),
   };
 }

@@ -3,84 +3,72 @@
  * differ in kind and not only in order (swarm testing).
  */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { fleetProperties } from '../consumers/consumer-fleet.ts';
 import { drawFleet, type FleetPlan } from '../consumers/fleet-plan.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
 import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
+import { type Draw, drawFaults, drawsOf } from './draw.ts';
 import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
-import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
+import { drawLake, drawLakeFaults, LAKE_FAULTS, type LakeFault, type LakePlan } from './lake-plan.ts';
+import { HELD_FAULT_NAMES, type HeldFaultName } from './progress/held-faults.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
 import { drawTier, type TierPlan } from './tier-plan.ts';
 import { drawUsers, type UsersPlan } from './users-plan.ts';
 
-const FAULTS = [
-  'kill',
-  'powerLoss',
-  'killInDiskOperation',
-  'gracefulRestart',
-  'allDown',
-  'pause',
-  'breakLink',
-  'isolate',
-  'isolateFromPeers',
-  'blockOneWay',
-  'blockClients',
-  'breakConnections',
-  'slowDisk',
-  'stalledDisk',
-  'failedDisk',
-  'clockJump',
-  'transferLeadership',
-  'recreateTopic',
-  'addPartitions',
-  'groupChurn',
-  'wipe',
-] as const;
-/** Drawn separately, so that existing seeds keep their plans. */
-const LATER_FAULTS = [
-  'damageWal',
-  'fullDisk',
-  'pauseIsolated',
-  'killAtFailpoint',
-  'killOnCommit',
-  'killOnGeneration',
-  'cutLeader',
-  'amnesia',
-  'reassign',
-  'damageFiles',
-  'staleSectors',
-  'misdirectedWrites',
-  'corruptWire',
-  'longSlowDisk',
-  'recreateIsolated',
-  'deleteRecords',
-] as const;
-/** Drawn after the rest of the plan. */
-const LATEST_FAULTS = ['loseFiles', 'muteChannel'] as const;
-/** Drawn after those. */
-const OPERATIONS = ['upgrade', 'daysPass'] as const;
-/** Operator mistakes, drawn after those. */
-const MISTAKES = ['copyNodeId'] as const;
-/** All disks are left so little room that background work can fill them. */
-const CROWDING = ['crowdedDisks'] as const;
-/** Some reads are so slow that their result is obsolete when they return. */
-const OVERTAKING = ['slowReads'] as const;
+/** Each fault with its share of the plans. */
+const FAULTS = {
+  kill: 0.35,
+  powerLoss: 0.35,
+  killInDiskOperation: 0.35,
+  gracefulRestart: 0.35,
+  allDown: 0.35,
+  pause: 0.35,
+  breakLink: 0.35,
+  isolate: 0.35,
+  isolateFromPeers: 0.35,
+  blockOneWay: 0.35,
+  blockClients: 0.35,
+  breakConnections: 0.35,
+  slowDisk: 0.35,
+  stalledDisk: 0.35,
+  failedDisk: 0.35,
+  clockJump: 0.35,
+  transferLeadership: 0.35,
+  recreateTopic: 0.35,
+  addPartitions: 0.35,
+  groupChurn: 0.35,
+  wipe: 0.35,
+  damageWal: 0.3,
+  fullDisk: 0.3,
+  pauseIsolated: 0.3,
+  killAtFailpoint: 0.3,
+  killOnCommit: 0.3,
+  killOnGeneration: 0.3,
+  cutLeader: 0.3,
+  amnesia: 0.3,
+  reassign: 0.3,
+  damageFiles: 0.3,
+  staleSectors: 0.3,
+  misdirectedWrites: 0.3,
+  corruptWire: 0.3,
+  longSlowDisk: 0.3,
+  recreateIsolated: 0.3,
+  deleteRecords: 0.3,
+  loseFiles: 0.3,
+  muteChannel: 0.3,
+  upgrade: 0.3,
+  daysPass: 0.3,
+  copyNodeId: 0.3,
+  /** Some reads are so slow that their result is obsolete when they return. */
+  slowReads: 0.3,
+  /** All disks are left so little room that compaction can fill them. */
+  crowdedDisks: 0.4,
+};
 /** For brokers with `wal.dir`. With `moveWal`, they start without it. */
-const VOLUME_FAULTS = ['fullWalDisk', 'wrongVolumes', 'staleData', 'moveWal'] as const;
-export const CLUSTER_FAULTS = [
-  ...FAULTS,
-  ...LATER_FAULTS,
-  ...LATEST_FAULTS,
-  ...OPERATIONS,
-  ...MISTAKES,
-  ...CROWDING,
-  ...OVERTAKING,
-  ...VOLUME_FAULTS,
-  ...LAKE_FAULTS,
-] as const;
-export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
+const VOLUME_FAULTS = { fullWalDisk: 0.5, wrongVolumes: 0.5, staleData: 0.5, moveWal: 0.5 };
+export type ClusterFault = keyof typeof FAULTS | keyof typeof VOLUME_FAULTS | LakeFault;
+export const CLUSTER_FAULTS = [...Object.keys({ ...FAULTS, ...VOLUME_FAULTS }), ...LAKE_FAULTS] as ClusterFault[];
 
 export interface ClusterPlan {
   readonly brokers: number;
@@ -92,6 +80,8 @@ export interface ClusterPlan {
   readonly latencyScale: number;
   readonly budgetBytes: number;
   readonly faults: readonly ClusterFault[];
+  /** The run ends with this fault, during which clients must make progress. */
+  readonly heldFault: HeldFaultName | undefined;
   readonly faultEveryMs: number;
   readonly chaosMs: number;
   /** The length of a calm period in mid-run, with little load and few faults. Usually 0. */
@@ -123,6 +113,7 @@ export interface ClusterPlan {
   readonly commitNoteBytes: number;
   /** The share of batches that use a new producer id, so that partitions track many producers. */
   readonly newProducers: number;
+  readonly hasRegistry: boolean;
   /** The Iceberg export. Here and below, undefined turns the feature off. */
   readonly lake: LakePlan | undefined;
   readonly backup: BackupPlan | undefined;
@@ -170,187 +161,137 @@ const LONG_RUN_CHAOS_MS = 2_500;
 /** Long enough for a leader to time out, be replaced, and return. */
 const ELECTIONS_MS = 4_000;
 
-export function drawPlan(random: SeededRandom, hasWalDir = false): ClusterPlan {
-  const brokers = random.pick([1, 3, 3, 3, 3, 4, 5]);
-  const voters = Array.from(
-    { length: brokers === 1 ? 1 : brokers === 5 && random.chance(0.5) ? 5 : 3 },
-    (_, i) => i + 1,
-  );
-  const electionMs = random.pick([300, 1_000]);
-  const heartbeatMs = random.pick([50, 100]);
-  const segmentBytes = KIB * random.pick([128, 256]);
-  const faults = FAULTS.filter(() => random.chance(0.35));
-  const plan = {
+export function drawPlan(seed: number): ClusterPlan {
+  const draw = drawsOf(seed);
+  const brokers = draw('brokers').pick([1, 3, 3, 3, 3, 4, 5]);
+  const voters = brokers === 5 && draw('voters').chance(0.5) ? 5 : Math.min(3, brokers);
+  const replicationFactor = voters === 5 && draw('replicationFactor').chance(FIVE_REPLICAS) ? 5 : Math.min(3, brokers);
+  const electionMs = draw('electionMs').pick([300, 1_000]);
+  const heartbeatMs = draw('heartbeatMs').pick([50, 100]);
+  const segmentBytes = KIB * draw('segmentBytes').pick([128, 256]);
+  const drift = draw('drift').pick([0, 0, 0.001, 0.1, 0.5]);
+  const isLong = draw('isLong').chance(LONG_RUNS);
+  const chaosFromStart = draw('chaosFromStart').chance(0.25);
+  const largeRecordBytes = KIB * draw('largeRecordBytes').pick([0, 0, 0, 100, 500, 1_800]);
+  const hasWalDir = draw('hasWalDir').chance(0.25);
+  const lake = drawLake(draw, isLong);
+  const backup = drawBackup(draw);
+  const faults = [
+    ...drawFaults(draw, FAULTS),
+    ...(hasWalDir ? drawFaults(draw, VOLUME_FAULTS) : []),
+    ...(lake === undefined ? [] : drawLakeFaults(draw, lake)),
+  ];
+  const users = drawUsers(draw, { isHealthyAtFirst: !chaosFromStart && !faults.includes('upgrade'), largeRecordBytes });
+  const hasLogins = users === undefined && draw('hasLogins').chance(0.2);
+  const hasQuota = users?.quota !== undefined;
+  const combined = hasQuota
+    ? undefined
+    : drawCombined(draw, { hasLake: lake !== undefined, hasBackup: backup !== undefined, isLong });
+  const compaction = drawCompaction(draw);
+  const fleet = drawFleet(draw, isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
+  const fetch = drawFetch(draw, brokers);
+  const busyMs = draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
+  // An old leader's responses only become stale once a new one is elected.
+  const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;
+  return {
     brokers,
-    voters,
+    voters: Array.from({ length: voters }, (_, at) => at + 1),
+    replicationFactor,
     properties: {
       'auto.create.topics.enable': 'false',
-      'offsets.topic.num.partitions': `${random.pick([1, 2])}`,
+      'offsets.topic.num.partitions': `${draw('offsets.topic.num.partitions').pick([1, 2])}`,
       'transaction.state.log.num.partitions': '2',
-      'group.initial.rebalance.delay.ms': `${random.pick([0, 100])}`,
+      'group.initial.rebalance.delay.ms': `${draw('group.initial.rebalance.delay.ms').pick([0, 100])}`,
       'group.min.session.timeout.ms': '100',
       'raft.election.timeout.ms': `${electionMs}`,
       'raft.heartbeat.interval.ms': `${heartbeatMs}`,
       'raft.liveness.timeout.ms': `${Math.max(3 * heartbeatMs, electionMs)}`,
-      'raft.disk.stall.limit.ms': `${random.pick([500, 3_000])}`,
-      'replica.lag.time.max.ms': `${random.pick([1_000, 10_000])}`,
-      'min.insync.replicas': `${Math.min(random.pick([1, 1, 2]), brokers)}`,
+      'raft.disk.stall.limit.ms': `${draw('raft.disk.stall.limit.ms').pick([500, 3_000])}`,
+      'replica.lag.time.max.ms': `${draw('replica.lag.time.max.ms').pick([1_000, 10_000])}`,
+      'min.insync.replicas': `${Math.min(draw('min.insync.replicas').pick([1, 1, 2]), brokers)}`,
       'log.retention.check.interval.ms': '1000',
       'scrub.interval.ms': '5000',
       'offsets.retention.check.interval.ms': '1000',
       'disk.free.min.bytes': `${64 * KIB}`,
       'shutdown.transfer.timeout.ms': '1000',
       'auto.replace.after.ms': electionMs === 300 ? '3000' : '900000',
-    },
-    overrides: {
-      'wal.segment.bytes': segmentBytes,
-      'wal.max.bytes': segmentBytes * random.pick([6, 16]),
-      'log.tail.cache.bytes': KIB * random.pick([16, 256, 4_096]),
-      'log.segment.bytes': KIB * random.pick([8, 64, 1_024]),
-      'raft.group.max.uncommitted.bytes': KIB * random.pick([32, 1_024]),
-      'connection.max.in.flight.requests': random.pick([2, 256]),
-      'connection.max.buffered.response.bytes': KIB * random.pick([16, 8_192]),
-      'queued.max.request.bytes': KIB * random.pick([128, 4_096]),
-      'fetch.max.buffered.bytes': KIB * random.pick([32, 4_096]),
-      'raft.max.uncommitted.bytes': KIB * random.pick([64, 4_096]),
-    },
-    latencyScale: random.pick([1, 1, 5, 20]),
-    budgetBytes: random.pick([64 * KIB, 2_048 * KIB]),
-    faults,
-    faultEveryMs: random.pick([80, 200, 500]),
-    chaosMs: random.pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]),
-    calmMs: 0,
-    chaosFromStart: random.chance(0.25),
-    leavesMinorityBroken: brokers >= 3 && random.chance(0.25),
-    topics: random.between(1, 2),
-    partitions: random.between(1, 3),
-    recordBytesMax: random.pick([100, 1_000, 6_000]),
-    senderPaceMs: random.pick([15, 40, 120]),
-    requestTimeoutMs: random.pick([400, 1_500]),
-    groupMembers: random.pick([0, 2, 3]),
-  };
-  const laterFaults = LATER_FAULTS.filter(() => random.chance(0.3));
-  const drift = random.pick([0, 0, 0.001, 0.1, 0.5]);
-  const isLong = random.chance(LONG_RUNS);
-  // An old leader's responses only become stale once a new one is elected.
-  const chaosMs = laterFaults.includes('pauseIsolated') ? Math.max(plan.chaosMs, ELECTIONS_MS) : plan.chaosMs;
-  const calmMs = isLong ? random.between(240_000, 900_000) : 0;
-  const hasStaticMembers = random.chance(0.4);
-  const compresses = random.chance(0.4);
-  const trims = random.chance(0.4) || laterFaults.includes('deleteRecords');
-  const clockRates = Array.from({ length: brokers }, () => 1 + drift * (2 * random.next() - 1));
-  const replicationFactor = voters.length === 5 && random.chance(FIVE_REPLICAS) ? 5 : Math.min(3, brokers);
-  const latestFaults = LATEST_FAULTS.filter(() => random.chance(0.3));
-  const reserveBytes = KIB * random.pick([0, 0, 128]);
-  const commitNoteBytes = random.pick([0, 0, 1_500]);
-  const newProducers = random.pick([0, 0, 0.5]);
-  const operations = OPERATIONS.filter(() => random.chance(0.3));
-  const largeRecordBytes = KIB * random.pick([0, 0, 0, 100, 500, 1_800]);
-  const memberBytes = random.pick([0, 0, 0, 20_000, 700_000]);
-  const mistakes = MISTAKES.filter(() => random.chance(0.3));
-  const lake = drawLake(random.fork());
-  const backup = drawBackup(random.fork());
-  const tier = drawTier(random.fork());
-  const compaction = drawCompaction(random.fork());
-  const users = drawUsers(random.fork(), {
-    isHealthyAtFirst: !plan.chaosFromStart && !operations.includes('upgrade'),
-    largeRecordBytes,
-  });
-  const hasLogins = random.chance(0.2) && users === undefined;
-  const transactions = drawTransactions(random.fork());
-  const kafkajs = drawKafkajs(random.fork());
-  const drawn = drawCombined(random.fork(), { hasLake: lake !== undefined, hasBackup: backup !== undefined, isLong });
-  const combined = users?.quota === undefined ? drawn : undefined;
-  const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
-  const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
-  const overtaking = OVERTAKING.filter(() => random.chance(0.3));
-  const volumeFaults = VOLUME_FAULTS.filter(() => hasWalDir && random.chance(0.5));
-  // The bytes of gzip and zstd depend on the version of Node.
-  const codec = random.chance(0.15) ? random.pick(['snappy', 'lz4', 'uncompressed']) : undefined;
-  const fleet = drawFleet(random.fork(), isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
-  const fetch = drawFetch(random.fork(), brokers);
-  return {
-    ...plan,
-    settlesFirst,
-    replicationFactor,
-    faults: [
-      ...faults,
-      ...laterFaults,
-      ...latestFaults,
-      ...operations,
-      ...mistakes,
-      ...crowding,
-      ...overtaking,
-      ...volumeFaults,
-      ...(lake?.faults ?? []),
-    ],
-    properties: {
-      ...plan.properties,
-      ...fetch?.properties,
       'default.replication.factor': `${replicationFactor}`,
       'offsets.topic.replication.factor': `${replicationFactor}`,
       'transaction.state.log.replication.factor': `${replicationFactor}`,
-      'disk.reserve.bytes': `${reserveBytes}`,
+      'disk.reserve.bytes': `${KIB * draw('disk.reserve.bytes').pick([0, 0, 128])}`,
       'message.max.bytes': `${2_000 * KIB}`,
-      ...(hasWalDir && !volumeFaults.includes('moveWal') ? { 'wal.dir': 'wal' } : {}),
-      ...(isLong ? SLOW_BEAT : {}),
-      ...(hasLogins ? LOGIN_PROPERTIES : {}),
-      ...(codec && { 'compression.type': codec }),
+      ...(hasWalDir && !faults.includes('moveWal') && { 'wal.dir': 'wal' }),
+      ...(isLong && SLOW_BEAT),
+      ...(hasLogins && LOGIN_PROPERTIES),
+      // The bytes of gzip and zstd depend on the version of Node.
+      ...(draw('hasCodec').chance(0.15) && {
+        'compression.type': draw('codec').pick(['snappy', 'lz4', 'uncompressed']),
+      }),
       ...(fleet && fleetProperties(fleet)),
+      ...fetch?.properties,
     },
+    overrides: {
+      'wal.segment.bytes': segmentBytes,
+      'wal.max.bytes': segmentBytes * draw('wal.max.bytes').pick([6, 16]),
+      'log.tail.cache.bytes': KIB * draw('log.tail.cache.bytes').pick([16, 256, 4_096]),
+      'log.segment.bytes': KIB * draw('log.segment.bytes').pick([8, 64, 1_024]),
+      'raft.group.max.uncommitted.bytes': KIB * draw('raft.group.max.uncommitted.bytes').pick([32, 1_024]),
+      'connection.max.in.flight.requests': draw('connection.max.in.flight.requests').pick([2, 256]),
+      'connection.max.buffered.response.bytes': KIB * draw('connection.max.buffered.response.bytes').pick([16, 8_192]),
+      'queued.max.request.bytes': KIB * draw('queued.max.request.bytes').pick([128, 4_096]),
+      'fetch.max.buffered.bytes': KIB * draw('fetch.max.buffered.bytes').pick([32, 4_096]),
+      'raft.max.uncommitted.bytes': KIB * draw('raft.max.uncommitted.bytes').pick([64, 4_096]),
+    },
+    latencyScale: draw('latencyScale').pick([1, 1, 5, 20]),
+    budgetBytes: draw('budgetBytes').pick([64 * KIB, 2_048 * KIB]),
+    faults: faults.filter((fault) => fault !== 'crowdedDisks' || (combined ?? compaction) !== undefined),
+    heldFault: draw('holdsFault').chance(0.4) ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
+    faultEveryMs: draw('faultEveryMs').pick([80, 200, 500]),
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
-    calmMs,
-    hasStaticMembers,
-    compresses,
-    trims: trims || lake?.faults.includes('deleteUnexported') === true,
-    clockRates,
-    commitNoteBytes,
-    newProducers,
+    calmMs: isLong ? draw('calmMs').between(240_000, 900_000) : 0,
+    chaosFromStart,
+    settlesFirst: !chaosFromStart && draw('settlesFirst').chance(0.6),
+    leavesMinorityBroken: brokers >= 3 && draw('leavesMinorityBroken').chance(0.25),
+    topics: draw('topics').between(1, 2),
+    partitions: draw('partitions').between(1, 3),
+    recordBytesMax: draw('recordBytesMax').pick([100, 1_000, 6_000]),
+    senderPaceMs: draw('senderPaceMs').pick([15, 40, 120]),
+    requestTimeoutMs: draw('requestTimeoutMs').pick([400, 1_500]),
+    groupMembers: draw('groupMembers').pick([0, 2, 3]),
+    hasStaticMembers: draw('hasStaticMembers').chance(0.4),
+    compresses: draw('compresses').chance(0.4),
+    trims: draw('trims').chance(0.4) || faults.includes('deleteRecords') || faults.includes('deleteUnexported'),
+    clockRates: Array.from({ length: brokers }, (_, at) => 1 + drift * (2 * draw(`clockRate${at}`).next() - 1)),
+    commitNoteBytes: draw('commitNoteBytes').pick([0, 0, 1_500]),
+    newProducers: draw('newProducers').pick([0, 0, 0.5]),
     largeRecordBytes,
-    memberBytes,
-    lake: lake && (isLong ? withRareCommits(lake.lake) : lake.lake),
+    memberBytes: draw('memberBytes').pick([0, 0, 0, 20_000, 700_000]),
+    hasRegistry: draw('hasRegistry').chance(0.35),
+    lake,
     backup,
-    tier: backup && tier,
+    tier: backup && drawTier(draw),
+    transactions:
+      !hasQuota && draw('transactions').chance(0.33) ? { seed: draw('transactions.seed').uint32() } : undefined,
     // Beside a lake or a backup, only the combined topic is compacted.
-    compaction: lake === undefined && backup === undefined && combined === undefined ? compaction : undefined,
+    compaction: (lake ?? backup ?? combined) === undefined ? compaction : undefined,
     combined,
     users,
     hasLogins,
     fleet,
-    transactions: users?.quota === undefined ? transactions : undefined,
-    kafkajs,
+    kafkajs: drawKafkajs(draw),
     fetch,
   };
 }
 
-/** The last quarter of each thousand. A random draw would change the seeds that canaries record. */
-export function hasTwoVolumes(seed: number): boolean {
-  return seed % 1_000 >= 750;
-}
-
-/** Chosen by number for the same reason. */
-export function hasRegistry(seed: number): boolean {
-  return seed % 1_000 >= 400 && !hasTwoVolumes(seed);
-}
-
-/** Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run. */
-function withRareCommits(lake: LakePlan): LakePlan {
-  const intervalMs = 10 * Number(lake.topicConfigs['iceberg.commit.interval.ms']);
-  return { ...lake, topicConfigs: { ...lake.topicConfigs, 'iceberg.commit.interval.ms': `${intervalMs}` } };
-}
-
-function drawTransactions(random: SeededRandom): ClusterPlan['transactions'] {
-  const isTransactional = random.chance(0.33);
-  return isTransactional ? { seed: random.below(2 ** 31) } : undefined;
-}
-
-function drawCompaction(random: SeededRandom): ClusterPlan['compaction'] {
-  const isCompacting = random.chance(0.6);
+function drawCompaction(draw: Draw): ClusterPlan['compaction'] {
+  const isCompacting = draw('compaction.isCompacting').chance(0.6);
   const overrides = {
-    'log.cleaner.backoff.ms': random.pick([50, 300]),
+    'log.cleaner.backoff.ms': draw('compaction.log.cleaner.backoff.ms').pick([50, 300]),
     // Room for few keys, or for all.
-    'log.cleaner.dedupe.buffer.size': random.pick([1, 100_000]),
-    'log.cleaner.io.max.bytes.per.second': random.pick([20_000, 10_000_000]),
+    'log.cleaner.dedupe.buffer.size': draw('compaction.log.cleaner.dedupe.buffer.size').pick([1, 100_000]),
+    'log.cleaner.io.max.bytes.per.second': draw('compaction.log.cleaner.io.max.bytes.per.second').pick([
+      20_000, 10_000_000,
+    ]),
   };
-  return isCompacting ? { seed: random.below(2 ** 31), overrides } : undefined;
+  return isCompacting ? { seed: draw('compaction.seed').below(2 ** 31), overrides } : undefined;
 }

@@ -22,7 +22,7 @@ import { AppliedBatches } from './applied-batches.ts';
 import { BackupOracle } from './backup-oracle.ts';
 import { ClusterFaults } from './cluster-faults.ts';
 import { ClusterOracle } from './cluster-oracle.ts';
-import { type ClusterPlan, drawPlan, hasRegistry, hasTwoVolumes } from './cluster-plan.ts';
+import { type ClusterPlan, drawPlan } from './cluster-plan.ts';
 import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
@@ -137,7 +137,7 @@ export class ClusterSimulation {
     this.#trace = options.trace;
     this.#seed = seed;
     const random = new SeededRandom(seed);
-    const plan = limitPlan(drawPlan(random.fork(), hasTwoVolumes(seed)), options.limits ?? {});
+    const plan = limitPlan(drawPlan(seed), options.limits ?? {});
     this.plan = plan;
     const latencyMs = (source: SeededRandom): number => plan.latencyScale * (0.2 + source.next() * 0.6);
     this.#network = new SimulatedNetwork(this.#time, random.fork(), {
@@ -157,7 +157,7 @@ export class ClusterSimulation {
     this.#lake = this.#createLake(fail);
     this.#combined = plan.combined && new CombinedTopic(plan.combined, { ...this.#workloadOptions(), plan });
     this.#backup = this.#createBackup();
-    this.#schemas = hasRegistry(seed)
+    this.#schemas = plan.hasRegistry
       ? new SchemaWorkload({ ...plan, seed, client: this.#clientOptions(), fail })
       : undefined;
     this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas];

@@ -2,39 +2,40 @@
 import type { TableIdentifier } from '../../../src/iceberg/catalog.ts';
 import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import { WATERMARK_PREFIX } from '../../../src/modules/lake/export/export-watermark.ts';
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { type Draw, drawFaults } from './draw.ts';
 
-/** Bucket faults, and table maintenance by other engines. */
-const BUCKET_LAKE_FAULTS = [
-  'lostBucketAnswers',
-  'failedBucketWrites',
-  'lateBucketWrites',
-  'bucketUnavailable',
-  'bucketDenied',
-  'slowBucket',
-  'commitUnanswered',
-  'expireSnapshots',
-  'rewriteTable',
-  'deleteUnexported',
-] as const;
-const REPLAYS = ['replayRejects'] as const;
-const CATALOG_FAULTS = [
-  'catalogUnavailable',
-  'catalogDenied',
-  'slowCatalog',
-  'failedCatalogChanges',
-  'lostCatalogAnswers',
-  'lateCatalogChanges',
-  'repeatedCatalogChanges',
-  'refusedCommits',
-  'staleCatalogReads',
-  'revokedTokens',
-] as const;
-export const LAKE_FAULTS = [...BUCKET_LAKE_FAULTS, ...REPLAYS, ...CATALOG_FAULTS, 'changeLayout'] as const;
-export type LakeFault = (typeof LAKE_FAULTS)[number];
+/** Bucket faults, and table maintenance by other engines. Each has its share of the plans with an export. */
+const BUCKET_FAULTS = {
+  lostBucketAnswers: 0.5,
+  failedBucketWrites: 0.5,
+  lateBucketWrites: 0.5,
+  bucketUnavailable: 0.5,
+  bucketDenied: 0.5,
+  slowBucket: 0.5,
+  commitUnanswered: 0.5,
+  expireSnapshots: 0.5,
+  rewriteTable: 0.5,
+  deleteUnexported: 0.5,
+};
+const JSON_FAULTS = { replayRejects: 0.7, changeLayout: 0.7 };
+const CATALOG_FAULTS = {
+  catalogUnavailable: 0.4,
+  catalogDenied: 0.4,
+  slowCatalog: 0.4,
+  failedCatalogChanges: 0.4,
+  lostCatalogAnswers: 0.4,
+  lateCatalogChanges: 0.4,
+  repeatedCatalogChanges: 0.4,
+  refusedCommits: 0.4,
+  staleCatalogReads: 0.4,
+  revokedTokens: 0.4,
+};
+const FAULTS = { ...BUCKET_FAULTS, ...JSON_FAULTS, ...CATALOG_FAULTS };
+export type LakeFault = keyof typeof FAULTS;
+export const LAKE_FAULTS = Object.keys(FAULTS) as readonly LakeFault[];
 
 export function isLakeFault(fault: string): fault is LakeFault {
-  return (LAKE_FAULTS as readonly string[]).includes(fault);
+  return fault in FAULTS;
 }
 
 const CATALOG_KINDS = ['upgrading', 'Polaris', 'Glue', 'Nessie', 'Nessie'] as const;
@@ -73,50 +74,47 @@ export function rejectsOf(name: string): string {
   return name.endsWith('__rejects') ? name : `${name}__rejects`;
 }
 
-/** Selects nearly a quarter of the seeds. */
-const LAKES = { from: 0.395, to: 0.625 };
+const SHARE = 0.23;
 /** A retention hold limit that no run reaches. */
 export const ROOMY_HOLD_BYTES = 2 ** 30;
 
-export function drawLake(random: SeededRandom): { readonly lake: LakePlan; readonly faults: LakeFault[] } | undefined {
-  const lot = random.next();
-  if (lot < LAKES.from || lot >= LAKES.to) return undefined;
-  const faults = BUCKET_LAKE_FAULTS.filter(() => random.chance(0.5));
-  const plan = {
-    seed: random.uint32(),
+export function drawLake(draw: Draw, isLong: boolean): LakePlan | undefined {
+  if (!draw('lake').chance(SHARE)) return undefined;
+  const mode = draw('lake.mode').pick(['raw', 'json'] as const);
+  const hasCatalog = draw('lake.hasCatalog').chance(0.5);
+  const endsReplayed = mode === 'json' && draw('lake.endsReplayed').chance(0.5);
+  return {
+    seed: draw('lake.seed').uint32(),
+    mode,
+    hasCatalog,
+    ...(hasCatalog && { catalogKind: draw('lake.catalogKind').pick(CATALOG_KINDS) }),
     properties: {
+      ...(hasCatalog
+        ? { 'iceberg.catalog.uri': 'http://catalog' }
+        : { 'iceberg.warehouse': `s3://${WAREHOUSE.bucket}/${WAREHOUSE.folder}` }),
       'iceberg.namespace': WAREHOUSE.namespace,
-      'iceberg.retention.hold.bytes': `${random.pick([ROOMY_HOLD_BYTES, ROOMY_HOLD_BYTES, 20_000])}`,
+      'iceberg.retention.hold.bytes': `${draw('iceberg.retention.hold.bytes').pick([ROOMY_HOLD_BYTES, ROOMY_HOLD_BYTES, 20_000])}`,
     },
     topicConfigs: {
       'iceberg.enable': 'true',
-      'iceberg.commit.interval.ms': `${random.pick([100, 300, 1_000])}`,
-      'iceberg.partition.spec': random.pick(['none', 'day(timestamp)']),
+      // Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run.
+      'iceberg.commit.interval.ms': `${draw('iceberg.commit.interval.ms').pick([100, 300, 1_000]) * (isLong ? 10 : 1)}`,
+      'iceberg.partition.spec': draw('iceberg.partition.spec').pick(['none', 'day(timestamp)']),
+      ...(mode === 'json' && { 'iceberg.mode': mode }),
     },
-    latencyMs: random.pick([2, 10, 50]),
-    faultEveryMs: random.pick([200, 600]),
-    hasOlderTables: random.chance(0.3),
-  };
-  const mode = random.pick(['raw', 'json'] as const);
-  const hasCatalog = random.chance(0.5);
-  const replays = REPLAYS.filter(() => mode === 'json' && random.chance(0.7));
-  const catalogFaults = CATALOG_FAULTS.filter(() => hasCatalog && random.chance(0.4));
-  const place: Record<string, string> = hasCatalog
-    ? { 'iceberg.catalog.uri': 'http://catalog' }
-    : { 'iceberg.warehouse': `s3://${WAREHOUSE.bucket}/${WAREHOUSE.folder}` };
-  const endsReplayed = mode === 'json' && random.chance(0.5);
-  const lake = {
-    ...plan,
-    mode,
-    hasCatalog,
-    properties: { ...place, ...plan.properties },
-    topicConfigs: { ...plan.topicConfigs, ...(mode === 'raw' ? {} : { 'iceberg.mode': mode }) },
+    latencyMs: draw('lake.latencyMs').pick([2, 10, 50]),
+    faultEveryMs: draw('lake.faultEveryMs').pick([200, 600]),
     // A table with inferred columns rejects almost no records.
-    hasOlderTables: plan.hasOlderTables || endsReplayed || (mode === 'json' && random.chance(0.5)),
+    hasOlderTables: endsReplayed || draw('lake.hasOlderTables').chance(mode === 'json' ? 0.65 : 0.3),
     endsReplayed,
-    endsVerified: random.chance(0.5),
-    ...(hasCatalog && { catalogKind: random.pick(CATALOG_KINDS) }),
+    endsVerified: draw('lake.endsVerified').chance(0.5),
   };
-  const layouts = mode === 'json' && !endsReplayed && random.chance(0.7) ? (['changeLayout'] as const) : [];
-  return { lake, faults: [...faults, ...replays, ...catalogFaults, ...layouts] };
+}
+
+export function drawLakeFaults(draw: Draw, { mode, hasCatalog, endsReplayed }: LakePlan): LakeFault[] {
+  return [
+    ...drawFaults(draw, BUCKET_FAULTS),
+    ...(mode === 'json' ? drawFaults(draw, JSON_FAULTS) : []),
+    ...(hasCatalog ? drawFaults(draw, CATALOG_FAULTS) : []),
+  ].filter((fault) => fault !== 'changeLayout' || !endsReplayed);
 }

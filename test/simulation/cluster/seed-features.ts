@@ -1,12 +1,38 @@
-/** The features that only some seeds have, for `--require`. */
-import { SeededRandom } from '../../../src/std/seeded-random.ts';
-import { drawPlan, hasRegistry, hasTwoVolumes } from './cluster-plan.ts';
+/** What only some plans have, by name. `--require` and the canaries select seeds with these names. */
+import { CLUSTER_FAULTS, type ClusterFault, type ClusterPlan } from './cluster-plan.ts';
+import { HELD_FAULT_NAMES, type HeldFaultName } from './progress/held-faults.ts';
 
-export const FEATURES = ['lake', 'backup', 'kafkajs', 'schemas', 'wal.dir'] as const;
-export type Feature = (typeof FEATURES)[number];
+export const FEATURES = {
+  lake: ({ lake }) => lake !== undefined,
+  catalog: ({ lake }) => lake?.hasCatalog === true,
+  nessie: ({ lake }) => lake?.catalogKind === 'Nessie',
+  olderTags: ({ lake }) => lake?.catalogKind === 'upgrading',
+  json: ({ lake }) => lake?.mode === 'json',
+  backup: ({ backup }) => backup !== undefined,
+  tier: ({ tier }) => tier !== undefined,
+  transactions: ({ transactions, combined }) => transactions !== undefined || combined?.hasTransactions === true,
+  compaction: ({ compaction, combined }) => (compaction ?? combined) !== undefined,
+  retention: ({ trims }) => trims,
+  acls: ({ users }) => users !== undefined,
+  quota: ({ users }) => users?.quota !== undefined,
+  sasl: ({ hasLogins }) => hasLogins,
+  fleet: ({ fleet }) => fleet !== undefined,
+  kafkajs: ({ kafkajs }) => kafkajs !== undefined,
+  fetchSessions: ({ fetch }) => fetch !== undefined,
+  schemas: ({ hasRegistry }) => hasRegistry,
+  'wal.dir': ({ properties, faults }) => 'wal.dir' in properties || faults.includes('moveWal'),
+  largeRecords: ({ largeRecordBytes }) => largeRecordBytes > 0,
+  calm: ({ calmMs }) => calmMs > 0,
+} satisfies Record<string, (plan: ClusterPlan) => boolean>;
 
-export function hasFeature(seed: number, feature: Feature): boolean {
-  if (feature === 'schemas') return hasRegistry(seed);
-  if (feature === 'wal.dir') return hasTwoVolumes(seed);
-  return drawPlan(new SeededRandom(seed).fork(), hasTwoVolumes(seed))[feature] !== undefined;
+export type Feature = keyof typeof FEATURES | ClusterFault | `held.${HeldFaultName}`;
+export const FEATURE_NAMES: readonly string[] = [
+  ...Object.keys(FEATURES),
+  ...CLUSTER_FAULTS,
+  ...HELD_FAULT_NAMES.map((name) => `held.${name}`),
+];
+
+export function featuresOf(plan: ClusterPlan): ReadonlySet<string> {
+  const features = Object.entries(FEATURES).flatMap(([name, has]) => (has(plan) ? name : []));
+  return new Set([...features, ...plan.faults, ...(plan.heldFault === undefined ? [] : [`held.${plan.heldFault}`])]);
 }

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { CLUSTER_FAULTS, type ClusterPlan, drawPlan } from './cluster-plan.ts';
 import { limitPlan, optionsOf, type PlanLimits } from './plan-limits.ts';
 import { invariantOf, shrinkPlan } from './shrink-plan.ts';
 
 const plan: ClusterPlan = {
-  ...drawPlan(new SeededRandom(1)),
+  ...drawPlan(1),
   faults: CLUSTER_FAULTS,
   chaosMs: 8_000,
   calmMs: 300_000,

@@ -1,7 +1,7 @@
 /**
  * The users that a seed draws for a cluster with an authorizer. Connections carry their principal without SASL or TLS.
  */
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import type { Draw } from './draw.ts';
 
 export interface UsersPlan {
   /** The workload's clients need ACLs. Otherwise they are super users. */
@@ -15,14 +15,19 @@ export const ADMIN_USER = 'admin';
 const SHARE = 0.25;
 
 export function drawUsers(
-  random: SeededRandom,
+  draw: Draw,
   { isHealthyAtFirst, largeRecordBytes }: { isHealthyAtFirst: boolean; largeRecordBytes: number },
 ): UsersPlan | undefined {
-  const isStrict = random.chance(0.7);
+  const isStrict = draw('users.isStrict').chance(0.7);
   // A large record exceeds the burst allowance, but is not throttled for too long.
-  const quota = random.pick([undefined, undefined, 5_000 + largeRecordBytes / 15, 30_000 + largeRecordBytes / 15]);
+  const quota = draw('users.quota').pick([
+    undefined,
+    undefined,
+    5_000 + largeRecordBytes / 15,
+    30_000 + largeRecordBytes / 15,
+  ]);
   // The ACLs are made before anything else, and a broker that is cut off then does not have them.
-  return random.chance(SHARE)
+  return draw('users').chance(SHARE)
     ? { isStrict: isStrict && isHealthyAtFirst, quota: quota && Math.round(quota) }
     : undefined;
 }

@@ -1,7 +1,7 @@
 /** Whether a seed runs a `ConsumerFleet`, and how the fleet fits into the rest of the plan. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { ClusterPlan } from '../cluster/cluster-plan.ts';
+import type { Draw } from '../cluster/draw.ts';
 import type { FleetOptions, FleetTimes } from './consumer-fleet.ts';
 
 export interface FleetPlan extends FleetTimes {
@@ -10,13 +10,13 @@ export interface FleetPlan extends FleetTimes {
 
 const SHARE = 0.33;
 
-export function drawFleet(random: SeededRandom, electionMs: number): FleetPlan | undefined {
-  if (!random.chance(SHARE)) return undefined;
+export function drawFleet(draw: Draw, electionMs: number): FleetPlan | undefined {
+  if (!draw('fleet').chance(SHARE)) return undefined;
   return {
-    seed: random.below(2 ** 31),
+    seed: draw('fleet.seed').below(2 ** 31),
     sessionTimeoutMs: 8 * electionMs,
     heartbeatIntervalMs: Math.round(electionMs / 3),
-    assignmentIntervalMs: random.pick([0, Math.round(electionMs / 3)]),
+    assignmentIntervalMs: draw('fleet.assignmentIntervalMs').pick([0, Math.round(electionMs / 3)]),
   };
 }
 

@@ -1,6 +1,6 @@
 /** The settings that a seed draws for the combined topic, on which all features are switched on and off. */
 import type { BrokerConfig } from '../../../../src/broker/config/broker-config.ts';
-import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
+import type { Draw } from '../draw.ts';
 
 export const COMBINED = 'combined';
 
@@ -21,25 +21,24 @@ interface Surroundings {
   readonly isLong: boolean;
 }
 
-export function drawCombined(
-  random: SeededRandom,
-  { hasLake, hasBackup, isLong }: Surroundings,
-): CombinedPlan | undefined {
+export function drawCombined(draw: Draw, { hasLake, hasBackup, isLong }: Surroundings): CombinedPlan | undefined {
   const share = hasBackup ? 0.9 : hasLake ? 0.5 : 0.1;
   // It nearly doubles the cost of a run with a calm stretch.
-  if (!random.chance(isLong ? share / 3 : share)) return undefined;
+  if (!draw('combined').chance(isLong ? share / 3 : share)) return undefined;
   return {
-    seed: random.below(2 ** 31),
-    partitions: random.between(1, 2),
-    hasTransactions: random.chance(0.6),
-    compresses: random.chance(0.5),
-    switchEveryMs: random.pick([300, 1_000, 10_000]),
-    deleteRetentionMs: random.pick([300, 3_000]),
+    seed: draw('combined.seed').below(2 ** 31),
+    partitions: draw('combined.partitions').between(1, 2),
+    hasTransactions: draw('combined.hasTransactions').chance(0.6),
+    compresses: draw('combined.compresses').chance(0.5),
+    switchEveryMs: draw('combined.switchEveryMs').pick([300, 1_000, 10_000]),
+    deleteRetentionMs: draw('combined.deleteRetentionMs').pick([300, 3_000]),
     overrides: {
-      'log.cleaner.backoff.ms': isLong ? 2_000 : random.pick([100, 300]),
+      'log.cleaner.backoff.ms': isLong ? 2_000 : draw('combined.log.cleaner.backoff.ms').pick([100, 300]),
       // Room for few keys, or for all.
-      'log.cleaner.dedupe.buffer.size': random.pick([1, 100_000]),
-      'log.cleaner.io.max.bytes.per.second': random.pick([1_000_000, 10_000_000]),
+      'log.cleaner.dedupe.buffer.size': draw('combined.log.cleaner.dedupe.buffer.size').pick([1, 100_000]),
+      'log.cleaner.io.max.bytes.per.second': draw('combined.log.cleaner.io.max.bytes.per.second').pick([
+        1_000_000, 10_000_000,
+      ]),
     },
   };
 }

@@ -1,5 +1,6 @@
 /** The kafkajs clients that a seed draws. */
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
+import type { Draw } from '../draw.ts';
 import { type ClientSettings, DEFAULT_SETTINGS } from './client-process.ts';
 
 export interface SenderPlan {
@@ -39,21 +40,20 @@ const SETTINGS: readonly ClientSettings[] = [
   { initialRetryMs: 20, retries: 3, metadataMaxAgeMs: 1_000, requestTimeoutMs: 400 },
 ];
 
-export function drawKafkajs(random: SeededRandom): KafkajsPlan | undefined {
-  return random.chance(SHARE) ? drawClients(random) : undefined;
-}
-
-export function drawClients(random: SeededRandom): KafkajsPlan {
-  const topics = random.pick([1, 1, 2]);
+export function drawKafkajs(draw: Draw): KafkajsPlan | undefined {
+  if (!draw('kafkajs').chance(SHARE)) return undefined;
+  const topics = draw('kafkajs.topics').pick([1, 1, 2]);
   return {
-    seed: random.uint32(),
+    seed: draw('kafkajs.seed').uint32(),
     topics,
-    partitions: topics === 1 ? random.pick([2, 3, 6]) : 2,
-    senders: Array.from({ length: random.between(2, 4) }, () => drawSender(random)),
-    consumers: random.pick([[true], [false], [true, false]]),
-    paceMs: random.pick([40, 100]),
-    lostResponses: random.pick([0, 0.04, 0.15]),
-    turnsSwitch: random.chance(0.2),
+    partitions: topics === 1 ? draw('kafkajs.partitions').pick([2, 3, 6]) : 2,
+    senders: Array.from({ length: draw('kafkajs.senders').between(2, 4) }, (_, at) =>
+      drawSender(draw(`kafkajs.sender${at}`)),
+    ),
+    consumers: draw('kafkajs.consumers').pick([[true], [false], [true, false]]),
+    paceMs: draw('kafkajs.paceMs').pick([40, 100]),
+    lostResponses: draw('kafkajs.lostResponses').pick([0, 0.04, 0.15]),
+    turnsSwitch: draw('kafkajs.turnsSwitch').chance(0.2),
   };
 }
 

@@ -1,16 +1,12 @@
 /** Which seeds end with a held fault, and what their clients can expect. */
 import { HIGHEST_FEATURE_LEVEL } from '../../../../src/std/feature-level.ts';
-import { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
+import { drawsOf } from '../draw.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { HELD_FAULT_NAMES, HELD_FAULTS, type HeldFault } from './held-faults.ts';
+import { HELD_FAULTS, type HeldFault } from './held-faults.ts';
 import type { ProgressCheckOptions } from './progress-check.ts';
 
-/** Keeps this stream apart from the one that draws the rest of the seed. */
-const STREAM = 0x5eed_0000;
-/** The share of the seeds that meet the preconditions. */
-const SHARE = 0.4;
 const BOUND_MS = 20_000;
 /** An election comes first, and kafkajs's backoff can double the wait. A transaction is a dozen writes in a row. */
 const FLUSHES = { send: 30, other: 80 };
@@ -28,9 +24,9 @@ export function drawProgress(
   plan: ClusterPlan,
   healthy: readonly SimulatedNode[],
 ): ProgressPlan | undefined {
-  const random = new SeededRandom(seed ^ STREAM);
-  if (!random.chance(SHARE) || !canHoldFault(plan, healthy)) return undefined;
-  const fault = random.pick(HELD_FAULT_NAMES);
+  const fault = plan.heldFault;
+  if (fault === undefined || !canHoldFault(plan, healthy)) return undefined;
+  const random = drawsOf(seed)('progress');
   const [victim, ...others] = random.shuffle(healthy);
   // A write also waits for the flush before its own, so all but the first of these exceed the limit.
   const flushMs = random.pick([0.2, 0.6, 0.8]) * Number(plan.properties['raft.disk.stall.limit.ms']);
