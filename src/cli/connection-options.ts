@@ -13,7 +13,6 @@ import { type Profile, ProfileStore } from '../node/profile-store.ts';
 import { type ClientSecurity, readBootstrapServers, readClientProperties } from './client-properties.ts';
 import { positiveNumber } from './option-values.ts';
 import { printError, progress } from './terminal.ts';
-import { unansweredNotices } from './unanswered-notices.ts';
 
 export interface ConnectionOptions {
   readonly bootstrapServer: readonly Endpoint[];
@@ -139,4 +138,20 @@ export async function withClient<T>(options: ConnectionOptions, use: (client: Ka
     progress('');
     client.close();
   }
+}
+
+/** Reports each unresponsive bootstrap server once, with what the command tries next. */
+function unansweredNotices(
+  servers: readonly Endpoint[],
+  timeoutSeconds: number,
+  write: (line: string) => void,
+): (server: Endpoint, reason: string) => void {
+  const remaining = new Set(servers.map(addressOf));
+  return (server, reason) => {
+    const address = addressOf(server);
+    if (!remaining.delete(address)) return;
+    const why = reason.trim().split('\n')[0];
+    const next = remaining.size > 0 ? [...remaining].join(', ') : `again for up to ${timeoutSeconds} s`;
+    write(`flotilla: ${address} is not responding (${why}); trying ${next}\n`);
+  };
 }

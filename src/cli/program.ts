@@ -1,16 +1,17 @@
 /** The `flotilla` command. Except for `check` and `broker`, it acts as an ordinary client of the cluster. */
 
-import type { Command } from 'commander';
+import { Command, Help, type HelpConfiguration, type ParseOptionsResult } from 'commander';
 import { COMMIT, VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
-import { addHelp } from './add-help.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addConfigCommands } from './configs.ts';
+import { addConnectionOptions, CONNECTION_HEADING } from './connection-options.ts';
 import { addConsoleCommand } from './console.ts';
 import { addConsumeCommand } from './consume.ts';
 import { addDoctorCommand } from './doctor.ts';
+import { EXAMPLES, FIRST_EXAMPLES } from './examples.ts';
 import { addGroupCommands } from './groups.ts';
 import { addLakeCommands } from './lake.ts';
 import { addLocalCommand } from './local.ts';
@@ -18,7 +19,6 @@ import { addProduceCommand } from './produce.ts';
 import { addProfileCommands } from './profiles.ts';
 import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
-import { RootCommand } from './root-command.ts';
 import { addSchemaCommands } from './schemas/schemas.ts';
 import { printError } from './terminal.ts';
 import { addTopicCommands } from './topics.ts';
@@ -68,4 +68,55 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addCompletionCommands(program);
   addHelp(program);
   return program;
+}
+
+const HELP_LAYOUT: HelpConfiguration = {
+  minWidthToWrap: 30,
+  optionDescription: (option) => new Help().optionDescription(option).replace(/ \(default: (false|\[\])\)$/, ''),
+  /** A command's own options come first. */
+  groupItems(...args) {
+    const groups = [...new Help().groupItems(...args)];
+    return new Map(groups.sort(([a], [b]) => Number(a === CONNECTION_HEADING) - Number(b === CONNECTION_HEADING)));
+  },
+};
+
+/** Gives a command and all below it their examples, and makes usage errors point to the command's own help. */
+function addHelp(command: Command, path: string = command.name()): void {
+  const subject = command.commands.length > 0 ? 'the commands' : 'the options and examples';
+  command.configureHelp(HELP_LAYOUT);
+  command.showHelpAfterError(`(${path} --help shows ${subject})`).addHelpText('after', () => {
+    const examples = command.parent === null ? FIRST_EXAMPLES : examplesOf(command, path);
+    return examples.length === 0 ? '' : ['\nExamples:', ...examples].join('\n  ');
+  });
+  for (const each of command.commands) addHelp(each, `${path} ${each.name()}`);
+}
+
+function examplesOf({ commands }: Command, path: string): string[] {
+  if (commands.length === 0) return EXAMPLES.filter((example) => `${example} `.includes(`${path} `));
+  return commands.flatMap((each) => examplesOf(each, `${path} ${each.name()}`).slice(0, 1));
+}
+
+/** Accepts connection options before the command, as in `flotilla -b HOST topics list`, by moving them after it. */
+class RootCommand extends Command {
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const flags = addConnectionOptions(new Command()).options.flatMap(({ long, short }) => [long, short]);
+    const rest = [...args];
+    const names: string[] = [];
+    const moved: string[] = [];
+    let command: Command = this;
+    while (command.commands.length > 0 && rest.length > 0) {
+      const word = rest[0]!;
+      const flag = /^(--[^=]+|-\w)/.exec(word)?.[0];
+      if (flag !== undefined && flags.includes(flag)) {
+        moved.push(...rest.splice(0, flag === word ? 2 : 1));
+        continue;
+      }
+      const next = command.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+      if (next === undefined) break;
+      names.push(rest.shift()!);
+      command = next;
+    }
+    // Without a complete command, help or an error about the command follows, and the options would only obscure it.
+    return super.parseOptions([...names, ...(command.commands.length === 0 ? moved : []), ...rest]);
+  }
 }

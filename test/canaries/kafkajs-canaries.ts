@@ -279,7 +279,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'kafkajs gets COORDINATOR_NOT_AVAILABLE until its consumer stops for good',
     harness: 'story',
     story: 'offlinePartition',
-    file: 'src/broker/gateway/pending-coordinator.ts',
+    file: 'src/broker/gateway/gateway.ts',
     find: '!isPending',
     replace: 'true',
   },

@@ -5,8 +5,8 @@ import { withColumns } from '../../src/iceberg/schema-changes.ts';
 import type { TableSchema } from '../../src/iceberg/table-schema.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import type { RowFormat } from '../../src/modules/lake/export/encoder.ts';
-import { encodeJson } from '../../src/modules/lake/export/encoding/encode-json.ts';
 import { initialColumns } from '../../src/modules/lake/export/encoding/initial-columns.ts';
+import { encodeJson } from '../../src/modules/lake/export/encoding/inline-encoder.ts';
 import { decompressPage } from '../../src/modules/lake/export/encoding/page-codec.ts';
 import { ParquetReader, type Row } from '../../src/parquet/parquet-reader.ts';
 

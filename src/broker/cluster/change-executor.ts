@@ -11,15 +11,24 @@ import type { Clock, Random } from '../../std/environment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
-import { changedPartitions } from './changed-partitions.ts';
 import type { ApplyResult } from './changes/applied.ts';
+import type { ChangeDefinition } from './changes/change-definition.ts';
+import { CHANGES } from './changes/changes.ts';
 import { foundingLevel } from './changes/feature-level.ts';
-import type { PlanContext } from './changes/plan.ts';
-import { CHANGES_QUEUED_MAX, type ChangeReply, type ChangeRequest, type Payer } from './metadata-change.ts';
-import { encodeMetadataCommand } from './metadata-command.ts';
+import type { Plan, PlanContext } from './changes/plan.ts';
+import {
+  CHANGES_QUEUED_MAX,
+  type ChangeKind,
+  type ChangeReply,
+  type ChangeRequest,
+  type ChangeResults,
+  type MetadataChange,
+  type Payer,
+} from './metadata-change.ts';
+import { encodeMetadataCommand, type MetadataCommand } from './metadata-command.ts';
+import type { MetadataState } from './metadata-state.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PlacementBroker } from './placement.ts';
-import { planChange } from './plan-change.ts';
 
 export interface ClusterDefaults {
   /** num.partitions */
@@ -180,4 +189,33 @@ export class ChangeExecutor {
 
 function proposed(group: RaftGroup, payload: readonly Uint8Array[]): Promise<ProposalOutcome> {
   return new Promise((resolve) => group.propose(payload, resolve));
+}
+
+/** How many partitions a command creates or deletes. */
+function changedPartitions(state: MetadataState, command: MetadataCommand): number {
+  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+  switch (command.kind) {
+    case 'createTopics':
+    case 'createPartitions':
+      return sum(command.topics.map(({ partitions }) => partitions.length));
+    case 'deleteTopics':
+      return sum(command.topicIds.map((topicId) => state.topicById(topicId)?.partitions.length ?? 0));
+    default:
+      return 0;
+  }
+}
+
+type AnyDefinition = ChangeDefinition<MetadataChange, ChangeResults[ChangeKind], MetadataCommand>;
+
+const DEFINITIONS: readonly AnyDefinition[] = CHANGES.filter((change) => 'plan' in change);
+const BY_KIND = new Map(DEFINITIONS.map((definition) => [definition.kind, definition]));
+
+export function planChange(
+  context: PlanContext,
+  change: MetadataChange,
+): Plan<MetadataCommand, ChangeResults[ChangeKind]> {
+  const definition = BY_KIND.get(change.kind);
+  // A newer broker may have sent the change.
+  assert(definition !== undefined, `Metadata change ${change.kind} is not known to this version`);
+  return definition.plan(context, change);
 }

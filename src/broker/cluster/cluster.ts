@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
-import type { BrokerId, GroupId } from '../../std/brands.ts';
+import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Client } from '../security/authorizer.ts';
 import type { Outcome } from './change-outcomes.ts';
@@ -84,4 +84,13 @@ export interface Cluster {
   /** Waits until the image has everything committed before the call (ReadIndex). Returns false on timeout. */
   refresh(timeoutMs: number): Promise<boolean>;
   onImageChanged(listener: (image: MetadataImage) => void): () => void;
+}
+
+export function isController(raft: RaftGroups): boolean {
+  return raft.get(METADATA_GROUP_ID)?.isReady === true;
+}
+
+/** The live brokers, and those behind a cut link. */
+export function reachableBrokers({ image, routes }: Cluster): BrokerId[] {
+  return [...image.brokers.keys()].filter((broker) => routes.isReachable(broker)).sort((a, b) => a - b);
 }

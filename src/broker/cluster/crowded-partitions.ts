@@ -1,6 +1,5 @@
-import { brokersOf } from './brokers-of.ts';
 import { hostsOf } from './hosts.ts';
-import type { MetadataImage, PartitionPlacement } from './metadata-image.ts';
+import { brokersOf, type MetadataImage, type PartitionPlacement } from './metadata-image.ts';
 
 export interface CrowdedPartition {
   readonly topic: string;

@@ -11,7 +11,7 @@ import { assert } from '../../std/assert.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { CommandDefinition } from './changes/change-definition.ts';
 import { CHANGES } from './changes/changes.ts';
-import { assertKnownLevel } from './known-level.ts';
+import { assertKnownLevel } from './metadata-state.ts';
 
 type CommandIn<Definition> = Definition extends CommandDefinition<infer Command> ? Command : never;
 

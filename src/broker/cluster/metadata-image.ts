@@ -1,9 +1,10 @@
 /** A read-only view of the applied cluster metadata. It does not include leadership: see RaftGroups.leaderOf. */
 
+import type { GroupSeed } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import type { OwnershipState } from './ownership-state.ts';
-import type { RestoredFrom } from './restored-from.ts';
+import { isRestored, type RestoredFrom } from './restored-from.ts';
 import type { RestoredTopic } from './restored-topic.ts';
 import type { SchemaState } from './schemas/schema-state.ts';
 import type { SecurityState } from './security-state.ts';
@@ -76,4 +77,31 @@ export interface MetadataImage {
   readonly ownership: OwnershipState;
   /** Deletion markers. A broker deletes a replica only if it is listed here. */
   readonly deletionMarkers: ReadonlyMap<ReplicaId, DeletionMarker>;
+}
+
+/** Whether a reassignment is in progress. */
+export function isMoving({ movedFrom, removing }: PartitionPlacement): boolean {
+  return movedFrom !== undefined || removing.length > 0;
+}
+
+/** The brokers of a partition's target, preferred leader first. */
+export function brokersOf({ replicas }: Pick<PartitionPlacement, 'replicas'>): BrokerId[] {
+  return replicas.map(({ brokerId }) => brokerId);
+}
+
+/** The starting point of a restored partition's first replicas. */
+interface PartitionOrigin {
+  readonly seed: GroupSeed;
+  readonly pauseMs: number;
+}
+
+/** Undefined unless the partition was restored from a backup. */
+export function originOf(
+  { restored, restoredTopics }: Pick<MetadataImage, 'restored' | 'restoredTopics'>,
+  topicId: string,
+  { groupId, partition }: Pick<PartitionPlacement, 'groupId' | 'partition'>,
+): PartitionOrigin | undefined {
+  const topic = restoredTopics.get(topicId);
+  if (topic !== undefined && partition < topic.partitions) return { seed: topic.origin.seed, pauseMs: topic.pauseMs };
+  return restored !== undefined && isRestored(restored, groupId) ? restored : undefined;
 }

@@ -3,6 +3,7 @@
  * a state while apply continues.
  */
 
+import { assert } from '../../std/assert.ts';
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerRegistration, DeletionMarker, MetadataImage, TopicImage } from './metadata-image.ts';
 import { NO_OWNERSHIP, type OwnershipState } from './ownership-state.ts';
@@ -153,4 +154,12 @@ function withoutUnregistered(
   registrations: ReadonlyMap<BrokerId, BrokerRegistration>,
 ): ReadonlyMap<BrokerId, BrokerRegistration> {
   return new Map([...registrations].filter(([, { host }]) => host !== ''));
+}
+
+/** Checks the first byte of commands and states. */
+export function assertKnownLevel(level: number, knownLevel: number): void {
+  assert(
+    level >= 1 && level <= knownLevel,
+    `The metadata of this cluster is at feature level ${level}, but this version supports levels up to ${knownLevel}: start a newer version`,
+  );
 }

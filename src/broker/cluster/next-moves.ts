@@ -6,11 +6,9 @@
 
 import type { BrokerId } from '../../std/brands.ts';
 import { betterRacks } from './better-racks.ts';
-import { brokersOf } from './brokers-of.ts';
 import { type HostedBroker, Hosts } from './hosts.ts';
-import { isMoving } from './is-moving.ts';
 import { Lanes } from './lanes.ts';
-import type { PartitionPlacement, TopicImage } from './metadata-image.ts';
+import { brokersOf, isMoving, type PartitionPlacement, type TopicImage } from './metadata-image.ts';
 import { loadOf, loadOfTopic, type PlacementLoad } from './placement.ts';
 
 export interface BrokerStanding extends HostedBroker {

@@ -12,9 +12,14 @@ import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId } from '
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { FirstElections } from './first-elections.ts';
-import type { DeletionMarker, PartitionPlacement, ReplicaPlacement, TopicImage } from './metadata-image.ts';
+import {
+  type DeletionMarker,
+  originOf,
+  type PartitionPlacement,
+  type ReplicaPlacement,
+  type TopicImage,
+} from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
-import { originOf } from './origin-of.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
 
 export interface PartitionRegistryOptions {

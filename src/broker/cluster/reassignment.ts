@@ -17,8 +17,7 @@ import type { ChangeClient } from './change-client.ts';
 import type { PartitionVersion } from './changes/partition-version.ts';
 import type { Cluster } from './cluster.ts';
 import { hostsOf } from './hosts.ts';
-import { isMoving } from './is-moving.ts';
-import type { PartitionPlacement, ReplicaPlacement } from './metadata-image.ts';
+import { isMoving, type PartitionPlacement, type ReplicaPlacement } from './metadata-image.ts';
 import { sameReplicas } from './metadata-membership.ts';
 
 /** A run scans every partition. Metadata changes trigger one, so the interval only serves retries. */

@@ -4,10 +4,8 @@
  */
 
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
-import type { PlacementStatus } from '../../admin-api/placement.ts';
-import { PLACEMENT } from '../../admin-api/placement.ts';
-import type { ServedCommand } from '../../admin-api/serve.ts';
-import { serve } from '../../admin-api/serve.ts';
+import { PLACEMENT, type PlacementStatus } from '../../admin-api/placement.ts';
+import { type ServedCommand, serve } from '../../admin-api/serve.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -16,13 +14,12 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { betterRacks } from './better-racks.ts';
-import { brokersOf } from './brokers-of.ts';
 import type { ChangeClient } from './change-client.ts';
 import { crowdedPartitions } from './crowded-partitions.ts';
 import { hostsOf } from './hosts.ts';
 import { Lanes } from './lanes.ts';
 import { movesLevelRefusal } from './level-refusals.ts';
-import type { TopicImage } from './metadata-image.ts';
+import { brokersOf, type TopicImage } from './metadata-image.ts';
 import { desiredMembership, type MembershipFacts } from './metadata-membership.ts';
 import { type BrokerStanding, type MovesOptions, nextMoves } from './next-moves.ts';
 import { loadOf } from './placement.ts';

@@ -1,14 +1,12 @@
 /** Findings about replicas and metadata voters that share a host, which only a changed broker.host can cause. */
 
-import type { Advice, Finding } from '../../admin-api/finding.ts';
-import { advise } from '../../admin-api/finding.ts';
+import { type Advice, advise, type Finding } from '../../admin-api/finding.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
-import { brokersOf } from '../cluster/brokers-of.ts';
 import { type CrowdedPartition, crowdedPartitions } from '../cluster/crowded-partitions.ts';
 import { hostsOf } from '../cluster/hosts.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
+import { brokersOf, type MetadataImage } from '../cluster/metadata-image.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { aboutPartitions, named } from './named.ts';
 

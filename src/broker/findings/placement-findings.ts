@@ -1,14 +1,13 @@
 /** Findings about the placement of replicas and metadata voters. */
 
-import type { Finding } from '../../admin-api/finding.ts';
-import { advise } from '../../admin-api/finding.ts';
+import { advise, type Finding } from '../../admin-api/finding.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
 import { hostCount, hostsOf } from '../cluster/hosts.ts';
-import { isMoving } from '../cluster/is-moving.ts';
+import { isMoving } from '../cluster/metadata-image.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { hostFindings } from './host-findings.ts';
 import { aboutPartitions, named } from './named.ts';

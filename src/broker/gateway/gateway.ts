@@ -6,6 +6,7 @@
  * it, and that broker forwards to the true leaders. Consumers are then redirected by a field that only they read.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { MetadataRequest, MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
@@ -14,6 +15,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { sleep } from '../../std/sleep.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
 import { type Coordinator, GROUP_KEY_TYPE } from '../coordinator/coordinator.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
@@ -40,7 +42,6 @@ import { OfflinePartitions } from './offline-partitions.ts';
 import { PartitionHomes } from './partition-homes.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
-import { withPendingCoordinator } from './pending-coordinator.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
 import { ProducerShedding } from './producer-shedding.ts';
 import { RewindChallenges } from './rewind-challenges.ts';
@@ -261,4 +262,22 @@ export class Gateway {
         : ordinary.handle(request, context);
     return { ...ordinary, handle };
   }
+}
+
+/**
+ * Wraps FindCoordinator. A kafkajs consumer that runs out of retries on COORDINATOR_NOT_AVAILABLE never restarts. So
+ * it gets a broker id that it does not know: it retries that just as often, as its admin does, and then restarts.
+ * A client that only resembles kafkajs uses the address, and gets NOT_COORDINATOR there.
+ */
+function withPendingCoordinator(ordinary: AnyHandler, cluster: Cluster): AnyHandler {
+  const handle = async (request: unknown, context: RequestContext): Promise<unknown> => {
+    const response = (await ordinary.handle(request, context)) as { readonly errorCode?: number };
+    const own = cluster.addressOf(cluster.brokerId, context.listener);
+    const isPending =
+      response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE &&
+      (request as { readonly keyType: number }).keyType === GROUP_KEY_TYPE;
+    if (!isPending || own === undefined || !isKafkajs(ApiKey.FindCoordinator, context)) return response;
+    return { errorCode: ErrorCode.NONE, errorMessage: null, nodeId: -1, host: own.host, port: own.port };
+  };
+  return { ...ordinary, handle };
 }

@@ -2,8 +2,7 @@
 
 import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { BrokerAddress } from '../cluster/cluster.ts';
-import { reachableBrokers } from '../cluster/reachable-brokers.ts';
+import { type BrokerAddress, reachableBrokers } from '../cluster/cluster.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { HandlerServices } from './handler-services.ts';
 

@@ -1,8 +1,8 @@
 /** A partition's leader and replicas, as Metadata and DescribeTopicPartitions report them. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
+import { reachableBrokers } from '../cluster/cluster.ts';
 import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
-import { reachableBrokers } from '../cluster/reachable-brokers.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 type PartitionResponse = MetadataResponse['topics'][number]['partitions'][number];

@@ -9,7 +9,7 @@
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
 import { RateLimit } from '../../std/rate-limit.ts';
-import { addressGroup } from './address-group.ts';
+import { parseAddress } from '../security/ip-address.ts';
 import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
 import { type Waiting, WaitingLine } from './waiting-line.ts';
@@ -354,4 +354,16 @@ export class Arrivals {
     }
     return hasRoom;
   }
+}
+
+const IPV4_MAPPED = 0xffffn;
+
+/**
+ * The key for per-IP limits: an IPv4 address, or an IPv6 /64, since one client can own a whole /64. `host` has no port.
+ * If it is not an IP address, it is its own group.
+ */
+function addressGroup(host: string): string {
+  const address = parseAddress(host);
+  if (address === undefined) return host;
+  return `${address >> 32n === IPV4_MAPPED ? address : address >> 64n}`;
 }

@@ -8,10 +8,14 @@
  */
 
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
-import type { GroupRecovery, Loss, PartitionRecovery, RecoveryPlan } from '../../admin-api/recovery.ts';
-import { RECOVERY } from '../../admin-api/recovery.ts';
-import type { ServedCommand, ServeRules } from '../../admin-api/serve.ts';
-import { serve } from '../../admin-api/serve.ts';
+import {
+  type GroupRecovery,
+  type Loss,
+  type PartitionRecovery,
+  RECOVERY,
+  type RecoveryPlan,
+} from '../../admin-api/recovery.ts';
+import { type ServedCommand, type ServeRules, serve } from '../../admin-api/serve.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -20,14 +24,12 @@ import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
-import { brokersOf } from '../cluster/brokers-of.ts';
 import type { ChangeClient } from '../cluster/change-client.ts';
+import { isController } from '../cluster/cluster.ts';
 import { hostsOf } from '../cluster/hosts.ts';
-import { isController } from '../cluster/is-controller.ts';
 import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
-import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import { brokersOf, originOf, type PartitionPlacement, type TopicImage } from '../cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
-import { originOf } from '../cluster/origin-of.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';

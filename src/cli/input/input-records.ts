@@ -2,13 +2,13 @@
 import { isUtf8 } from 'node:buffer';
 import type { OutgoingRecord } from '../../client/producer.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { recordFromJson } from '../record-json.ts';
 import { asUtf8 } from './as-utf8.ts';
 import { type ColumnChoice, CsvColumns } from './csv-columns.ts';
 import { csvRows } from './csv-rows.ts';
 import { inputLines } from './input-lines.ts';
 import { type Line, mapLines, type Numbered } from './map-lines.ts';
-import { withLineFeeds } from './with-line-feeds.ts';
 
 export interface InputFormat extends ColumnChoice {
   readonly input: 'lines' | 'json' | 'csv' | 'whole';
@@ -101,4 +101,28 @@ function split(line: Buffer, separator: Buffer | undefined): Partial<OutgoingRec
   const at = line.indexOf(separator);
   if (at < 0) throw new Error(`There is no ${JSON.stringify(separator.toString())} between key and value`);
   return { key: line.subarray(0, at), value: line.subarray(at + separator.length) };
+}
+
+/** Turns carriage returns into line feeds in text that has no line feed. In any other input they may be data. */
+async function* withLineFeeds(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const held: Buffer[] = [];
+  let bytes = 0;
+  let convert: ((chunk: Buffer) => Buffer) | undefined;
+  for await (const chunk of input) {
+    held.push(chunk);
+    bytes += chunk.length;
+    if (convert === undefined && chunk.some(isLineFeedOrBinary)) convert = (same) => same;
+    // No line can be this long.
+    if (bytes > BATCH_BYTES_MAX) convert ??= replaceReturns;
+    if (convert !== undefined) yield* held.splice(0).map(convert);
+  }
+  yield* held.map(replaceReturns);
+}
+
+function isLineFeedOrBinary(byte: number): boolean {
+  return byte < 0x20 && byte !== 0x09 && byte !== 0x0d;
+}
+
+function replaceReturns(chunk: Buffer): Buffer {
+  return Buffer.from(chunk.toString('latin1').replaceAll('\r', '\n'), 'latin1');
 }

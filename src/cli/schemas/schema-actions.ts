@@ -1,6 +1,10 @@
 /** What the commands of `flotilla schemas` do. */
-import type { CompatibilityJson, SchemaJson, VersionJson } from '../../admin-api/registry-client.ts';
-import { registryPath } from '../../admin-api/registry-client.ts';
+import {
+  type CompatibilityJson,
+  registryPath,
+  type SchemaJson,
+  type VersionJson,
+} from '../../admin-api/registry-client.ts';
 import { REGISTRY_ERROR, RegistryError } from '../../admin-api/registry-error.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { type ImportOptions, importRegistry } from '../../client/schemas/import-registry.ts';
@@ -8,12 +12,14 @@ import { listSubjects, type SubjectSummary } from '../../client/schemas/list-sub
 import { readRegistry } from '../../client/schemas/read-registry.ts';
 import { registryOf } from '../../client/schemas/registry-of.ts';
 import { schemaDiff, schemaText } from '../../client/schemas/schema-text.ts';
+import { readTextFile } from '../../node/disk/read-text-file.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
+import { SCHEMA_BYTES_MAX, type SchemaReference, type SchemaType } from '../../std/schema-source.ts';
+import { sizeText } from '../../std/size-text.ts';
 import { confirmDeletion, type DeletionOptions } from '../confirm-deletion.ts';
 import { type Column, hint, print, printable, printError, show, style } from '../terminal.ts';
 import type { ImportSource } from './import-source.ts';
-import { type SchemaFileOptions, schemaFile } from './schema-file.ts';
 
 interface Json {
   readonly json: boolean;
@@ -196,4 +202,24 @@ function aboutFile(file: string, error: unknown): unknown {
   return error instanceof RegistryError && error.code === REGISTRY_ERROR.invalidSchema
     ? new Error(`${file}: ${error.message}`)
     : error;
+}
+
+interface SchemaFileOptions {
+  readonly type?: SchemaType;
+  readonly reference?: readonly SchemaReference[];
+}
+
+function schemaFile(path: string, { type, reference: references }: SchemaFileOptions): SchemaJson {
+  const schema = readTextFile(path).replace(/\r\n?/g, '\n');
+  if (schema.trim() === '') throw new Error(`${path} is empty`);
+  if (Buffer.byteLength(schema) > SCHEMA_BYTES_MAX)
+    throw new Error(`${path} is larger than ${sizeText(SCHEMA_BYTES_MAX)}`);
+  return { schema, schemaType: type ?? typeOf(path, schema), references };
+}
+
+/** Avro schemas are often in .json files. */
+function typeOf(path: string, text: string): SchemaType {
+  if (/\.avsc$/i.test(path)) return 'AVRO';
+  if (/\.proto$/i.test(path) || !/^\s*["[{]/.test(text)) return 'PROTOBUF';
+  return !/^\s*\{/.test(text) || /"type"\s*:\s*"(?:record|enum|fixed)"/.test(text) ? 'AVRO' : 'JSON';
 }

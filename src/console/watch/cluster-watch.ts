@@ -1,4 +1,5 @@
 import { isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
+import { type ReadRange, readPartitions } from '../../client/read-partitions.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { sum } from '../sum.ts';
 import { brokerProblems } from './broker-problems.ts';
@@ -6,8 +7,8 @@ import { groupProblems } from './group-problems.ts';
 import { History } from './history.ts';
 import { Journal } from './journal.ts';
 import { BACKGROUND_POLL_MS, POLL_MS, type Poll, pollCluster } from './poll.ts';
+import type { Head } from './position-track.ts';
 import { byUrgency, type Problem } from './problem.ts';
-import { readHeads } from './read-heads.ts';
 import { pollStorage, STORAGE_MS, type Storage } from './storage.ts';
 
 /** The cluster state from which pages are built. */
@@ -163,4 +164,36 @@ function pauseMs({ look, problems }: ClusterSnapshot, before: ClusterSnapshot | 
     sum(partitions, ({ end = 0 }) => end + 1) + sum(groups, ({ offsets }) => sum(offsets, ({ offset }) => offset + 1));
   const isStill = progress(look) === progress(before.look) && problems.every(({ level }) => level === 'fine');
   return isStill && look.partitions.length > MANY_PARTITIONS ? IDLE_POLL_MS : POLL_MS;
+}
+
+const PARTITION_BYTES = 16_384;
+
+/** Reads the first record of each range of one topic. Partitions that are not read in time stay `none`. */
+async function readHeads(
+  client: KafkaClient,
+  ranges: readonly ReadRange[],
+  signal: AbortSignal,
+): Promise<Map<number, Head>> {
+  const heads = new Map<number, Head>(ranges.map(({ partition, from }) => [partition, { kind: 'none', offset: from }]));
+  const open = new Map(ranges.map(({ partition, to }) => [partition, to]));
+  const options = { isolation: 'read_committed', partitionBytes: PARTITION_BYTES, signal } as const;
+  try {
+    for await (const {
+      partition,
+      records: [first],
+      next,
+    } of readPartitions(client, ranges, options)) {
+      if (!open.has(partition)) continue;
+      heads.set(
+        partition,
+        first ? { kind: 'record', offset: first.offset, timeMs: first.timestamp } : { kind: 'none', offset: next },
+      );
+      if (first !== undefined || next === open.get(partition)) open.delete(partition);
+      if (open.size === 0) break;
+    }
+  } catch {
+    // A user may have permission to describe a group but not to read its topics.
+    for (const partition of open.keys()) heads.set(partition, { kind: 'unreadable' });
+  }
+  return heads;
 }

@@ -13,10 +13,16 @@ import type {
   RestoredLogs,
 } from '../../broker/partition/partition-extension.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from './group-command.ts';
+import { emptyConsumerState, wholeChange } from './consumer/consumer-state.ts';
+import {
+  decodeGroupCommand,
+  decodeGroupSnapshot,
+  encodeGroupSnapshot,
+  type GroupSnapshot,
+  groupSnapshotPieces,
+} from './group-command.ts';
 import { encodeGroupRecords, storableRecords } from './group-records.ts';
 import { type GroupApplyResult, GroupState } from './group-state.ts';
-import { restoredGroups } from './restored-groups.ts';
 
 const KEPT_RECORDS = 10_000;
 
@@ -66,4 +72,29 @@ function effectsOf(
   // Trim in large steps, so that not every command moves the log start.
   if (endOffset - logStartOffset <= 2 * KEPT_RECORDS) return { result: errorCode, batches };
   return { result: errorCode, batches, moveLogStartTo: endOffset - KEPT_RECORDS };
+}
+
+/**
+ * Adapts backed-up groups to a restored cluster. Members must rejoin. Retention restarts, or old offsets would expire
+ * at once. Offsets are capped at the restored log end, or consumers would skip new records.
+ */
+export function restoredGroups(groups: readonly GroupSnapshot[], { timeMs, endOf }: RestoredLogs): GroupSnapshot[] {
+  return groups.map(({ group, offsets, consumers }) => ({
+    consumers: consumers && wholeChange(emptyConsumerState(group.generation + 1)),
+    group: {
+      ...group,
+      generation: group.generation + 1,
+      protocol: null,
+      leader: null,
+      stateTimestampMs: timeMs,
+      members: [],
+    },
+    offsets: offsets.flatMap(({ topic, partition, value }) => {
+      const end = endOf(value.topicId, partition);
+      if (end === undefined) return [];
+      return [{ topic, partition, value: value.offset <= end ? value : { ...value, offset: end, leaderEpoch: -1 } }];
+    }),
+    // Their transactions are aborted.
+    pending: [],
+  }));
 }

@@ -1,7 +1,7 @@
 /** Connects the backup to a broker: its view of the cluster, and the requests between brokers. */
 
 import { definePeerService, json, type PeerService } from '../../broker/calls/peer-service.ts';
-import { isController } from '../../broker/cluster/is-controller.ts';
+import { isController } from '../../broker/cluster/cluster.ts';
 import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';

@@ -1,14 +1,16 @@
 /** Tiered topics and the backup. */
 import { BACKUP } from '../../admin-api/backup.ts';
-import { DOCTOR } from '../../admin-api/doctor.ts';
+import { DOCTOR, type TieredTopic } from '../../admin-api/doctor.ts';
 import { refuseAll, serve } from '../../admin-api/serve.ts';
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import { sumOf } from '../../broker/metrics/sum-of.ts';
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { BACKUP_METRICS } from './backup-metrics.ts';
 import { backupFindings, tierFindings } from './remote-findings.ts';
 import type { RemoteStorage } from './remote-storage.ts';
+import type { Tier } from './tier/tier.ts';
 import { TIER_METRICS } from './tier-metrics.ts';
-import { tieredTopics } from './tiered-topics.ts';
 
 const OFF = 'This cluster has no backup: set remote.storage.url in the properties of all brokers';
 
@@ -50,4 +52,20 @@ export function remoteModule(
       };
     },
   };
+}
+
+function tieredTopics(tier: Tier, cluster: Cluster): TieredTopic[] {
+  const topics = new Map<string, TieredTopic>();
+  for (const led of tier.partitions()) {
+    if (!led.isTiered) continue;
+    const { topic, partition, extents } = led;
+    const { localBytes = 0, storedBytes = 0, waitingBytes = 0 } = topics.get(topic) ?? {};
+    topics.set(topic, {
+      topic,
+      localBytes: localBytes + (cluster.partition(topic, partition)?.sizeBytes ?? 0),
+      storedBytes: storedBytes + sumOf(extents, ({ sizeBytes }) => sizeBytes),
+      waitingBytes: waitingBytes + (led.untiered()?.sizeBytes ?? 0),
+    });
+  }
+  return [...topics.values()];
 }

@@ -6,7 +6,7 @@
  */
 
 import { definePeerService, json } from '../../broker/calls/peer-service.ts';
-import { isController } from '../../broker/cluster/is-controller.ts';
+import { isController } from '../../broker/cluster/cluster.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { Pace } from '../../std/pace.ts';

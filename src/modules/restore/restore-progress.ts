@@ -3,9 +3,8 @@
 import type { Left } from '../../admin-api/restore.ts';
 import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import type { PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
+import { originOf, type PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import { originOf } from '../../broker/cluster/origin-of.ts';
 import { isRestored } from '../../broker/cluster/restored-from.ts';
 import { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';

@@ -1,9 +1,8 @@
 /** A broker's part in restores. The controller starts and finishes them, and each broker copies its own records. */
 
 import { RESTORE } from '../../admin-api/restore.ts';
-import type { ServedCommand } from '../../admin-api/serve.ts';
-import { serve } from '../../admin-api/serve.ts';
-import { isController } from '../../broker/cluster/is-controller.ts';
+import { type ServedCommand, serve } from '../../admin-api/serve.ts';
+import { isController } from '../../broker/cluster/cluster.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { BackupAccess } from './backup-access.ts';

@@ -5,9 +5,8 @@
 
 import type { FoundTopic, GroupPositionsPart, RestoreStatus, TopicRestoreRequest } from '../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
-import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
+import { originOf, type TopicImage } from '../../broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
-import { originOf } from '../../broker/cluster/origin-of.ts';
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
 import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
 import { newTopicId } from '../../broker/cluster/topic-name.ts';

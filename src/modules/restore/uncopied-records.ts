@@ -4,13 +4,13 @@ import type { BackedUpLog } from '../../broker/partition/tier/backup-records.ts'
 import type { TieredExtent } from '../../broker/partition/tier/tiered-extent.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
+import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
-import { type Extent, type PointRow, restoredExtents } from '../remote/backup/point.ts';
+import { type Extent, type ObjectRange, type PointRow, restoredExtents } from '../remote/backup/point.ts';
 import { BucketReader } from '../remote/tier/bucket-reader.ts';
 import { ChunkCache } from '../remote/tier/chunk-cache.ts';
 import { TIER_RULES } from '../remote/tier/tier-rules.ts';
-import { ExtentStore } from './extent-store.ts';
 
 export interface UncopiedRecordsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
@@ -68,4 +68,35 @@ export class UncopiedRecords {
 function asTiered({ base, next, sizeBytes, checksum }: Extent, key: string): BackedUpExtent {
   const unknown = { term: 0, nonce: '', indexBytes: 0, maxTimestampMs: Number.MAX_SAFE_INTEGER };
   return { ...unknown, base, next, sizeBytes, checksum, key };
+}
+
+interface ExtentPlace {
+  readonly folder: BackupFolder;
+  readonly place: ObjectRange;
+}
+
+/** Presents each extent of a backup as a separate object, so that it can be read like a tiered object. */
+class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
+  readonly location = 'backup:';
+  readonly #places = new Map<string, ExtentPlace>();
+
+  /** Returns the key for {@link read}. */
+  add(folder: BackupFolder, place: ObjectRange): string {
+    const key = `${folder.addressOf(place.key)} from ${place.position}`;
+    this.#places.set(key, { folder, place });
+    return key;
+  }
+
+  remove(key: string): void {
+    this.#places.delete(key);
+  }
+
+  async read(key: string, range: ByteRange = { from: 0 }, memory?: Uint8Array): Promise<Uint8Array | undefined> {
+    const extent = this.#places.get(key);
+    if (extent === undefined) return undefined;
+    const { folder, place } = extent;
+    const from = place.position + range.from;
+    const to = place.position + Math.min(place.sizeBytes, range.to ?? place.sizeBytes);
+    return folder.store.read(folder.keyOf(place.key), { from, to }, memory);
+  }
 }

@@ -6,8 +6,9 @@ import { denial, rightsFor } from '../../broker/cluster/schemas/schema-rights.ts
 import type { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
 import type { Caller } from '../../broker/http/http-clients.ts';
 import type { BrokerCore } from '../../broker/module.ts';
-import type { Thread } from '../../std/thread.ts';
-import { SchemaThread } from './schema-thread.ts';
+import { messageOf } from '../../std/message-of.ts';
+import { type Thread, ThreadLimitError } from '../../std/thread.ts';
+import type { SchemaCalls, ThreadReply } from './thread/answer-schema-call.ts';
 
 const REFRESH_TIMEOUT_MS = 3_000;
 const CHANGE_TIMEOUT_MS = 10_000;
@@ -86,4 +87,29 @@ export class Registry {
 
 export function noQuorum(): RegistryError {
   return new RegistryError(REGISTRY_ERROR.unavailable, 'This broker cannot reach a majority of the brokers. Try again');
+}
+
+/** Calls the thread that reads request bodies and parses schemas, so that no input holds the event loop. */
+class SchemaThread {
+  readonly #thread: Thread;
+
+  constructor(thread: Thread) {
+    this.#thread = thread;
+  }
+
+  async call<Name extends keyof SchemaCalls>(
+    name: Name,
+    input: Parameters<SchemaCalls[Name]>[0],
+  ): Promise<ReturnType<SchemaCalls[Name]>> {
+    // A view would be cloned with the whole buffer that it is part of.
+    const message =
+      input instanceof Uint8Array ? { body: { name }, bytes: [input] } : { body: { name, input }, bytes: [] };
+    const { body } = await this.#thread.call(message).catch((error: unknown) => {
+      if (!(error instanceof ThreadLimitError)) throw new RegistryError(REGISTRY_ERROR.unavailable, messageOf(error));
+      throw new RegistryError(REGISTRY_ERROR.tooLarge, `The schema is too complex to check. ${error.message}`);
+    });
+    const reply = body as ThreadReply;
+    if ('code' in reply) throw new RegistryError(reply.code, reply.message);
+    return reply.result as ReturnType<SchemaCalls[Name]>;
+  }
 }

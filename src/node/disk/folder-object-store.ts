@@ -23,7 +23,6 @@ import {
 } from '../../std/object-store.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
-import { makeFolders } from './make-folders.ts';
 import { syncDirectory } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
@@ -379,4 +378,33 @@ function unless(code: string): (error: unknown) => undefined {
 
 function codeOf(error: unknown): string | undefined {
   return error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
+}
+
+/**
+ * Like `mkdir -p`; returns the topmost directory created. Node's recursive mkdir loops forever if a parent exists but
+ * returns ENOENT for new entries, as under `/proc` or an automounter.
+ */
+async function makeFolders(path: string): Promise<string | undefined> {
+  try {
+    await mkdir(path);
+    return path;
+  } catch (error) {
+    if (await isFolder(path)) return undefined;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || dirname(path) === path) throw error;
+  }
+  const top = await makeFolders(dirname(path));
+  try {
+    await mkdir(path);
+  } catch (error) {
+    // Another process may have created it.
+    if (!(await isFolder(path))) throw new Error(`Cannot create a directory in ${dirname(path)}`, { cause: error });
+  }
+  return top ?? path;
+}
+
+function isFolder(path: string): Promise<boolean> {
+  return stat(path).then(
+    (stats) => stats.isDirectory(),
+    () => false,
+  );
 }

@@ -8,10 +8,10 @@ import { nodeClock } from '../../node/node-time.ts';
 import type { BrokerMachine, ClosableMachine } from '../../server/broker-machine.ts';
 import { openModules } from '../../server/node/open-modules.ts';
 import { workerThread } from '../../server/node/worker-thread.ts';
+import type { Disk, DiskFile } from '../../std/disk.ts';
+import type { Network, Socket } from '../../std/network.ts';
 import { DiskFaults } from './disk-faults.ts';
 import { EventGate } from './event-gate.ts';
-import { gatedDisk } from './gated-disk.ts';
-import { gatedNetwork } from './gated-network.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import type { MemoryPeers } from './memory-peers.ts';
 
@@ -73,4 +73,71 @@ export class TestHost {
       },
     };
   }
+}
+
+/** The disk as one start of a broker sees it. */
+function gatedDisk(disk: Disk, gate: EventGate, faults: DiskFaults): Disk {
+  const gatedFile = (file: DiskFile): DiskFile => ({
+    path: file.path,
+    write: (position, buffers) => gate.complete(() => file.write(position, buffers)),
+    read: (position, length) => gate.complete(() => file.read(position, length)),
+    readInto: (position, bytes) => gate.complete(() => file.readInto(position, bytes)),
+    truncate: (size) => gate.complete(() => file.truncate(size)),
+    size: () => gate.complete(() => file.size()),
+    close: () => gate.complete(() => file.close()),
+    async sync() {
+      await faults.delayFlush(gate);
+      await gate.complete(() => file.sync());
+    },
+  });
+  return {
+    openFile: (path, options) => gate.complete(() => disk.openFile(path, options).then(gatedFile)),
+    list: (directory) => gate.complete(() => disk.list(directory)),
+    makeDirectory: (path, options) => gate.complete(() => disk.makeDirectory(path, options)),
+    rename: (from, to) => gate.complete(() => disk.rename(from, to)),
+    removeFile: (path) => gate.complete(() => disk.removeFile(path)),
+    removeDirectory: (path) => gate.complete(() => disk.removeDirectory(path)),
+    syncDirectory: (path) => gate.complete(() => disk.syncDirectory(path)),
+    sizeOf: (path) => gate.complete(() => disk.sizeOf(path)),
+    allocateAligned: (length) => disk.allocateAligned(length),
+    async space() {
+      const space = await gate.complete(() => disk.space());
+      return { ...space, freeBytes: faults.reportFree(space.freeBytes) };
+    },
+  };
+}
+
+/** A paused broker's connections are still established, as the kernel would do it. */
+function gatedNetwork(network: Network, gate: EventGate): Network {
+  return {
+    listen: (address, accept) =>
+      gate.complete(() =>
+        network.listen(address, (socket) => {
+          const gated = gatedSocket(socket, gate);
+          gate.pass(() => accept(gated));
+        }),
+      ),
+  };
+}
+
+function gatedSocket(socket: Socket, gate: EventGate): Socket {
+  const { remoteAddress, secure } = socket;
+  const gated: Socket = {
+    remoteAddress,
+    get certificate() {
+      return socket.certificate;
+    },
+    secure: secure && ((done) => secure((failure) => gate.pass(() => done(failure)))),
+    handlers: socket.handlers,
+    write: (pieces, written) => socket.write(pieces, () => gate.pass(written)),
+    pause: () => socket.pause(),
+    resume: () => socket.resume(),
+    end: () => socket.end(),
+    destroy: () => socket.destroy(),
+  };
+  socket.handlers = {
+    data: (chunk) => gate.passRequest(() => gated.handlers.data(chunk)),
+    closed: () => gate.pass(() => gated.handlers.closed()),
+  };
+  return gated;
 }

@@ -1,6 +1,5 @@
 /** Several brokers on each host. No partition and no quorum may have two members on one host. */
-import { brokersOf } from '../../../src/broker/cluster/brokers-of.ts';
-import { isMoving } from '../../../src/broker/cluster/is-moving.ts';
+import { brokersOf, isMoving } from '../../../src/broker/cluster/metadata-image.ts';
 import { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { createPartitionsApi } from '../../../src/kafka-protocol/messages/create-partitions.ts';

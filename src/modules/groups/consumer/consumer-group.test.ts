@@ -10,6 +10,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { logIndex, term } from '../../../std/brands.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
+import { restoredGroups } from '../consumer-offsets-extension.ts';
 import { readAssignment } from '../consumer-subscription.ts';
 import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from '../group-command.ts';
 import type { GroupConfig } from '../group-config.ts';
@@ -17,7 +18,6 @@ import { groupFindings } from '../group-findings.ts';
 import type { JoinRequest, JoinResult, SyncResult } from '../group-requests.ts';
 import { GroupShard } from '../group-shard.ts';
 import { GroupState } from '../group-state.ts';
-import { restoredGroups } from '../restored-groups.ts';
 import type { ConsumerHeartbeat, HeartbeatResult } from './consumer-protocol.ts';
 import type { ConsumerGroupDescription } from './describe-consumer-group.ts';
 

@@ -1,23 +1,24 @@
 /** Serves the backup leader's requests to capture and upload the partitions that this broker leads. */
 import pMap from 'p-map';
+import { RECORD_BATCH_HEADER_BYTES } from '../../../kafka-protocol/record-batch.ts';
 import type { Environment } from '../../../std/environment.ts';
+import { ObjectStoreError } from '../../../std/object-store.ts';
+import type { BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
-import type {
-  CapturedLog,
-  CaptureRequest,
-  CaptureResponse,
-  SettleRequest,
-  SettleResponse,
-  TieredObjects,
-  UploadedPartition,
-  UploadRequest,
-  UploadResponse,
+import {
+  type CapturedLog,
+  type CaptureRequest,
+  type CaptureResponse,
+  ROLLED_BACK,
+  type SettleRequest,
+  type SettleResponse,
+  type TieredObjects,
+  type UploadedPartition,
+  type UploadRequest,
+  type UploadResponse,
 } from './backup-requests.ts';
-import { ROLLED_BACK } from './backup-requests.ts';
-import { continuesExtent } from './continues-extent.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
-import { withKept } from './kept-records.ts';
-import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
+import type { BatchRun, PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
 import type { Extent, ObjectRange } from './point.ts';
 
 /** Bounds the memory of states that are not in a pack yet. */
@@ -315,4 +316,38 @@ async function readRecords(
     next = run.next;
   }
   return { base, next, content, sizeBytes };
+}
+
+/**
+ * Whether the log has the batch with which `extent` ends; undefined if unknown. After a rollback of all disks, the log
+ * can have different records at the same offsets, even in the same term. Rejects if the store is unavailable.
+ */
+async function continuesExtent(
+  source: PartitionSource,
+  folder: BackupFolder,
+  extent: Extent,
+): Promise<boolean | undefined> {
+  const { key, position, sizeBytes, next } = extent;
+  const run = await source.read(next - 1, next).catch(() => undefined);
+  if (run === undefined || (source.compacted?.to ?? 0) > run.base) return undefined;
+  if (run.next !== next || run.bytes.length > sizeBytes) return false;
+  // The header is enough: it has the batch's offset, length, epoch and checksum.
+  const own = run.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES);
+  const from = position + sizeBytes - run.bytes.length;
+  const stored = await folder.store.read(folder.keyOf(key), { from, to: from + own.length }).catch((error: unknown) => {
+    if (error instanceof ObjectStoreError && error.kind !== 'unavailable') return undefined;
+    throw error;
+  });
+  return stored?.length === own.length ? Buffer.compare(stored, own) === 0 : undefined;
+}
+
+/** Like `source.read`, but prefers the `kept` extents, which still have the records that compaction has removed. */
+function withKept(source: PartitionSource, folder: BackupFolder, kept: readonly Extent[]): PartitionSource['read'] {
+  return async (from, to): Promise<BatchRun | undefined> => {
+    const extent = kept.find(({ base, next }) => base <= from && from < next);
+    if (extent === undefined) return source.read(from, to);
+    if (from < source.logStartOffset) return undefined;
+    const { base, next } = extent;
+    return { base, next, bytes: await folder.readPlace(extent) };
+  };
 }
