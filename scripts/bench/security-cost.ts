@@ -1,6 +1,6 @@
 /** `tsx scripts/bench/security-cost.ts`: the CPU time of one ACL check and one quota check. */
 
-import { PersistentMap } from '../../src/broker/cluster/persistent-map.ts';
+import { PersistentMap } from '../../src/broker/cluster/metadata/persistent-map.ts';
 import { ClientThrottle } from '../../src/broker/network/client-throttle.ts';
 import type { InFlightRequest } from '../../src/broker/network/in-flight-request.ts';
 import { type Acl, aclKey } from '../../src/broker/security/acl.ts';

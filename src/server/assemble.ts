@@ -1,8 +1,8 @@
 /** The second phase of the start: creates the core and the modules. Nothing runs yet. */
 
 import { ClusterServices } from '../broker/cluster/cluster-services.ts';
-import { hostCount } from '../broker/cluster/hosts.ts';
-import { StoreClaims } from '../broker/cluster/store-claims.ts';
+import { StoreClaims } from '../broker/cluster/membership/store-claims.ts';
+import { hostCount } from '../broker/cluster/placement/hosts.ts';
 import { createAuthorizer } from '../broker/config/authorizer-properties.ts';
 import { hasLake } from '../broker/config/lake-properties.ts';
 import { replicationFactor } from '../broker/config/replication-factor.ts';

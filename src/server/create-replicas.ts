@@ -1,8 +1,8 @@
 /** The replicas of a broker and its links. They do nothing until the driver starts. */
 
-import { ClusterTime } from '../broker/cluster/cluster-time.ts';
-import { MetadataStateMachine } from '../broker/cluster/metadata-state-machine.ts';
-import { refuseStore } from '../broker/cluster/store-policy.ts';
+import { refuseStore } from '../broker/cluster/membership/store-policy.ts';
+import { MetadataStateMachine } from '../broker/cluster/metadata/metadata-state-machine.ts';
+import { ClusterTime } from '../broker/cluster/time/cluster-time.ts';
 import { ClusterObserver } from '../broker/events/cluster-observer.ts';
 import { EventLog } from '../broker/events/event-log.ts';
 import type { PartitionsOptions } from '../broker/replicas/partitions.ts';

@@ -1,8 +1,8 @@
 /** Keeps clients away from a broker whose users and ACLs may be out of date. */
 
 import type { Cluster } from '../broker/cluster/cluster.ts';
-import { securityLevelRefusal } from '../broker/cluster/level-refusals.ts';
-import { MetadataFreshness } from '../broker/cluster/metadata-freshness.ts';
+import { securityLevelRefusal } from '../broker/cluster/controller/level-refusals.ts';
+import { MetadataFreshness } from '../broker/cluster/metadata/metadata-freshness.ts';
 import type { ClientListener } from '../broker/network/client-listener.ts';
 import { firstUsersOf } from '../broker/network/sasl-servers.ts';
 import { directoryId } from '../raft/identity/store-claim.ts';

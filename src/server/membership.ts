@@ -1,7 +1,7 @@
 /** The first phase of the start: opens the data directory and its WAL, and forms or joins the cluster. */
 
-import { introduceToAll, type PeerDirectory } from '../broker/cluster/peer-directory.ts';
-import type { StoreClaims } from '../broker/cluster/store-claims.ts';
+import { introduceToAll, type PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
+import type { StoreClaims } from '../broker/cluster/membership/store-claims.ts';
 import { dropIndexes } from '../broker/partition/log/drop-indexes.ts';
 import type { VoterAddress } from '../raft/identity/cluster-identity.ts';
 import { voterListProblem } from '../raft/identity/cluster-identity.ts';

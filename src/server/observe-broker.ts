@@ -3,7 +3,7 @@
 import { DOCTOR } from '../admin-api/doctor.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
-import { registeredBrokers } from '../broker/cluster/registered-brokers.ts';
+import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
 import { eventStream } from '../broker/events/event-stream.ts';

@@ -1,6 +1,6 @@
 /** The third phase of the start: recovers the replicas, connects to the peers and starts the background work. */
 
-import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/peer-directory.ts';
+import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import { Recovery } from '../broker/recovery/recovery.ts';

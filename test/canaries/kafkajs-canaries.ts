@@ -1,6 +1,6 @@
 import type { Canary } from './canaries.ts';
 
-const PRODUCER_STATES = 'src/broker/partition/producer-states.ts';
+const PRODUCER_STATES = 'src/broker/partition/producers/producer-states.ts';
 const PAUSE_WATCH = 'src/broker/gateway/pause-watch.ts';
 
 export const KAFKAJS_CANARIES: readonly Canary[] = [
@@ -28,7 +28,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'The digest covers the header, whose timestamps change with every attempt, so a retry is stored twice',
     harness: 'story',
     story: 'gatewayFaults',
-    file: 'src/broker/partition/batch-content.ts',
+    file: 'src/broker/partition/producers/batch-content.ts',
     find: 'crc32cShifted(header, batch.length - BATCH_HEADER_BYTES) ^ ',
     replace: '',
   },

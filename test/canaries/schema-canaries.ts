@@ -32,7 +32,7 @@ export const SCHEMA_CANARIES: readonly Canary[] = [
     bug: 'A restored registry gives out the ids again that were registered after its recovery point',
     harness: 'schemas',
     requires: ['backup'],
-    file: 'src/broker/cluster/restored-state.ts',
+    file: 'src/broker/cluster/metadata/restored-state.ts',
     find: 'captured.schemas.nextId + SCHEMA_IDS_SKIPPED + ageSeconds',
     replace: 'captured.schemas.nextId',
   },

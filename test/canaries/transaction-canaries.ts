@@ -95,7 +95,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     replace: "    const wasOpen = openNumber === number;\n    if (!wasOpen) return { effect: 'closed', wasOpen };",
     also: [
       {
-        file: 'src/broker/partition/producer-states.ts',
+        file: 'src/broker/partition/producers/producer-states.ts',
         find: '    this.#producers.get(producerId)!.abortedMs = monotonicMs;',
         replace: '    if (this.#producers.has(producerId)) this.#producers.get(producerId)!.abortedMs = monotonicMs;',
       },
@@ -220,7 +220,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     bug: 'A producer with an open transaction is forgotten (KAFKA-9144)',
     harness: 'story',
     story: 'idleProducers',
-    file: 'src/broker/partition/producer-states.ts',
+    file: 'src/broker/partition/producers/producer-states.ts',
     find: 'if (openNumber > 0 || endedIndex > appliedIndex) continue;',
     replace: 'if (endedIndex > appliedIndex) continue;',
   },
@@ -443,7 +443,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     bug: 'A controller that is cut off reports a healthy quorum',
     harness: 'story',
     story: 'describedQuorum',
-    file: 'src/broker/cluster/quorum-reporter.ts',
+    file: 'src/broker/cluster/controller/quorum-reporter.ts',
     find: 'group.readBarrier(resolve)',
     replace: 'resolve(true)',
   },

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';

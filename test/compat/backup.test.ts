@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { decodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
+import { decodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
 import { RecordBatch } from '../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../src/kafka-protocol/records.ts';

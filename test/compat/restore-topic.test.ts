@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RESTORE } from '../../src/admin-api/restore.ts';
-import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { decodePartitionState, decodeProducers } from '../../src/broker/partition/partition-checkpoint.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { runCommand } from '../../src/client/run-command.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { encodeMoveLogStart } from '../../src/broker/partition/partition-command.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';

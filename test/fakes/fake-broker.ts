@@ -1,14 +1,18 @@
 /** An in-memory cluster for handler tests. It responds at once, with outcomes that the test chooses. */
 
-import { planChange } from '../../src/broker/cluster/change-executor.ts';
-import type { Outcome } from '../../src/broker/cluster/change-outcomes.ts';
-import type { ConfigChange, NewTopic, NewTopicOutcome } from '../../src/broker/cluster/change-requests.ts';
 import type { PlanContext } from '../../src/broker/cluster/changes/plan.ts';
 import type { Cluster } from '../../src/broker/cluster/cluster.ts';
-import { commandDefinition } from '../../src/broker/cluster/metadata-command.ts';
-import type { BrokerRegistration, MetadataImage, TopicImage } from '../../src/broker/cluster/metadata-image.ts';
-import { MetadataState } from '../../src/broker/cluster/metadata-state.ts';
-import { NO_SECURITY, type SecurityState } from '../../src/broker/cluster/security-state.ts';
+import { planChange } from '../../src/broker/cluster/controller/change-executor.ts';
+import type { Outcome } from '../../src/broker/cluster/controller/change-outcomes.ts';
+import type { ConfigChange, NewTopic, NewTopicOutcome } from '../../src/broker/cluster/controller/change-requests.ts';
+import { commandDefinition } from '../../src/broker/cluster/metadata/metadata-command.ts';
+import type {
+  BrokerRegistration,
+  MetadataImage,
+  TopicImage,
+} from '../../src/broker/cluster/metadata/metadata-image.ts';
+import { MetadataState } from '../../src/broker/cluster/metadata/metadata-state.ts';
+import { NO_SECURITY, type SecurityState } from '../../src/broker/cluster/metadata/security-state.ts';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import type { CoordinatorCore } from '../../src/broker/coordinator/coordinator.ts';
 import { FetchSessions } from '../../src/broker/handlers/fetch/fetch-sessions.ts';

@@ -1,14 +1,14 @@
 /** The metadata layer of several brokers, on fake Raft groups and virtual time. */
 
-import type { BrokerEndpoints } from '../../src/broker/cluster/broker-endpoints.ts';
-import type { ClusterDefaults } from '../../src/broker/cluster/change-executor.ts';
-import type { ClusterController } from '../../src/broker/cluster/cluster-controller.ts';
 import { ClusterServices } from '../../src/broker/cluster/cluster-services.ts';
-import { ClusterTime } from '../../src/broker/cluster/cluster-time.ts';
-import { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import type { ClusterDefaults } from '../../src/broker/cluster/controller/change-executor.ts';
+import type { ClusterController } from '../../src/broker/cluster/controller/cluster-controller.ts';
+import type { BrokerEndpoints } from '../../src/broker/cluster/metadata/broker-endpoints.ts';
+import { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import type { PartitionRegistry } from '../../src/broker/cluster/partition-registry.ts';
+import type { DamagedReplica } from '../../src/broker/cluster/placement/replica-replacement.ts';
 import { decodeReplicaDescriptor, encodeReplicaDescriptor } from '../../src/broker/cluster/replica-descriptor.ts';
-import type { DamagedReplica } from '../../src/broker/cluster/replica-replacement.ts';
+import { ClusterTime } from '../../src/broker/cluster/time/cluster-time.ts';
 import { AclAuthorizer } from '../../src/broker/security/authorizer.ts';
 import { ClientQuotas } from '../../src/broker/security/client-quotas.ts';
 import type { BootstrapUser } from '../../src/broker/security/sasl/bootstrap-users.ts';

@@ -1,5 +1,5 @@
 /** A fake broker's view of Raft as DescribeQuorum needs it. It answers its own requests, as the only voter. */
-import type { QuorumReporterOptions } from '../../src/broker/cluster/quorum-reporter.ts';
+import type { QuorumReporterOptions } from '../../src/broker/cluster/controller/quorum-reporter.ts';
 import type { RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
 import { brokerId, METADATA_GROUP_ID, replicaId } from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';

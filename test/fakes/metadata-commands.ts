@@ -1,9 +1,9 @@
 /** Arbitrary metadata commands. Names, ids and brokers come from small sets, so that commands collide. */
 import fc from 'fast-check';
-import { applyMetadataCommand } from '../../src/broker/cluster/apply-metadata-command.ts';
-import type { MetadataCommand } from '../../src/broker/cluster/metadata-command.ts';
-import { MetadataState } from '../../src/broker/cluster/metadata-state.ts';
-import { encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
+import { applyMetadataCommand } from '../../src/broker/cluster/metadata/apply-metadata-command.ts';
+import type { MetadataCommand } from '../../src/broker/cluster/metadata/metadata-command.ts';
+import { MetadataState } from '../../src/broker/cluster/metadata/metadata-state.ts';
+import { encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { type BrokerId, brokerId, groupId, logIndex, replicaId, term } from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../src/std/feature-level.ts';
 

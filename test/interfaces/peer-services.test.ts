@@ -4,16 +4,16 @@
  */
 import { expect, test } from 'vitest';
 import type { Codec, PeerService } from '../../src/broker/calls/peer-service.ts';
-import { MEMBERSHIP } from '../../src/broker/cluster/broker-registrar.ts';
-import { DESCRIBE, RELAY } from '../../src/broker/cluster/broker-routes.ts';
-import { CHANGE, READ_INDEX } from '../../src/broker/cluster/change-client.ts';
-import { WALL_CLOCK } from '../../src/broker/cluster/cluster-clock.ts';
-import { AWAIT_APPLIED } from '../../src/broker/cluster/cluster-controller.ts';
-import { REACH } from '../../src/broker/cluster/controller-handover.ts';
-import { PREFER } from '../../src/broker/cluster/preferred-leaders.ts';
-import { QUORUM } from '../../src/broker/cluster/quorum-reporter.ts';
+import { CHANGE, READ_INDEX } from '../../src/broker/cluster/controller/change-client.ts';
+import { AWAIT_APPLIED } from '../../src/broker/cluster/controller/cluster-controller.ts';
+import { REACH } from '../../src/broker/cluster/controller/controller-handover.ts';
+import { QUORUM } from '../../src/broker/cluster/controller/quorum-reporter.ts';
+import { MEMBERSHIP } from '../../src/broker/cluster/membership/broker-registrar.ts';
+import { DESCRIBE, RELAY } from '../../src/broker/cluster/membership/broker-routes.ts';
+import { PREFER } from '../../src/broker/cluster/placement/preferred-leaders.ts';
+import { WALL_CLOCK } from '../../src/broker/cluster/time/cluster-clock.ts';
 import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts';
-import { CROWDED } from '../../src/broker/partition/producer-budget.ts';
+import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
 import * as scrub from '../../src/broker/partition/scrub/scrub-peers.ts';
 import { APPOINT, SURVEY } from '../../src/broker/recovery/replica-survey.ts';
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';

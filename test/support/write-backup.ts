@@ -1,7 +1,7 @@
 /** Writes a recovery point from in-process brokers, independently of the backup leader's code. */
 
-import { encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
-import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import { encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/partition/catch-up-codec.ts';
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';

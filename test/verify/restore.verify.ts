@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';

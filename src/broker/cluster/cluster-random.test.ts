@@ -5,7 +5,7 @@ import type { ProposalFault } from '../../../test/fakes/fake-raft-groups.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { encodeMetadataState } from './metadata-state-codec.ts';
+import { encodeMetadataState } from './metadata/metadata-state-codec.ts';
 
 const SEEDS = 25;
 const OPERATIONS = 40;

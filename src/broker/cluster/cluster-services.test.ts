@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { type FakeBroker, FakeMetadataCluster } from '../../../test/fakes/fake-metadata-cluster.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { brokerId, logIndex, METADATA_GROUP_ID } from '../../std/brands.ts';
-import { StoreReplacedError } from './broker-registrar.ts';
-import type { PartitionPlacement } from './metadata-image.ts';
-import { encodeMetadataState } from './metadata-state-codec.ts';
+import { StoreReplacedError } from './membership/broker-registrar.ts';
+import { refuseStore } from './membership/store-policy.ts';
+import type { PartitionPlacement } from './metadata/metadata-image.ts';
+import { encodeMetadataState } from './metadata/metadata-state-codec.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
-import { refuseStore } from './store-policy.ts';
 
 const OPTIONS = { validateOnly: false, timeoutMs: 10_000 };
 

@@ -5,10 +5,10 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Client } from '../security/authorizer.ts';
-import type { Outcome } from './change-outcomes.ts';
-import type { ConfigChange, NewTopic, NewTopicOutcome } from './change-requests.ts';
-import type { ChangeKind, ChangeOf, ChangeResults, Payer } from './metadata-change.ts';
-import type { MetadataImage, TopicImage } from './metadata-image.ts';
+import type { Outcome } from './controller/change-outcomes.ts';
+import type { ConfigChange, NewTopic, NewTopicOutcome } from './controller/change-requests.ts';
+import type { ChangeKind, ChangeOf, ChangeResults, Payer } from './controller/metadata-change.ts';
+import type { MetadataImage, TopicImage } from './metadata/metadata-image.ts';
 
 export interface BrokerAddress {
   readonly host: string;

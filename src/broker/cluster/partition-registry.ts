@@ -11,15 +11,15 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { FirstElections } from './first-elections.ts';
 import {
   type DeletionMarker,
   originOf,
   type PartitionPlacement,
   type ReplicaPlacement,
   type TopicImage,
-} from './metadata-image.ts';
-import { MetadataState } from './metadata-state.ts';
+} from './metadata/metadata-image.ts';
+import { MetadataState } from './metadata/metadata-state.ts';
+import { FirstElections } from './placement/first-elections.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
 
 export interface PartitionRegistryOptions {

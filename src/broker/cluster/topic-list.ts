@@ -5,8 +5,8 @@
  */
 import type { GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
-import type { TopicImage } from './metadata-image.ts';
-import type { MetadataState } from './metadata-state.ts';
+import type { TopicImage } from './metadata/metadata-image.ts';
+import type { MetadataState } from './metadata/metadata-state.ts';
 
 const CREATION_MS_MAX = 30_000;
 

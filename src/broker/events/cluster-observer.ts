@@ -7,7 +7,7 @@ import type { ClusterChange } from '../../admin-api/cluster-event.ts';
 import type { LeaderAnnouncement, RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
+import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 import { type PlacedGroup, placedGroups } from './placed-groups.ts';
 
 export interface ClusterObserverOptions {

@@ -1,6 +1,6 @@
 import type { NamedGroup } from '../../admin-api/cluster-event.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
+import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 
 export interface PlacedGroup {
   readonly name: NamedGroup;

@@ -1,7 +1,7 @@
 import type { EventLogState, RaftReport } from '../../admin-api/cluster-event.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
+import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 import { placedGroups } from './placed-groups.ts';
 
 export function raftReport(driver: RaftDriver, image: MetadataImage, log: EventLogState): RaftReport {

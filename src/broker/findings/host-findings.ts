@@ -4,9 +4,9 @@ import { type Advice, advise, type Finding } from '../../admin-api/finding.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
-import { type CrowdedPartition, crowdedPartitions } from '../cluster/crowded-partitions.ts';
-import { hostsOf } from '../cluster/hosts.ts';
-import { brokersOf, type MetadataImage } from '../cluster/metadata-image.ts';
+import { brokersOf, type MetadataImage } from '../cluster/metadata/metadata-image.ts';
+import { type CrowdedPartition, crowdedPartitions } from '../cluster/placement/crowded-partitions.ts';
+import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { aboutPartitions, named } from './named.ts';
 

@@ -1,5 +1,5 @@
 import type { BrokerId } from '../../std/brands.ts';
-import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 
 /** The sorted names of the partitions that are assigned to a broker. */
 export function partitionsOn(

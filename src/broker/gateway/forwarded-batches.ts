@@ -9,8 +9,8 @@ import type { Clock } from '../../std/environment.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 import { failedProduce } from '../handlers/produce.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
-import { type BatchContent, NO_DIGEST } from '../partition/batch-content.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
+import { type BatchContent, NO_DIGEST } from '../partition/producers/batch-content.ts';
 import type { CallService, WriteBody } from './peer-calls.ts';
 
 const { request, response } = defineApi({

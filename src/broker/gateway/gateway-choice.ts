@@ -8,7 +8,7 @@ import { type BrokerId, brokerId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { hostCount, hostsOf } from '../cluster/hosts.ts';
+import { hostCount, hostsOf } from '../cluster/placement/hosts.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { PeerCalls } from './peer-calls.ts';
 

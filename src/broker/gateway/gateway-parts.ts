@@ -2,7 +2,7 @@ import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { LeaderAnnouncement } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Random } from '../../std/environment.ts';
-import type { PartitionPlacement } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { GatewayChoice } from './gateway-choice.ts';

@@ -3,7 +3,7 @@
  * because all later requests of the client wait for it, whatever their topics.
  */
 import type { BrokerId, GroupId } from '../../std/brands.ts';
-import type { PartitionPlacement } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 
 /** A broker that was only slow to respond is back within this time. */

@@ -7,7 +7,7 @@
  */
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { MetadataImage, PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement, TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { GatewayParts } from './gateway-parts.ts';
 
 /** kafkajs's default `metadataMaxAge`. */

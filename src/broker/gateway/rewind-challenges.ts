@@ -5,7 +5,7 @@
  */
 import type { GroupId } from '../../std/brands.ts';
 import { storedBaseSequence, storedProducerEpoch, storedProducerId } from '../partition/log/stored-batch.ts';
-import { isSequenceBefore } from '../partition/producer-states.ts';
+import { isSequenceBefore } from '../partition/producers/producer-states.ts';
 
 /** A client whose challenge was evicted is challenged again. */
 const CHALLENGES_MAX = 10_000;

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { digestOf } from '../partition/batch-content.ts';
+import { digestOf } from '../partition/producers/batch-content.ts';
 import { SequenceWitness } from './sequence-witness.ts';
 
 const batchAt = (baseSequence: number, value: string, timestamp = 0, producerEpoch = 0) =>

@@ -10,14 +10,14 @@
  * at another broker may have held some, it can also be a new send, and is stored.
  */
 import type { Random } from '../../std/environment.ts';
-import { type BatchContent, digestOf } from '../partition/batch-content.ts';
 import {
   storedBaseSequence,
   storedProducerEpoch,
   storedProducerId,
   storedRecordCount,
 } from '../partition/log/stored-batch.ts';
-import { isSequenceBefore, lastSequenceOf } from '../partition/producer-states.ts';
+import { type BatchContent, digestOf } from '../partition/producers/batch-content.ts';
+import { isSequenceBefore, lastSequenceOf } from '../partition/producers/producer-states.ts';
 
 /** A send waits for at most 66 s for its turn at the old gateway, and then by default for 30 s for the response. */
 const ELSEWHERE_MS_MAX = 120_000;

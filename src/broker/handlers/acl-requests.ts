@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { AclFilter } from '../security/acl-filter.ts';

@@ -4,9 +4,9 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../kafka-protocol/messages/alter-client-quotas.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
 import type { QuotaChange } from '../cluster/changes/alter-quotas.ts';
-import { securityLevelRefusal } from '../cluster/level-refusals.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

@@ -8,10 +8,10 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterConfigsApi } from '../../kafka-protocol/messages/alter-configs.ts';
 import { incrementalAlterConfigsApi } from '../../kafka-protocol/messages/incremental-alter-configs.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
-import type { ConfigChange } from '../cluster/change-requests.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { groupConfigsLevelRefusal } from '../cluster/level-refusals.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import type { ConfigChange } from '../cluster/controller/change-requests.ts';
+import { groupConfigsLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import {
   type ConfigOperation,
   changeBrokerConfigs,

@@ -6,9 +6,9 @@
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../kafka-protocol/messages/alter-partition-reassignments.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
-import { movesLevelRefusal } from '../cluster/level-refusals.ts';
-import { NAME_LENGTH_MAX } from '../cluster/topic-name.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import { movesLevelRefusal } from '../cluster/controller/level-refusals.ts';
+import { NAME_LENGTH_MAX } from '../cluster/metadata/topic-name.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

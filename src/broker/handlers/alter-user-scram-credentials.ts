@@ -9,10 +9,10 @@ import {
 } from '../../kafka-protocol/messages/alter-user-scram-credentials.ts';
 import { keysOf, SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { toHex } from '../../std/hex.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
-import { countBy, notAllowed, refuse } from '../cluster/change-outcomes.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
-import { securityLevelRefusal } from '../cluster/level-refusals.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import { countBy, notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
+import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

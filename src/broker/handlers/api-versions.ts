@@ -7,7 +7,7 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
-import { FEATURES, versionAt } from '../cluster/features.ts';
+import { FEATURES, versionAt } from '../cluster/metadata/features.ts';
 import { type AnyHandler, defineHandler, type HandlerTable } from '../network/dispatch.ts';
 import type { HandlerServices } from './handler-services.ts';
 

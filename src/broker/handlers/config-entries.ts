@@ -2,7 +2,7 @@
 
 import { withNoEffectNote } from '../../kafka-protocol/config-note.ts';
 import type { DescribeConfigsResponse } from '../../kafka-protocol/messages/describe-configs.ts';
-import { hostCount } from '../cluster/hosts.ts';
+import { hostCount } from '../cluster/placement/hosts.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-properties.ts';
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';

@@ -1,4 +1,4 @@
-import type { ConfigChange } from '../cluster/change-requests.ts';
+import type { ConfigChange } from '../cluster/controller/change-requests.ts';
 
 /** The supported config resource types, with Kafka's codes. */
 export const CONFIG_RESOURCE = { topic: 2, broker: 4, group: 32 } as const;

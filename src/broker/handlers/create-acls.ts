@@ -4,7 +4,7 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createAclsApi } from '../../kafka-protocol/messages/create-acls.ts';
-import { securityLevelRefusal } from '../cluster/level-refusals.ts';
+import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { type Acl, describeAcl } from '../security/acl.ts';
 import { CLUSTER } from '../security/rights.ts';

@@ -1,7 +1,7 @@
 /** CreatePartitions (37). Responds once every live broker has applied it and each new partition has a leader. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createPartitionsApi } from '../../kafka-protocol/messages/create-partitions.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

@@ -13,8 +13,8 @@ import {
   type CreateTopicsResponse,
   createTopicsApi,
 } from '../../kafka-protocol/messages/create-topics.ts';
-import type { NewTopic, NewTopicOutcome } from '../cluster/change-requests.ts';
-import { topicNameProblem } from '../cluster/topic-name.ts';
+import type { NewTopic, NewTopicOutcome } from '../cluster/controller/change-requests.ts';
+import { topicNameProblem } from '../cluster/metadata/topic-name.ts';
 import { changeTopicConfigs } from '../config/config-change.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteAclsApi } from '../../kafka-protocol/messages/delete-acls.ts';
 import type { DeletedAcls } from '../cluster/changes/alter-acls.ts';
-import { securityLevelRefusal } from '../cluster/level-refusals.ts';
+import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { describeAcl } from '../security/acl.ts';
 import { filterProblem } from '../security/acl-filter.ts';

@@ -6,8 +6,8 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type DescribeQuorumResponse, describeQuorumApi } from '../../kafka-protocol/messages/describe-quorum.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
-import { type QuorumMember, type QuorumReport, QuorumReporter } from '../cluster/quorum-reporter.ts';
+import { type QuorumMember, type QuorumReport, QuorumReporter } from '../cluster/controller/quorum-reporter.ts';
+import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

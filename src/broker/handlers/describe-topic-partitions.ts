@@ -8,8 +8,8 @@ import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitionsApi,
 } from '../../kafka-protocol/messages/describe-topic-partitions.ts';
-import type { TopicImage } from '../cluster/metadata-image.ts';
-import { topicNameProblem } from '../cluster/topic-name.ts';
+import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
+import { topicNameProblem } from '../cluster/metadata/topic-name.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import { operationsOnTopic } from './authorized-operations.ts';

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
-import { PersistentMap } from '../cluster/persistent-map.ts';
+import { PersistentMap } from '../cluster/metadata/persistent-map.ts';
 import { aclKey } from '../security/acl.ts';
 import { AclAuthorizer } from '../security/authorizer.ts';
 import { fetchHandler } from './fetch.ts';

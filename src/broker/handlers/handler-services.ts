@@ -5,7 +5,7 @@ import type { Clock, Timers } from '../../std/environment.ts';
 import { Histogram } from '../../std/histogram.ts';
 import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { PreferredLeaders } from '../cluster/preferred-leaders.ts';
+import type { PreferredLeaders } from '../cluster/placement/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';

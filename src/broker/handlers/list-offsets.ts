@@ -11,7 +11,7 @@ import {
 } from '../../kafka-protocol/messages/list-offsets.ts';
 import type { Timers } from '../../std/environment.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
-import type { TopicImage } from '../cluster/metadata-image.ts';
+import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { TOPIC_CONFIGS } from '../config/topic-config.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { PartitionDamageError } from '../partition/log/partition-damage-error.ts';

@@ -5,7 +5,7 @@
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { listPartitionReassignmentsApi } from '../../kafka-protocol/messages/list-partition-reassignments.ts';
-import type { PartitionPlacement } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import { distinctPartitions } from './distinct.ts';

@@ -1,5 +1,5 @@
 import type { Log } from '../../std/log.ts';
-import type { ConfigChange } from '../cluster/change-requests.ts';
+import type { ConfigChange } from '../cluster/controller/change-requests.ts';
 import { BROKER_PROPERTIES } from '../config/broker-properties.ts';
 import { withoutEffect } from '../config/config-effects.ts';
 import { GROUP_CONFIGS } from '../config/group-config.ts';

@@ -1,5 +1,5 @@
-import type { Outcome } from '../cluster/change-outcomes.ts';
-import type { Payer } from '../cluster/metadata-change.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import type { Payer } from '../cluster/controller/metadata-change.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 
 /** Whose controller mutation quota is charged. From version `strictFrom`, clients expect quota rejections. */

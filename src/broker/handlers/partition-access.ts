@@ -4,7 +4,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import { type Cluster, reachableBrokers } from '../cluster/cluster.ts';
-import type { TopicImage } from '../cluster/metadata-image.ts';
+import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 
 /** How long a request waits for a leader that is not ready. */

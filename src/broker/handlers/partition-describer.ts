@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
 import { reachableBrokers } from '../cluster/cluster.ts';
-import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 type PartitionResponse = MetadataResponse['topics'][number]['partitions'][number];

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { assert } from '../../std/assert.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement, TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';

@@ -6,9 +6,9 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../kafka-protocol/messages/update-features.ts';
-import type { Outcome } from '../cluster/change-outcomes.ts';
-import { OK, refuse } from '../cluster/change-outcomes.ts';
-import { FEATURES, levelOf, METADATA_VERSION, versionAt } from '../cluster/features.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import { OK, refuse } from '../cluster/controller/change-outcomes.ts';
+import { FEATURES, levelOf, METADATA_VERSION, versionAt } from '../cluster/metadata/features.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

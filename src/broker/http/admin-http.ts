@@ -6,9 +6,9 @@ import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { HttpReply } from '../../std/http.ts';
 import { COMMIT, VERSION } from '../../std/version.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { electionAdvice } from '../cluster/election-advice.ts';
-import { lostGroups } from '../cluster/is-lost-for-good.ts';
-import type { MetadataImage } from '../cluster/metadata-image.ts';
+import { electionAdvice } from '../cluster/membership/election-advice.ts';
+import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
+import { lostGroups } from '../cluster/placement/is-lost-for-good.ts';
 
 export interface Scrubs {
   readonly report: object;

@@ -12,7 +12,7 @@ import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
-import type { ProducerBudget } from '../partition/producer-budget.ts';
+import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import type { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';

@@ -1,5 +1,5 @@
 /** The two decoded forms of a command that carries record batches. */
-import type { BatchContent } from './batch-content.ts';
+import type { BatchContent } from './producers/batch-content.ts';
 
 /** A `batches` command whose pieces have not been concatenated. */
 export interface BatchesInPieces {

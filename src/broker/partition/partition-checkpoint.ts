@@ -28,7 +28,7 @@ import {
 } from './compaction/compaction-state.ts';
 import type { EpochStart } from './log/epoch-table.ts';
 import type { SegmentDescription } from './log/log-segment.ts';
-import { ProducerStates } from './producer-states.ts';
+import { ProducerStates } from './producers/producer-states.ts';
 import { TierState } from './tier/tier-state.ts';
 
 const VERSION = 0;

@@ -30,8 +30,8 @@ import { assert } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
-import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './digested-batches.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
+import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
 import type { TieredExtent } from './tier/tiered-extent.ts';
 import {

@@ -9,7 +9,7 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
-import type { BatchContent } from './batch-content.ts';
+import type { BatchContent } from './producers/batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
 

@@ -14,7 +14,6 @@ import type {
 } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
-import type { BatchContent } from './batch-content.ts';
 import type { BatchesInPieces } from './batches-command.ts';
 import { type CatchUpState, decodeCatchUpPosition, encodeCatchUpPosition } from './catch-up-codec.ts';
 import { receiveCatchUp } from './catch-up-receiver.ts';
@@ -53,7 +52,8 @@ import {
   type TierCommand,
 } from './partition-command.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
-import { ProducerStates } from './producer-states.ts';
+import type { BatchContent } from './producers/batch-content.ts';
+import { ProducerStates } from './producers/producer-states.ts';
 import { TierState } from './tier/tier-state.ts';
 import { controlBatch } from './transactions/control-batch.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';

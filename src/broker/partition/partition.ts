@@ -17,11 +17,9 @@ import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
-import type { BatchContent } from './batch-content.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
-import { NewProducers } from './new-producers.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
 import type {
   Isolation,
@@ -35,8 +33,10 @@ import { PartitionReader } from './partition-reader.ts';
 import { PartitionRetention } from './partition-retention.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
-import { ProducerLimits } from './producer-limits.ts';
-import type { SequencedBatch } from './producer-states.ts';
+import type { BatchContent } from './producers/batch-content.ts';
+import { NewProducers } from './producers/new-producers.ts';
+import { ProducerLimits } from './producers/producer-limits.ts';
+import type { SequencedBatch } from './producers/producer-states.ts';
 import { type ArrivedBatch, RecompressionLine } from './recompression/recompression-line.ts';
 import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';

@@ -15,13 +15,13 @@ import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { COMMAND_OVERHEAD_BYTES_MAX } from '../../std/size-limits.ts';
-import { DIGESTED_ROW_BYTES, encodeDigestedHeader } from './digested-batches.ts';
 import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
 import { encodeBatchesHeader } from './partition-command.ts';
 import type { ProduceResult } from './partition-log.ts';
 import type { BatchResult } from './partition-state-machine.ts';
-import type { SequencedBatch } from './producer-states.ts';
+import { DIGESTED_ROW_BYTES, encodeDigestedHeader } from './producers/digested-batches.ts';
+import type { SequencedBatch } from './producers/producer-states.ts';
 import { encodeTransactionalHeader } from './transactions/transaction-command.ts';
 import type { TransactionGrant } from './transactions/transaction-gate.ts';
 

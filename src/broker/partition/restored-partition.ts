@@ -11,7 +11,7 @@ import {
   NOTHING_COMPACTED,
 } from './partition-checkpoint.ts';
 import type { PartitionExtension, RestoredLogs } from './partition-extension.ts';
-import { ProducerStates } from './producer-states.ts';
+import { ProducerStates } from './producers/producer-states.ts';
 import { TierState } from './tier/tier-state.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
 

@@ -5,7 +5,7 @@ import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
 import type { Member } from '../../raft/core/types.ts';
 import { type GroupId, term } from '../../std/brands.ts';
 import { eraOf, firstTermOf } from '../../std/term-era.ts';
-import type { Hosts } from '../cluster/hosts.ts';
+import type { Hosts } from '../cluster/placement/hosts.ts';
 import type { LeaderAppointment, Survey } from './replica-survey.ts';
 
 export interface GroupFacts {

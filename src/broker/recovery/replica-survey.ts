@@ -4,7 +4,7 @@ import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from 
 import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
-import { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
+import { MetadataStateMachine } from '../cluster/metadata/metadata-state-machine.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 
 export const SURVEY = definePeerService({

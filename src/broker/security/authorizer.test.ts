@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
-import { PersistentMap } from '../cluster/persistent-map.ts';
+import { PersistentMap } from '../cluster/metadata/persistent-map.ts';
 import { type Acl, aclKey } from './acl.ts';
 import { AclAuthorizer, type Client } from './authorizer.ts';
 import type { Principal } from './principal.ts';

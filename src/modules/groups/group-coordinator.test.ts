@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import type { NewTopicOutcome } from '../../broker/cluster/change-requests.ts';
+import type { NewTopicOutcome } from '../../broker/cluster/controller/change-requests.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { GroupCoordinator } from './group-coordinator.ts';

@@ -1,6 +1,6 @@
 /** A broker's group coordinator, with one shard for each partition of `__consumer_offsets`. */
 
-import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
+import { DeletionTime } from '../../broker/cluster/time/deletion-time.ts';
 import { consumerGroupTimes } from '../../broker/config/group-config.ts';
 import type { CoordinatorCore, StrandedClient } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator, GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';

@@ -1,6 +1,6 @@
 /** Commits, reads, deletes and expires the offsets of the groups on one `__consumer_offsets` partition. */
 
-import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { CoordinatorLog } from '../../broker/coordinator/coordinator-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { COMMITTED_ANY_TIME, type CommittedOffset, encodeGroupCommand, type GroupCommand } from './group-command.ts';

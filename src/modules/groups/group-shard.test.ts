@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
-import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome } from '../../raft/raft-group.ts';

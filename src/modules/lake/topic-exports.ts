@@ -5,7 +5,7 @@
 import type { RegistryClient } from '../../admin-api/registry-client.ts';
 import { binary, bool, remainingBytes } from '../../broker/calls/binary.ts';
 import { definePeerService } from '../../broker/calls/peer-service.ts';
-import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { Catalog } from '../../iceberg/catalog.ts';

@@ -18,7 +18,7 @@ import {
 } from '../../broker/calls/binary.ts';
 import { definePeerService, type PeerService } from '../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
-import { originOf, type TopicImage } from '../../broker/cluster/metadata-image.ts';
+import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';

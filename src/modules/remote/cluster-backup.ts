@@ -2,9 +2,9 @@
 
 import { definePeerService, json, type PeerService } from '../../broker/calls/peer-service.ts';
 import { isController } from '../../broker/cluster/cluster.ts';
-import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import { isLostForGood } from '../../broker/cluster/placement/is-lost-for-good.ts';
 import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';

@@ -1,8 +1,8 @@
 /** Prepares a restore: checks that every broker can read the backup and has space, and holds the recovery point. */
 
 import { definePeerService, json } from '../../broker/calls/peer-service.ts';
-import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { ClusterController } from '../../broker/cluster/controller/cluster-controller.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';

@@ -1,5 +1,5 @@
 import type { NamedHole } from '../../admin-api/restore.ts';
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { Environment } from '../../std/environment.ts';
 import { checkPoint, type FoundPoint } from '../remote/backup/restorable-point.ts';

@@ -10,10 +10,10 @@ import type {
   PartialPoint,
 } from '../../admin-api/restore.ts';
 import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import { ownUsers } from '../../broker/cluster/metadata/security-state.ts';
 import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
-import { ownUsers } from '../../broker/cluster/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { assert } from '../../std/assert.ts';
 import { BackupDamageError } from '../remote/backup/backup-folder.ts';

@@ -1,4 +1,4 @@
-import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { CommittedTransactions } from '../../broker/partition/transaction.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';

@@ -1,7 +1,7 @@
 /** Estimates the disk space that all replicas of a restored point need. */
 
-import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { type PointRow, sizeOfRecords } from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';

@@ -1,5 +1,5 @@
-import type { ChangeClient } from '../../broker/cluster/change-client.ts';
-import type { ChangeOf } from '../../broker/cluster/metadata-change.ts';
+import type { ChangeClient } from '../../broker/cluster/controller/change-client.ts';
+import type { ChangeOf } from '../../broker/cluster/controller/metadata-change.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 
 const CHANGE_TIMEOUT_MS = 60_000;

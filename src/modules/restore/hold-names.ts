@@ -1,5 +1,5 @@
 /** Names of the holds that restores create in a backup. */
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 
 export function clusterHold(clusterId: string, { point }: Pick<BackupOrigin, 'point'>): string {
   return `restore-${clusterId}-${point}`;

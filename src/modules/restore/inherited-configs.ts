@@ -1,5 +1,5 @@
-import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { CONFIG_SOURCE, topicConfigCandidates } from '../../broker/config/topic-config.ts';
 

@@ -1,7 +1,7 @@
 /** A point can lack partitions that were still being restored. These need their source, which may have expired. */
 
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { nameOf } from '../remote/backup/backup-keys.ts';

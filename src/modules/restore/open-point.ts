@@ -1,4 +1,4 @@
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { BackupDamageError, BackupFolder } from '../remote/backup/backup-folder.ts';
 import { readHeldPoint } from '../remote/backup/holds.ts';

@@ -1,9 +1,9 @@
 /** Code shared by cluster restores and topic restores. */
 
-import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
-import type { MetadataImage, TopicImage } from '../../broker/cluster/metadata-image.ts';
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { ClusterController } from '../../broker/cluster/controller/cluster-controller.ts';
+import type { MetadataImage, TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
+import type { ClusterTime } from '../../broker/cluster/time/cluster-time.ts';
 import { logIndex, term } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';

@@ -2,10 +2,10 @@
 
 import type { Left } from '../../admin-api/restore.ts';
 import { definePeerService, json } from '../../broker/calls/peer-service.ts';
-import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import { originOf, type PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import { isRestored } from '../../broker/cluster/restored-from.ts';
+import type { ClusterController } from '../../broker/cluster/controller/cluster-controller.ts';
+import { originOf, type PartitionPlacement } from '../../broker/cluster/metadata/metadata-image.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import { isRestored } from '../../broker/cluster/metadata/restored-from.ts';
 import { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../../std/brands.ts';

@@ -3,9 +3,9 @@
  * partition serves as soon as it has its state, and reads records from the backup until they are copied.
  */
 
-import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
 import { type CapturedPartition, NO_PARTITION, restoredPieces } from '../../broker/partition/restored-partition.ts';
 import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/backup-records.ts';

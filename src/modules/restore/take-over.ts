@@ -4,7 +4,7 @@
  */
 
 import type { TakeOverResult } from '../../admin-api/restore.ts';
-import type { TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
+import type { TakenOverBackup } from '../../broker/cluster/metadata/ownership-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { BackupFolder } from '../remote/backup/backup-folder.ts';

@@ -1,8 +1,8 @@
 /** Reads the committed offsets of a restored topic from its backup. */
 
 import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
-import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
 import { restoredState } from '../../broker/partition/restored-partition.ts';

@@ -5,11 +5,11 @@
 
 import type { FoundTopic, GroupPositionsPart, RestoreStatus, TopicRestoreRequest } from '../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
-import { originOf, type TopicImage } from '../../broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
-import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
-import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
-import { newTopicId } from '../../broker/cluster/topic-name.ts';
+import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
+import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
+import { newTopicId } from '../../broker/cluster/metadata/topic-name.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
 import {

@@ -1,6 +1,6 @@
 import { advise, type Finding } from '../../admin-api/finding.ts';
 import { SCHEMA_STATE_BYTES_MAX } from '../../broker/cluster/changes/edit-schemas.ts';
-import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { sizeText } from '../../std/size-text.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
-import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
+import { DeletionTime } from '../../broker/cluster/time/deletion-time.ts';
 import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';

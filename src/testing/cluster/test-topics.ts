@@ -1,5 +1,5 @@
-import type { NewTopic } from '../../broker/cluster/change-requests.ts';
-import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
+import type { NewTopic } from '../../broker/cluster/controller/change-requests.ts';
+import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { type OutgoingRecord, Producer } from '../../client/producer.ts';
 import { expectNone } from '../../client/request-error.ts';

@@ -3,10 +3,10 @@
  * and no committed offset may lie past their end.
  */
 
-import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
-import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
-import type { RestoredTopic } from '../../../src/broker/cluster/restored-topic.ts';
+import type { TopicImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
+import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
+import type { RestoredTopic } from '../../../src/broker/cluster/metadata/restored-topic.ts';
 import { isInBackup } from '../../../src/broker/config/topic-config.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';

@@ -1,6 +1,6 @@
 /** Checks that each exported record is in its table once and unchanged, unless the table reports it as lost. */
-import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
-import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import type { TopicImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
+import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import type { ColumnOrigin } from '../../../src/iceberg/column-origins.ts';
 import { ORIGINS_PROPERTY } from '../../../src/iceberg/column-origins.ts';
 import { currentSchema, type TableMetadata } from '../../../src/iceberg/table-metadata.ts';

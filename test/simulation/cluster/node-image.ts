@@ -1,5 +1,5 @@
 /** The metadata image of a simulated broker. */
-import { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 

@@ -1,5 +1,5 @@
 /** Random reassignments, changes of the preferred leader, and draining or undraining of brokers. */
-import { encodeMetadataCommand } from '../../../src/broker/cluster/metadata-command.ts';
+import { encodeMetadataCommand } from '../../../src/broker/cluster/metadata/metadata-command.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';

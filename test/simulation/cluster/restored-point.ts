@@ -1,7 +1,7 @@
 /** Restores a copy of a simulated backup into another cluster, and compares it record by record. */
 
-import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';

@@ -3,7 +3,7 @@
  * every other object must be one that a recovery point needs.
  */
 
-import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { TierState } from '../../../src/broker/partition/tier/tier-state.ts';
 import {

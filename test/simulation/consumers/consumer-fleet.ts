@@ -2,7 +2,7 @@
  * The consumers of one group. They come and go, crash, resubscribe, and change between the two protocols in both
  * directions. Once they are left alone, every subscribed partition must have exactly one of them as its owner.
  */
-import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { VirtualClient, type VirtualClientOptions } from '../cluster/virtual-client.ts';
 import { Violation } from '../raft-oracle.ts';

@@ -1,5 +1,5 @@
 /** What consumers of both protocols do: they own partitions, commit offsets, and keep track of their own lapses. */
-import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';

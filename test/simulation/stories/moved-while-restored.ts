@@ -3,7 +3,7 @@
  * without those records, so the restore must not end before it has copied them too. Even seeds have a single replica.
  */
 
-import { isMoving } from '../../../src/broker/cluster/metadata-image.ts';
+import { isMoving } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { newestImage } from '../cluster/node-image.ts';

@@ -1,5 +1,5 @@
 /** A topic that is reassigned while an idempotent producer writes numbers to each partition. */
-import { isMoving, type PartitionPlacement } from '../../../src/broker/cluster/metadata-image.ts';
+import { isMoving, type PartitionPlacement } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';

@@ -2,7 +2,7 @@
  * Six brokers are on three racks. One rack is down for longer than auto.replace.after.ms, so the other two take its
  * replicas and its vote. Once it is back, the cluster must again survive the loss of any rack.
  */
-import { brokersOf, isMoving } from '../../../src/broker/cluster/metadata-image.ts';
+import { brokersOf, isMoving } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { askUntil } from './ask-until.ts';
 import { MovingTopic, STEP_MS } from './moving-topic.ts';

@@ -4,7 +4,7 @@
  * complete or absent, and committed offsets must match the output.
  */
 
-import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';

@@ -1,6 +1,6 @@
 /** Several brokers on each host. No partition and no quorum may have two members on one host. */
-import { brokersOf, isMoving } from '../../../src/broker/cluster/metadata-image.ts';
-import { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import { brokersOf, isMoving } from '../../../src/broker/cluster/metadata/metadata-image.ts';
+import { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { createPartitionsApi } from '../../../src/kafka-protocol/messages/create-partitions.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../../std/assert.ts';
 import type { Random } from '../../../std/environment.ts';
-import { PRODUCER_IDS_SKIPPED } from '../producer-ids-skipped.ts';
+import { PRODUCER_IDS_SKIPPED } from '../metadata/producer-ids-skipped.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
 /**

@@ -3,10 +3,10 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type ClientQuota, type QuotaEntity, quotaKey, readQuota, writeQuota } from '../../security/client-quota.ts';
 import { entityProblem, limitProblem } from '../../security/quota-rules.ts';
 import { CLUSTER } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { notAllowed, OK, refuse } from '../change-outcomes.ts';
-import { securityLevelRefusal } from '../level-refusals.ts';
-import { readList, writeList } from '../list-codec.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
+import { securityLevelRefusal } from '../controller/level-refusals.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

@@ -9,10 +9,10 @@ import {
   userFlaw,
   writeCredential,
 } from '../../security/scram-credential.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { countBy, notAllowed, OK, refuse } from '../change-outcomes.ts';
-import { securityLevelRefusal } from '../level-refusals.ts';
-import { readList, writeList } from '../list-codec.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { countBy, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
+import { securityLevelRefusal } from '../controller/level-refusals.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../../std/brands.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 
 /** done: the item took effect. Everything else changed nothing. */
 export type ItemOutcome = 'done' | 'topicExists' | 'unknownTopic' | 'unknownBroker' | 'conflict';

@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { OK, refuse } from '../change-outcomes.ts';
-import { readTakenOver, type TakenOverBackup, writeTakenOver } from '../ownership-state.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK, refuse } from '../controller/change-outcomes.ts';
+import { readTakenOver, type TakenOverBackup, writeTakenOver } from '../metadata/ownership-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

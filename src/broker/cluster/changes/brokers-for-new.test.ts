@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
-import { applyMetadataCommand } from '../apply-metadata-command.ts';
-import { Hosts } from '../hosts.ts';
-import type { MetadataCommand } from '../metadata-command.ts';
-import { MetadataState } from '../metadata-state.ts';
-import { loadOf, placePartitions } from '../placement.ts';
+import { applyMetadataCommand } from '../metadata/apply-metadata-command.ts';
+import type { MetadataCommand } from '../metadata/metadata-command.ts';
+import { MetadataState } from '../metadata/metadata-state.ts';
+import { Hosts } from '../placement/hosts.ts';
+import { loadOf, placePartitions } from '../placement/placement.ts';
 import { brokersForNew } from './brokers-for-new.ts';
 
 interface Setup {

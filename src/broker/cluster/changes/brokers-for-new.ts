@@ -1,9 +1,9 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { counted } from '../../../std/counted.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { refuse } from '../change-outcomes.ts';
-import { hostCount, hostsOf } from '../hosts.ts';
-import type { PlacementBroker } from '../placement.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { refuse } from '../controller/change-outcomes.ts';
+import { hostCount, hostsOf } from '../placement/hosts.ts';
+import type { PlacementBroker } from '../placement/placement.ts';
 import type { PlanContext } from './plan.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { METADATA_GROUP_ID, type ReplicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { readList, writeList } from '../list-codec.ts';
-import type { DeletionMarker } from '../metadata-image.ts';
-import { readDeletionMarker, writeDeletionMarker } from '../replica-codec.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
+import type { DeletionMarker } from '../metadata/metadata-image.ts';
+import { readDeletionMarker, writeDeletionMarker } from '../metadata/replica-codec.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { withDeletionMarkers } from './deletion-markers.ts';

@@ -4,7 +4,7 @@
  */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { Applied } from './applied.ts';
 import type { Plan, PlanContext } from './plan.ts';
 

@@ -1,11 +1,11 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { TOPIC } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import { hostsOf } from '../hosts.ts';
-import { readList, writeList } from '../list-codec.ts';
-import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../placement.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
+import { hostsOf } from '../placement/hosts.ts';
+import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../placement/placement.ts';
 import type { ItemOutcome } from './applied.ts';
 import { brokersForNew } from './brokers-for-new.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';

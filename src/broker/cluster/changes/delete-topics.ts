@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse } from '../change-outcomes.ts';
-import { readList, writeList } from '../list-codec.ts';
-import type { DeletionMarker } from '../metadata-image.ts';
-import { DELETED_TOPICS_MAX, type MetadataState } from '../metadata-state.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { countBy, itemOutcomes, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
+import type { DeletionMarker } from '../metadata/metadata-image.ts';
+import { DELETED_TOPICS_MAX, type MetadataState } from '../metadata/metadata-state.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';

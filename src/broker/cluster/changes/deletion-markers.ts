@@ -1,6 +1,6 @@
 /** Deletion markers. A broker deletes a replica only if it has one. */
-import type { DeletionMarker, PartitionPlacement, ReplicaPlacement } from '../metadata-image.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { DeletionMarker, PartitionPlacement, ReplicaPlacement } from '../metadata/metadata-image.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 
 /** Skips retired data directories, which could never confirm the deletion. */
 export function deletionMarkersOf(

@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { OK, refuse } from '../change-outcomes.ts';
-import { movesLevelRefusal } from '../level-refusals.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK, refuse } from '../controller/change-outcomes.ts';
+import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

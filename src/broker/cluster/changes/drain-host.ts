@@ -1,9 +1,9 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { OK, refuse } from '../change-outcomes.ts';
-import { hostsOf } from '../hosts.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK, refuse } from '../controller/change-outcomes.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
+import { hostsOf } from '../placement/hosts.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

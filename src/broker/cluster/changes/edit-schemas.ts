@@ -2,7 +2,7 @@
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { sizeText } from '../../../std/size-text.ts';
-import { itemOutcomes } from '../change-outcomes.ts';
+import { itemOutcomes } from '../controller/change-outcomes.ts';
 import { type PlannedEdits, planSchemas, type SchemaRequest } from '../schemas/plan-schemas.ts';
 import { readEdits, type SchemaEdit, writeEdits } from '../schemas/schema-edit.ts';
 import { denial, rightsFor } from '../schemas/schema-rights.ts';

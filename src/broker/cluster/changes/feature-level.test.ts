@@ -3,11 +3,11 @@ import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluste
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
-import { StoreReplacedError } from '../broker-registrar.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { decodeMetadataCommand } from '../metadata-command.ts';
-import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
-import { refuseStore } from '../store-policy.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { StoreReplacedError } from '../membership/broker-registrar.ts';
+import { refuseStore } from '../membership/store-policy.ts';
+import { decodeMetadataCommand } from '../metadata/metadata-command.ts';
+import { decodeMetadataState, encodeMetadataState } from '../metadata/metadata-state-codec.ts';
 
 const OPTIONS = { validateOnly: false, timeoutMs: 10_000 };
 

@@ -1,8 +1,8 @@
 /** The feature level limits the cluster to formats and commands that all its brokers support. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { notAllowed, OK, refuse } from '../change-outcomes.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';

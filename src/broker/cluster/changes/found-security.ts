@@ -5,8 +5,8 @@ import {
   type ScramCredential,
   writeCredential,
 } from '../../security/scram-credential.ts';
-import { securityLevelRefusal } from '../level-refusals.ts';
-import { readList, writeList } from '../list-codec.ts';
+import { securityLevelRefusal } from '../controller/level-refusals.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

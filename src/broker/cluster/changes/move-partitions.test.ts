@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type FakeBroker, FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluster.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
+import { decodeMetadataState, encodeMetadataState } from '../metadata/metadata-state-codec.ts';
 import type { PartitionMove } from './move-partitions.ts';
 
 const OPTIONS = { validateOnly: false, timeoutMs: 10_000 };

@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { CLUSTER } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import { movesLevelRefusal } from '../level-refusals.ts';
-import type { PartitionPlacement } from '../metadata-image.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { movesLevelRefusal } from '../controller/level-refusals.ts';
+import type { PartitionPlacement } from '../metadata/metadata-image.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition } from './change-definition.ts';
 import { brokersRefusal, PARTITIONS_PER_REQUEST_MAX, tooManyPartitions } from './placement-refusals.ts';

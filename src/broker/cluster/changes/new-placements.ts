@@ -1,7 +1,7 @@
 import { assert } from '../../../std/assert.ts';
 import { groupId, replicaId } from '../../../std/brands.ts';
-import type { PartitionPlacement, ReplicaPlacement } from '../metadata-image.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { PartitionPlacement, ReplicaPlacement } from '../metadata/metadata-image.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { PartitionBrokers } from './partition-brokers.ts';
 
 export interface NewPlacements {

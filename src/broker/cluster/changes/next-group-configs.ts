@@ -2,10 +2,10 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { changeGroupConfigs } from '../../config/config-change.ts';
 import type { GroupTimeProperties } from '../../config/group-config.ts';
 import { groupConfigFlaw } from '../../config/group-config-rules.ts';
-import { type Outcome, refuse } from '../change-outcomes.ts';
-import type { ConfigChange } from '../change-requests.ts';
-import { groupConfigsLevelRefusal } from '../level-refusals.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import { type Outcome, refuse } from '../controller/change-outcomes.ts';
+import type { ConfigChange } from '../controller/change-requests.ts';
+import { groupConfigsLevelRefusal } from '../controller/level-refusals.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 
 /** A group need not exist, and its configs outlive it. These two limits keep all of them at about 20 MB. */
 export const CONFIGURED_GROUPS_MAX = 10_000;

@@ -1,8 +1,8 @@
 import { LEVEL } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { OK } from '../change-outcomes.ts';
-import type { MetadataState } from '../metadata-state.ts';
-import { type BackupOwner, readOwner, writeOwner } from '../ownership-state.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK } from '../controller/change-outcomes.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
+import { type BackupOwner, readOwner, writeOwner } from '../metadata/ownership-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

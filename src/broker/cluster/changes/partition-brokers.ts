@@ -1,7 +1,7 @@
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
-import { readList, writeList } from '../list-codec.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 
 /** Brokers of each partition, preferred leader first. */
 export type PartitionBrokers = readonly (readonly BrokerId[])[];

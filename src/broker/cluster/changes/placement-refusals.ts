@@ -1,10 +1,10 @@
 /** Validation shared by new topics, new partitions and reassignments. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { refuse } from '../change-outcomes.ts';
-import { hostsOf } from '../hosts.ts';
-import type { MetadataState } from '../metadata-state.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { refuse } from '../controller/change-outcomes.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
+import { hostsOf } from '../placement/hosts.ts';
 import type { PlanContext } from './plan.ts';
 
 /** Kafka's limit. A larger command would delay all other changes. */

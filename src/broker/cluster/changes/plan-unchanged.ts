@@ -1,5 +1,5 @@
-import type { Outcome } from '../change-outcomes.ts';
-import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, toOutcome } from '../controller/change-outcomes.ts';
 import type { Plan, PlanContext } from './plan.ts';
 
 /** For changes that brokers report: the change becomes the command, and apply validates each item. */

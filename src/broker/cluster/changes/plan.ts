@@ -3,8 +3,8 @@ import type { BrokerId } from '../../../std/brands.ts';
 import type { Random } from '../../../std/environment.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Right } from '../../security/rights.ts';
-import type { MetadataState } from '../metadata-state.ts';
-import type { PlacementBroker } from '../placement.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
+import type { PlacementBroker } from '../placement/placement.ts';
 import type { ApplyResult } from './applied.ts';
 
 /** The controller's input for turning a change into a command. */

@@ -7,9 +7,9 @@ import {
   readEndpoints,
   writeBrokerHost,
   writeEndpoints,
-} from '../broker-endpoints.ts';
-import type { ReplicaPlacement, TopicImage } from '../metadata-image.ts';
-import type { MetadataState } from '../metadata-state.ts';
+} from '../metadata/broker-endpoints.ts';
+import type { ReplicaPlacement, TopicImage } from '../metadata/metadata-image.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
 /** Registering a known broker with a different `storeId` retires its old data directory. */

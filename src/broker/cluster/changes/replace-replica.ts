@@ -1,7 +1,7 @@
 import { type ReplicaId, replicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
-import type { ReplicaPlacement } from '../metadata-image.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, toOutcome } from '../controller/change-outcomes.ts';
+import type { ReplicaPlacement } from '../metadata/metadata-image.ts';
 import { type Applied, DONE, type ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';

@@ -1,5 +1,5 @@
-import type { Outcome } from '../change-outcomes.ts';
-import { readList, writeList } from '../list-codec.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { deletionMarkersOf, withDeletionMarkers } from './deletion-markers.ts';

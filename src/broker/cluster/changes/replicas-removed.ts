@@ -1,6 +1,6 @@
 import { type ReplicaId, replicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { readList, writeList } from '../list-codec.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { planUnchanged } from './plan-unchanged.ts';
 

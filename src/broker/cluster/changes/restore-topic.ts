@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { itemOutcomes, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import { loadOf } from '../placement.ts';
-import { readTopicSource, type TopicSource, writeTopicSource } from '../restored-topic.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { readTopicSource, type TopicSource, writeTopicSource } from '../metadata/restored-topic.ts';
+import { loadOf } from '../placement/placement.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { createTopics } from './create-topics.ts';
 import { type NamedTopic, type PlacedTopic, placeTopic } from './place-topic.ts';

@@ -1,8 +1,8 @@
 import { LEVEL } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { OK } from '../change-outcomes.ts';
-import { readList, writeList } from '../list-codec.ts';
-import { PRODUCER_IDS_SKIPPED } from '../producer-ids-skipped.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
+import { PRODUCER_IDS_SKIPPED } from '../metadata/producer-ids-skipped.ts';
 import { SCHEMA_IDS_SKIPPED } from '../schemas/schema-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';

@@ -1,9 +1,9 @@
 import { type BrokerId, replicaId } from '../../../std/brands.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { hostsOf } from '../hosts.ts';
-import { readList, writeList } from '../list-codec.ts';
-import type { ReplicaPlacement } from '../metadata-image.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
+import type { ReplicaPlacement } from '../metadata/metadata-image.ts';
+import { hostsOf } from '../placement/hosts.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { readBrokerIds, writeBrokerIds } from './partition-brokers.ts';

@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
 import { TOPIC } from '../../security/rights.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { refuse } from '../change-outcomes.ts';
-import type { MetadataState } from '../metadata-state.ts';
-import { collisionForm, topicNameProblem } from '../topic-name.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { refuse } from '../controller/change-outcomes.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
+import { collisionForm, topicNameProblem } from '../metadata/topic-name.ts';
 import type { PlanContext } from './plan.ts';
 
 /** Finds topics whose names differ only in '.' versus '_'. Builds its index lazily. */

@@ -1,5 +1,5 @@
-import type { Outcome } from '../change-outcomes.ts';
-import { OK } from '../change-outcomes.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { OK } from '../controller/change-outcomes.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { MetadataState } from '../metadata-state.ts';
+import type { MetadataState } from '../metadata/metadata-state.ts';
 import { unsupportedConfig } from './unsupported-config.ts';
 
 interface Given {

@@ -7,8 +7,8 @@ import { levelRefusal } from '../../config/config-effects.ts';
 import { remoteStorageFlaw } from '../../config/remote-storage-rules.ts';
 import { tableLayoutFlaw } from '../../config/table-configs.ts';
 import { resolveTopicSettings, TOPIC_CONFIGS } from '../../config/topic-config.ts';
-import type { Outcome } from '../change-outcomes.ts';
-import { refuse } from '../change-outcomes.ts';
+import type { Outcome } from '../controller/change-outcomes.ts';
+import { refuse } from '../controller/change-outcomes.ts';
 import type { PlanContext } from './plan.ts';
 
 type Context = Pick<PlanContext, 'state' | 'hasLake' | 'hasBucket' | 'defaults'>;

@@ -7,7 +7,7 @@ import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
 import type { CompatibilityLevel, RegistryMode, SchemaReference, SchemaType } from '../../../std/schema-source.ts';
-import { readList, writeList } from '../list-codec.ts';
+import { readList, writeList } from '../metadata/list-codec.ts';
 
 /** A schema without its id. */
 export interface SchemaContent<Text = Uint8Array> {

@@ -2,7 +2,7 @@
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
-import { type MapDraft, PersistentMap } from '../persistent-map.ts';
+import { type MapDraft, PersistentMap } from '../metadata/persistent-map.ts';
 import type { RegistrySettings, SchemaEdit, StoredSchema, SubjectVersion } from './schema-edit.ts';
 import { readEdits, writeEdits } from './schema-edit.ts';
 

@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../../test/fakes/fake-broker.ts';
 import { FakeConsumer } from '../../../../test/fakes/fake-consumer.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { offset } from '../../../std/brands.ts';
-import { PersistentMap } from '../../cluster/persistent-map.ts';
+import { PersistentMap } from '../../cluster/metadata/persistent-map.ts';
 import { aclKey } from '../../security/acl.ts';
 import { AclAuthorizer } from '../../security/authorizer.ts';
 

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../../kafka-protocol/messages/fetch.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { TopicImage } from '../../cluster/metadata-image.ts';
+import type { TopicImage } from '../../cluster/metadata/metadata-image.ts';
 import type { RequestContext } from '../../network/dispatch.ts';
 import type { Isolation, PartitionLog } from '../../partition/partition-log.ts';
 import { TOPIC } from '../../security/rights.ts';

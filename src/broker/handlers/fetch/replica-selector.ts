@@ -8,7 +8,7 @@ import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { TopicImage } from '../../cluster/metadata-image.ts';
+import type { TopicImage } from '../../cluster/metadata/metadata-image.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { RACK_AWARE_SELECTOR } from '../../config/fetch-properties.ts';
 import type { DirectConnection, RequestContext } from '../../network/dispatch.ts';

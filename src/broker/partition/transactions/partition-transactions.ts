@@ -4,7 +4,7 @@
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
-import type { ProducerStates } from '../producer-states.ts';
+import type { ProducerStates } from '../producers/producer-states.ts';
 import type { CommittedTransactions, TransactionEnd } from '../transaction.ts';
 import { AbortedTransactions } from './aborted-transactions.ts';
 

@@ -7,7 +7,7 @@
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
-import type { ProducerStates } from '../producer-states.ts';
+import type { ProducerStates } from '../producers/producer-states.ts';
 import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../transaction.ts';
 
 /** Exponential backoff while the previous transaction is ending. */

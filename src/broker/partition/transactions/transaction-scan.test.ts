@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import { writeInt64 } from '../log/stored-batch.ts';
-import { ProducerStates } from '../producer-states.ts';
+import { ProducerStates } from '../producers/producer-states.ts';
 import { controlBatch } from './control-batch.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
 import { TransactionScan } from './transaction-scan.ts';

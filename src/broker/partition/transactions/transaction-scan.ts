@@ -1,6 +1,6 @@
 /** Which transactions of a log were aborted, as far as its batches tell it: for a backup that has lost the state. */
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
-import { ProducerStates } from '../producer-states.ts';
+import { ProducerStates } from '../producers/producer-states.ts';
 import { isAbortMarker } from './control-batch.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
 

@@ -1,5 +1,5 @@
 /** Computes the target of every member from the subscriptions and the cluster's topics. */
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import type { AssignorName } from '../../../broker/config/group-properties.ts';
 import { assert } from '../../../std/assert.ts';
 import { assignRange } from './assignors/assign-range.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,

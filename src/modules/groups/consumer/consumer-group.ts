@@ -4,7 +4,7 @@
  *
  * Everything but the deadlines is durable. After a failover, members continue in their epochs with a full session.
  */
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../consumer-subscription.ts';

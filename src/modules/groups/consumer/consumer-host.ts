@@ -1,4 +1,4 @@
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import type { ConsumerGroupTimes } from '../../../broker/config/group-config.ts';
 import type { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { Log } from '../../../std/log.ts';

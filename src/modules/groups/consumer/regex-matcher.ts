@@ -3,7 +3,7 @@
  * brings the member's permissions. The work runs in slices, and tests only names that are new since the last time.
  */
 import { compileClientPattern } from '../../../broker/client-pattern.ts';
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import type { ConsumerHost } from './consumer-host.ts';
 
 const SLICE_NAMES_MAX = 1000;

@@ -1,4 +1,4 @@
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupMember } from '../classic/group-member.ts';
 import {

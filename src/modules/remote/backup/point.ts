@@ -78,7 +78,7 @@ export interface Point {
   readonly featureLevel: number;
   /** The point has everything acknowledged before this time, except for {@link gaps}. */
   readonly startedMs: number;
-  /** See `cluster/metadata-state-codec.ts`. Captured after all rows, so a topic without rows was empty. */
+  /** See `metadata-state-codec.ts`. Captured after all rows, so a topic without rows was empty. */
   readonly metadata: Uint8Array;
   /** The schema registry's state, unless it is empty. `metadata` has only its next id. */
   readonly schemas?: ObjectRange | undefined;

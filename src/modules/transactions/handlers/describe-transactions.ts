@@ -3,7 +3,7 @@
  * open or ending. Deleted topics are omitted.
  */
 
-import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
+import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';

@@ -1,6 +1,6 @@
 /** Probes that use the model of kafkajs with its default settings. Their records are checked like any others. */
 
-import type { TopicImage } from '../../../../src/broker/cluster/metadata-image.ts';
+import type { TopicImage } from '../../../../src/broker/cluster/metadata/metadata-image.ts';
 import type { ClusterOracle } from '../cluster-oracle.ts';
 import { asFailure } from '../kafkajs/client-failure.ts';
 import { ClientProcess, DEFAULT_SETTINGS } from '../kafkajs/client-process.ts';

@@ -1,5 +1,5 @@
 /** What has to keep moving in a {@link BusyStage}, and the findings that explain it when it does not. */
-import { isMoving } from '../../../../src/broker/cluster/metadata-image.ts';
+import { isMoving } from '../../../../src/broker/cluster/metadata/metadata-image.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { newestImage } from '../../cluster/node-image.ts';
 import { type BusyStage, TOPICS, type Topic } from './busy-stage.ts';

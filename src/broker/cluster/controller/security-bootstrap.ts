@@ -1,0 +1,50 @@
+/** On the controller, creates the cluster's secret and bootstrap users if there is no secret yet. */
+import type { RaftGroups } from '../../../raft/raft-group.ts';
+import { BackgroundTask } from '../../../std/background-task.ts';
+import { METADATA_GROUP_ID } from '../../../std/brands.ts';
+import type { Random, Timers } from '../../../std/environment.ts';
+import { toHex } from '../../../std/hex.ts';
+import type { BootstrapUser } from '../../security/sasl/bootstrap-users.ts';
+import { createCredential } from '../../security/sasl/create-credential.ts';
+import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
+import type { ChangeClient } from './change-client.ts';
+import { securityLevelRefusal } from './level-refusals.ts';
+
+const INTERVAL_MS = 1_000;
+const TIMEOUT_MS = 10_000;
+const SECRET_BYTES = 32;
+
+export interface SecurityFounderOptions {
+  readonly raft: Pick<RaftGroups, 'get'>;
+  readonly stateMachine: MetadataStateMachine;
+  readonly changes: ChangeClient;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** sasl.bootstrap.credentials. Undefined if this broker does not authenticate users. */
+  readonly firstUsers: readonly BootstrapUser[] | undefined;
+  fail(error: unknown): void;
+}
+
+export function securityBootstrapTask(options: SecurityFounderOptions): BackgroundTask {
+  const { raft, stateMachine, changes, timers, random, firstUsers, fail } = options;
+  const isDue = (): boolean => {
+    const { image } = stateMachine;
+    return firstUsers !== undefined && image.security.secret === undefined && securityLevelRefusal(image) === undefined;
+  };
+  const task = new BackgroundTask({
+    timers,
+    intervalMs: INTERVAL_MS,
+    fail,
+    async run() {
+      const group = raft.get(METADATA_GROUP_ID);
+      if (!isDue() || group?.role !== 'leader' || !group.isReady) return;
+      const credentials = firstUsers!.map((user) => createCredential(user, random));
+      const secret = toHex(random.bytes(SECRET_BYTES));
+      await changes.execute<'foundSecurity'>({ kind: 'foundSecurity', secret, credentials }, TIMEOUT_MS);
+    },
+  });
+  stateMachine.onImageChanged(() => {
+    if (isDue()) task.trigger();
+  });
+  return task;
+}

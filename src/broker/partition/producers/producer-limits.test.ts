@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { logIndex } from '../../../std/brands.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import { ProducerLimits, type ProducerLimitsOptions } from './producer-limits.ts';
+import { ProducerStates } from './producer-states.ts';
+
+const MINUTE_MS = 60_000;
+
+it.each([
+  ['other', 2, undefined],
+  ['kafkajs', 10, { digest: 7, mayRewind: false }],
+])('evicts %s producers that wrote before the partition was prepared after %i minutes', (_, minutes, content) => {
+  const producers = new ProducerStates();
+  for (let producerId = 0; producerId < 200; producerId++) {
+    const batch = { producerId, producerEpoch: 0, baseSequence: 0, lastOffsetDelta: 0, content };
+    producers.didAppend(batch, producerId, -1, 0);
+  }
+  let nowMs = 0;
+  const proposedMs: number[] = [];
+  const propose = (_: unknown, done: () => void) => {
+    proposedMs.push(nowMs);
+    producers.evict(0, 0, 200);
+    done();
+  };
+  const limits = new ProducerLimits({
+    group: { isReady: true, propose } as unknown as ProducerLimitsOptions['group'],
+    machine: { producers, appliedIndex: logIndex(0) },
+    clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
+    expirationMs: 86_400_000,
+    featureLevel: () => LEVEL.producerEviction,
+    nextTimeMs: () => nowMs,
+    ledMs: () => nowMs,
+  });
+  for (; nowMs <= 10 * MINUTE_MS; nowMs += MINUTE_MS) limits.shrinkTo(100, false);
+  expect(proposedMs.slice(0, 2)).toEqual([0, minutes * MINUTE_MS]);
+});
