@@ -77,7 +77,7 @@ for (const isSet of [false, true]) {
   let waits = 0;
   const each = nanosecondsEach(ROUNDS, () => {
     for (let i = 0; i < ROUNDS; i++) {
-      if (throttle.settle(requests[i]!, 100, i / 1000) !== undefined) waits++;
+      if (throttle.charge(requests[i]!, 100, i / 1000) !== undefined) waits++;
     }
   });
   console.log(`${isSet ? 'With' : 'Without'} quotas: ${each.toFixed(1)} ns a request (${waits} waits)`);

@@ -99,7 +99,7 @@ export interface FollowerState {
  * The starting point of a restored group. Its first entry follows `index`, in a term above `term`. Both exceed any
  * value that the original group had, and are the same for all replicas.
  */
-export interface GroupSeed {
+export interface InitialState {
   readonly index: LogIndex;
   readonly term: Term;
 }
@@ -110,8 +110,8 @@ export interface CreateGroup {
   readonly membership: Membership;
   /** Identifies the state machine (topic id, partition …) for its factory after a restart. Opaque to the driver. */
   readonly descriptor: Uint8Array;
-  /** The replica neither votes nor leads until it has the state, from the driver's `readSeed` or from a leader. */
-  readonly seed?: GroupSeed | undefined;
+  /** The replica neither votes nor leads until it has the state, from `readInitialState` or from a leader. */
+  readonly initialState?: InitialState | undefined;
 }
 
 /** The condition of a replica whose group has no leader. */

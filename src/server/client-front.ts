@@ -14,7 +14,7 @@ import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
 import { RequestMetrics } from '../broker/metrics/request-metrics.ts';
 import type { ModuleParts } from '../broker/module.ts';
-import { arrivalLimits, clientAddress } from '../broker/network/client-address.ts';
+import { admissionLimits, clientAddress } from '../broker/network/client-address.ts';
 import { ClientListener } from '../broker/network/client-listener.ts';
 import type { HandlerTable } from '../broker/network/dispatch.ts';
 import { MemoryBudget } from '../broker/network/memory-budget.ts';
@@ -194,7 +194,7 @@ export class ClientFront {
       network,
       timers,
       addresses: config.listeners.map((listener) => clientAddress(config, listener, sasl.of(listener.name))),
-      limits: arrivalLimits(config, machine.descriptors?.clientConnections),
+      limits: admissionLimits(config, machine.descriptors?.clientConnections),
       onCertified: (client) => this.audit.certified(client),
       environment: {
         handlers,

@@ -34,7 +34,7 @@ export function createReplicas(
   { refresh, coordinatorOf }: Pick<PartitionsOptions, 'refresh' | 'coordinatorOf'>,
 ): Replicas {
   const { disk, random, clock, timers, log, highestFeatureLevel = HIGHEST_FEATURE_LEVEL } = machine;
-  const { store, sessions, witness } = membership;
+  const { store, sessions, walMarker } = membership;
   const stateMachine = new MetadataStateMachine({ clusterId: formed.clusterId, disk, timers, highestFeatureLevel });
   const transport = machine.peers.createTransport({
     local: {
@@ -42,7 +42,7 @@ export function createReplicas(
       storeId: store.storeId,
       session: store.session,
       incarnation: store.incarnation,
-      openedLsn: witness.openedLsn,
+      openedLsn: walMarker.openedLsn,
       clusterId: formed.clusterId,
       featureLevel: highestFeatureLevel,
       clientAddresses: config.advertised,
@@ -53,7 +53,7 @@ export function createReplicas(
     random,
     log,
     acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => driver.liveStoreOf(broker)),
-    refuseRollback: (peer) => witness.refuseRollback(peer),
+    refuseRollback: (peer) => walMarker.refuseRollback(peer),
     ownStoreIsStale: (reason) => {
       membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason))), fail);
     },
@@ -87,9 +87,9 @@ export function createReplicas(
       machine.watchStateMachine?.(group, created);
       return created;
     },
-    onPeerFlushed: (peer, flushedLsn) => witness.heard(peer, flushedLsn),
+    onPeerFlushed: (peer, flushedLsn) => walMarker.heard(peer, flushedLsn),
     destroyRemains: (_, removed) => partitions.destroyRemains(removed),
-    readSeed: (group) => partitions.readSeed(group),
+    readInitialState: (group) => partitions.readInitialState(group),
     fatal: fail,
     config: {
       ...machine.raftTimings,

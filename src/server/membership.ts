@@ -11,7 +11,7 @@ import { PeerSessionFile } from '../raft/identity/peer-session-file.ts';
 import { Store } from '../raft/identity/store.ts';
 import { examining, StoreRetiredError } from '../raft/identity/store-claim.ts';
 import { WAL_FOLDER } from '../raft/identity/wal-directory.ts';
-import { WalWitness } from '../raft/identity/wal-witness.ts';
+import { WalMarker } from '../raft/identity/wal-marker.ts';
 import { isSamePlace } from '../raft/transport.ts';
 import { BackgroundTask } from '../std/background-task.ts';
 import type { BrokerId } from '../std/brands.ts';
@@ -26,7 +26,7 @@ const WAL_POSITION_INTERVAL_MS = 10_000;
 export class Membership {
   readonly store: Store;
   readonly sessions: PeerSessionFile;
-  readonly witness: WalWitness;
+  readonly walMarker: WalMarker;
   readonly voters: readonly VoterAddress[];
   readonly formation: ClusterFormation;
   /** Other brokers introduce themselves from the start. Later phases set these two, which need the metadata. */
@@ -42,17 +42,17 @@ export class Membership {
     if (files > 0) log.warn({ files }, 'Removed index files to start on a full disk; they are rebuilt when needed');
     const store = await Store.open(disk, random, brokerId(context.config['node.id']));
     const sessions = await PeerSessionFile.open(disk);
-    const witness = await WalWitness.open(context.rawDisk, store);
-    if (context.walVolume !== undefined) await context.walVolume.prepare(store, witness.durableLsn);
-    return new Membership(context, store, sessions, witness);
+    const walMarker = await WalMarker.open(context.rawDisk, store);
+    if (context.walVolume !== undefined) await context.walVolume.prepare(store, walMarker.durableLsn);
+    return new Membership(context, store, sessions, walMarker);
   }
 
-  private constructor(context: StartContext, store: Store, sessions: PeerSessionFile, witness: WalWitness) {
+  private constructor(context: StartContext, store: Store, sessions: PeerSessionFile, walMarker: WalMarker) {
     const { config, machine } = context;
     this.#context = context;
     this.store = store;
     this.sessions = sessions;
-    this.witness = witness;
+    this.walMarker = walMarker;
     this.voters = config['controller.quorum.voters'].map((voter) => ({ ...voter, brokerId: brokerId(voter.brokerId) }));
     this.formation = new ClusterFormation({
       store,
@@ -107,7 +107,7 @@ export class Membership {
 
   async #openWal(): Promise<Wal> {
     const { config, machine, walVolume, fail } = this.#context;
-    const { store, witness } = this;
+    const { store, walMarker } = this;
     const { disk, clock, timers, log } = machine;
     const segmentBytes = usualSegmentBytes(config['wal.segment.bytes']);
     const wal = await Wal.open({
@@ -121,10 +121,10 @@ export class Membership {
       firstSegmentBytes: firstSegmentBytes(segmentBytes),
       bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
       otherStallMs: walVolume && (() => walVolume.dataStallMs()),
-      check: (lastLsn) => witness.check(lastLsn),
+      check: (lastLsn) => walMarker.check(lastLsn),
     });
     if (walVolume !== undefined) await walVolume.opened(wal);
-    const run = (): Promise<void> => walVolume?.record(witness, wal.flushedLsn) ?? witness.record(wal.flushedLsn);
+    const run = (): Promise<void> => walVolume?.record(walMarker, wal.flushedLsn) ?? walMarker.record(wal.flushedLsn);
     await run();
     const task = new BackgroundTask({ timers, intervalMs: WAL_POSITION_INTERVAL_MS, run, fail });
     task.start();

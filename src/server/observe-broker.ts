@@ -135,7 +135,7 @@ function countersOf(
     recompressor: partitions.recompressor,
     fileValues: config.fileValues,
     replacedReplicas: () => services.replacement.replaced,
-    barredReplicas: () => driver.damagedReplicas().length,
+    quarantinedReplicas: () => driver.damagedReplicas().length,
     time,
   };
 }
@@ -147,7 +147,7 @@ function listenerSources({ listener, http, parts }: Observed, openCount: number,
       const { certificate } = http;
       return certificate === undefined ? ofClients : [...ofClients, { listener: HTTP_LISTENER, certificate }];
     },
-    arrivals: listener.arrivals,
+    admission: listener.admission,
     openCount,
     wallMs: () => clock.wallMs(),
   };

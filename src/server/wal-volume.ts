@@ -10,7 +10,7 @@ import { RetryingDisk } from '../broker/replicas/retrying-disk.ts';
 import { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
 import type { Store } from '../raft/identity/store.ts';
 import { checkWalDirectory, WalOwnerFile } from '../raft/identity/wal-directory.ts';
-import type { WalWitness } from '../raft/identity/wal-witness.ts';
+import type { WalMarker } from '../raft/identity/wal-marker.ts';
 import { sizeText } from '../std/size-text.ts';
 import { SEGMENT_SUFFIX, UNFINISHED_SUFFIX } from '../wal/segment-files.ts';
 import { usualSegmentBytes } from '../wal/segment-size.ts';
@@ -110,11 +110,11 @@ export class WalVolume {
   }
 
   /** The data directory is written first, so that a crash in between does not make it look old. */
-  async record(witness: WalWitness, flushedLsn: number): Promise<void> {
+  async record(walMarker: WalMarker, flushedLsn: number): Promise<void> {
     this.#dataWriteSinceMs ??= this.#options.machine.clock.monotonicMs();
-    await witness.record(flushedLsn);
+    await walMarker.record(flushedLsn);
     this.#dataWriteSinceMs = undefined;
-    await this.#ownerFile?.record(witness.durableLsn);
+    await this.#ownerFile?.record(walMarker.durableLsn);
   }
 
   /** A data volume that hangs delays no flush here, so the periodic write of {@link record} has to reveal it. */

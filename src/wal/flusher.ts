@@ -16,7 +16,7 @@ import type { Segment } from './segment.ts';
 import type { Stamps } from './stamp.ts';
 
 /** For smaller frame bodies, reading them again for the flush's checksum is faster than combining checksums. */
-const VOUCHED_BYTES_MIN = 4096;
+const CHECKSUM_REUSE_BYTES_MIN = 4096;
 /** Buffers kept for reuse; a stalled disk may need more for a while. */
 const IDLE_BUFFERS_MAX = 3;
 /** A buffer above this multiple of the usual size is not kept. */
@@ -132,14 +132,14 @@ export class Flusher {
     const position = buffer.position + at;
     const bodyLength = this.#bodyLength;
     const bodyAt = at + FRAME_HEADER_BYTES;
-    const isVouched = bodyLength >= VOUCHED_BYTES_MIN;
+    const reusesChecksum = bodyLength >= CHECKSUM_REUSE_BYTES_MIN;
     const checksum =
-      bodyChecksum ?? (isVouched ? crc32c(buffer.bytes.subarray(bodyAt, bodyAt + bodyLength)) : undefined);
+      bodyChecksum ?? (reusesChecksum ? crc32c(buffer.bytes.subarray(bodyAt, bodyAt + bodyLength)) : undefined);
     const frameSeed = frameSeedAt(this.#seed, position);
     sealFrame(buffer.bytes, buffer.view, at, bodyLength, frameSeed, kind, flags, replicaId, index, count, checksum);
     buffer.length = bodyAt + bodyLength;
     buffer.frameCount++;
-    if (isVouched && checksum !== undefined) buffer.vouch(bodyLength, checksum);
+    if (reusesChecksum && checksum !== undefined) buffer.vouch(bodyLength, checksum);
     this.#nextLsn++;
     return position;
   }

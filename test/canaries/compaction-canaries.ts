@@ -163,7 +163,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'restoredCompactedTopic',
     file: 'src/modules/restore/record-copies.ts',
-    find: 'if (machine.compactCopied()) return true;',
+    find: 'if (stateMachine.compactCopied()) return true;',
     replace: '',
   },
   {

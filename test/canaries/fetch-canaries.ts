@@ -73,7 +73,7 @@ export const FETCH_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'laggingRack',
     file: 'src/broker/partition/partition.ts',
-    find: 'this.#machine.isReadOnFollowers = true;',
+    find: 'this.#stateMachine.isReadOnFollowers = true;',
     replace: '',
   },
   {
@@ -109,7 +109,7 @@ export const FETCH_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'strandedConsumers',
     file: 'src/broker/handlers/fetch.ts',
-    find: 'if (rack !== undefined) addWaysBack(rack, targets, answers);',
+    find: 'if (rack !== undefined) addRedirects(rack, targets, answers);',
     replace: '',
   },
   {

@@ -63,7 +63,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'Two fetchers of a consumer rejoin at once, and one of them then sleeps',
     harness: 'story',
     story: 'promptedOnce',
-    file: 'src/broker/gateway/loss-prompts.ts',
+    file: 'src/broker/gateway/metadata-refresh-trigger.ts',
     find: 'const TURN_MS = 300;',
     replace: 'const TURN_MS = 0;',
   },
@@ -115,7 +115,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'A gateway sends a later batch of a connection while an earlier one waits for its retry',
     harness: 'story',
     story: 'pipelinedSends',
-    file: 'src/broker/gateway/partition-lane.ts',
+    file: 'src/broker/gateway/partition-pipeline.ts',
     find: 'if (!this.isIdle && (this.#hasFailure || term !== this.#term)) return false;',
     replace: '',
     // Otherwise the later batch is sent a second time, which restores the order.
@@ -132,7 +132,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'A new batch of a connection is forwarded before an older one whose retry is not due yet',
     harness: 'story',
     story: 'pipelinedSends',
-    file: 'src/broker/gateway/partition-lane.ts',
+    file: 'src/broker/gateway/partition-pipeline.ts',
     find: 'if (pass === this.#heldBackInPass) return false;',
     replace: '',
   },
@@ -169,12 +169,12 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'frozenLeader',
     file: 'src/broker/gateway/forwarded-produce.ts',
-    find: '    const lane = this.#around.laneOf(groupId);',
+    find: '    const pipeline = this.#produceContext.pipelineOf(groupId);',
     replace: `    if (this.#options.acks === 0) {
       done(failedProduce(ErrorCode.NONE));
       done = () => undefined;
     }
-    const lane = this.#around.laneOf(groupId);`,
+    const pipeline = this.#produceContext.pipelineOf(groupId);`,
   },
   {
     name: 'forwarded-bytes-kept',
@@ -252,7 +252,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'Consumers that did not depend on a lost broker are made to rejoin',
     harness: 'story',
     story: 'strandedConsumer',
-    file: 'src/broker/gateway/loss-prompts.ts',
+    file: 'src/broker/gateway/metadata-refresh-trigger.ts',
     find: 'return crc32c(',
     replace: 'return 0 * crc32c(',
   },
@@ -297,7 +297,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'The retry after a late response is taken for a new send',
     harness: 'story',
     story: 'shortTimeouts',
-    file: 'src/broker/gateway/sequence-witness.ts',
+    file: 'src/broker/gateway/sequence-tracker.ts',
     find: 'isSequenceBefore(last?.nextSequence ?? 0, sequence)',
     replace: 'true',
   },
@@ -307,7 +307,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'abandonedBatch',
     file: 'src/broker/gateway/forwarded-produce.ts',
-    find: 'batch.witness?.isAwaited(batch.content!) === false',
+    find: 'batch.tracker?.isAwaited(batch.content!) === false',
     replace: 'false',
   },
   {

@@ -391,7 +391,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'supersededRows',
     file: 'src/modules/lake/topic-source.ts',
-    find: 'log.abortedSince(restoredEnd - 1)',
+    find: 'log.firstAbortedOffsetAt(restoredEnd - 1)',
     replace: 'restoredEnd',
   },
   {

@@ -203,7 +203,7 @@ export class FakePartition implements PartitionLog {
     return { leaderEpoch: Math.min(epoch, this.leaderEpoch), endOffset: this.highWatermark };
   }
 
-  abortedSince(): number {
+  firstAbortedOffsetAt(): number {
     return Number.POSITIVE_INFINITY;
   }
 

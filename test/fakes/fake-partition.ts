@@ -84,7 +84,7 @@ export function fakePartition(group: RaftGroup, topic: string, topicId: string, 
     endOffsetForEpoch: refuse,
     exportedOffset: undefined,
     noteExported: refuse,
-    abortedSince: refuse,
+    firstAbortedOffsetAt: refuse,
     describeProducers: () => [],
     moveLogStart: refuse,
   };

@@ -6,7 +6,7 @@
 import type { Member, Membership } from '../../src/raft/core/types.ts';
 import type {
   CreateGroup,
-  GroupSeed,
+  InitialState,
   LeaderAnnouncement,
   LivenessListener,
   ProposalOutcome,
@@ -313,7 +313,7 @@ export class FakeGroup implements RaftGroup {
   readonly descriptor: Uint8Array;
   /** Membership that the replica was created with. */
   readonly createdWith: Membership;
-  readonly seed: GroupSeed | undefined;
+  readonly initialState: InitialState | undefined;
   /** Targets of changeVoters, in order. */
   readonly membershipChanges: { voters: readonly Member[]; learners: readonly Member[] }[] = [];
   readonly transfers: (BrokerId | undefined)[] = [];
@@ -333,7 +333,7 @@ export class FakeGroup implements RaftGroup {
     this.replicaId = group.replicaId;
     this.descriptor = group.descriptor;
     this.createdWith = group.membership;
-    this.seed = group.seed;
+    this.initialState = group.initialState;
     this.stateMachine = network.makeStateMachine(broker.brokerId, group);
   }
 

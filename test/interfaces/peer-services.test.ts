@@ -163,7 +163,7 @@ golden(
   [{ objects: [['k', 9]], partitions: [{ extents: [] }] }, '{"objects":[["k",9]],"partitions":[{"extents":[]}]}'],
 );
 golden(
-  BACKUP_SERVICES.settle,
+  BACKUP_SERVICES.backfill,
   [
     { topicId: 't', partition: 2, number: 1, to: 9, level: 0 },
     '{"topicId":"t","partition":2,"number":1,"to":9,"level":0}',

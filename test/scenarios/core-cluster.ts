@@ -146,9 +146,9 @@ export class CoreCluster {
     replica.readFloors.clear();
   }
 
-  restart(replica: CoreReplica, barred = false): void {
+  restart(replica: CoreReplica, quarantined = false): void {
     assert(!replica.alive, 'Only a dead replica can be restarted');
-    replica.core = this.#start(replica.core.replicaId, replica.disk, barred);
+    replica.core = this.#start(replica.core.replicaId, replica.disk, quarantined);
     replica.alive = true;
   }
 
@@ -174,7 +174,7 @@ export class CoreCluster {
       this.step(leader, { kind: 'snapshotSent', nowMs: this.nowMs, replica: message.to, index: message.index });
   }
 
-  #start(id: ReplicaId, disk: CoreDisk, barred = false): RaftCore {
+  #start(id: ReplicaId, disk: CoreDisk, quarantined = false): RaftCore {
     const { durable } = disk;
     const commitIndex = logIndex(Math.max(Math.min(durable.commitHint, durable.lastIndex), durable.baseIndex));
     return new RaftCore({
@@ -187,7 +187,7 @@ export class CoreCluster {
       configurations: durable.configurations(),
       commitIndex,
       appliedIndex: durable.baseIndex,
-      barred,
+      quarantined,
       nowMs: this.nowMs,
       random: this.#options.random,
       sealEntry: (index, entryTerm, { kind, payload }) => ({ index, term: entryTerm, kind, payload, checksum: 0 }),

@@ -82,8 +82,8 @@ function formatEvent(event: RaftEvent): string {
       return `compacted, first index ${event.firstIndex}`;
     case 'appendRefused':
       return `appendRefused of ${event.from} term ${event.term}`;
-    case 'barred':
-      return `barred ${event.barred}`;
+    case 'quarantined':
+      return `barred ${event.quarantined}`;
     case 'time':
     case 'campaign':
     case 'resign':
@@ -131,7 +131,7 @@ export function formatStatus(replica: CoreReplica): string[] {
       ? terms.join(' ')
       : `empty behind ${disk.memory.baseIndex}/${core.termAt(logIndex(disk.memory.baseIndex)) ?? '?'}`;
   const lines = [
-    `${core.replicaId} ${core.role}${core.isReady ? ' (ready)' : ''}${core.barred ? ' barred' : ''} term ${core.term} vote ${core.votedFor || 'none'} leader ${core.leaderId || 'none'} log ${log} commit ${core.commitIndex} persisted ${core.persistedIndex} ${formatMembership(core.membership)}`,
+    `${core.replicaId} ${core.role}${core.isReady ? ' (ready)' : ''}${core.quarantined ? ' barred' : ''} term ${core.term} vote ${core.votedFor || 'none'} leader ${core.leaderId || 'none'} log ${log} commit ${core.commitIndex} persisted ${core.persistedIndex} ${formatMembership(core.membership)}`,
   ];
   for (const progress of core.progress())
     lines.push(

@@ -122,7 +122,7 @@ class Transcript {
       case 'lost':
         return step({ kind: 'leaderLost', nowMs, delayMs: numbers[1] ?? 0 });
       case 'barred':
-        return step({ kind: 'barred', nowMs, barred: words[1] === 'true' });
+        return step({ kind: 'quarantined', nowMs, quarantined: words[1] === 'true' });
       case 'announce':
         for (const replica of cluster.alive())
           if (replica !== one())

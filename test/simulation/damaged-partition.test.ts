@@ -86,7 +86,7 @@ describe('A replica with corrupt partition files', () => {
         await write(5);
         await restart(victim);
         const replica = victim.driver!.replicas.get(GROUP)!;
-        expect(replica.core!.barred).toBe(true);
+        expect(replica.core!.quarantined).toBe(true);
         expect(victim.driver!.damagedReplicas()).toMatchObject([{ groupId: 1, kind: 'entries' }]);
         await write(5);
         await expectSame();
@@ -94,7 +94,7 @@ describe('A replica with corrupt partition files', () => {
         // The repair is durable.
         victim.crash(random, true, 'lose');
         await restart(victim);
-        expect(victim.driver!.replicas.get(GROUP)!.core!.barred).toBe(false);
+        expect(victim.driver!.replicas.get(GROUP)!.core!.quarantined).toBe(false);
         await expectSame();
       });
     }
@@ -118,7 +118,7 @@ describe('A replica with corrupt partition files', () => {
       expect(leading()).toBeUndefined();
       const { core } = victim.driver!.replicas.get(GROUP)!;
       expect([
-        core!.barred,
+        core!.quarantined,
         core!.votedFor === 0 || core!.votedFor !== victim.driver!.replicas.get(GROUP)!.replicaId,
       ]).toEqual([true, true]);
       victim.crash(random, true);

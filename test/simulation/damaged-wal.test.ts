@@ -57,8 +57,8 @@ async function oneGroup(seed: number, config: Parameters<typeof smallCluster>[2]
     broker.start();
     await time.runUntilTrue(() => broker.driver !== undefined, 10_000);
     const { core } = broker.driver!.replicas.get(GROUP)!;
-    expect(core!.barred).toBe(true);
-    await time.runUntilTrue(() => !core!.barred, 30_000);
+    expect(core!.quarantined).toBe(true);
+    await time.runUntilTrue(() => !core!.quarantined, 30_000);
     await time.runUntilTrue(() => leading() !== undefined, 30_000);
     await write(10);
     await time.runFor(3_000);

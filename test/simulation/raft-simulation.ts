@@ -122,7 +122,7 @@ export class RaftSimulation {
           wal,
           config,
           machines,
-          readSeed: (groupId, timers) => this.#groups.readSeed(groupId, timers),
+          readInitialState: (groupId, timers) => this.#groups.readInitialState(groupId, timers),
           failed: (error, broker) => this.#faults.brokerFailed(error, broker),
           started: (broker) => this.#started(broker),
         }),
@@ -149,7 +149,7 @@ export class RaftSimulation {
     await this.#runUntil(CHAOS_MS);
     this.#workload.stop();
     this.#faults.stop();
-    this.#groups.losesSeeds = false;
+    this.#groups.losesInitialStates = false;
     await this.#converge();
     const terms = this.#terms();
     await this.#runUntil(this.#time.now + QUIET_MS);

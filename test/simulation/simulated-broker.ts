@@ -53,7 +53,7 @@ export interface SimulatedBrokerOptions {
   /** What the groups replicate: a list by default. */
   readonly machines?: MachineKind | undefined;
   /** Reads the initial state of a restored group, using this machine's timers. */
-  readonly readSeed?: ((groupId: GroupId, timers: Timers) => AsyncIterable<Uint8Array>) | undefined;
+  readonly readInitialState?: ((groupId: GroupId, timers: Timers) => AsyncIterable<Uint8Array>) | undefined;
   /** Something broke that no injected fault explains. */
   readonly failed: (error: unknown, broker: SimulatedBroker) => void;
   /** The driver of a new process runs. */
@@ -178,7 +178,7 @@ export class SimulatedBroker {
     network: SimulatedNetwork,
     failed: (error: unknown) => void,
   ): Promise<void> {
-    const { peers, wal, config, random, started, clusterLevel, refreshClusterLevel, readSeed } = this.#options;
+    const { peers, wal, config, random, started, clusterLevel, refreshClusterLevel, readInitialState } = this.#options;
     const { brokerId, storeIdText } = this;
     const mount = this.disk.mount(machine);
     const info = {
@@ -224,7 +224,9 @@ export class SimulatedBroker {
       fatal: failed,
       clusterLevel: clusterLevel ?? (() => HIGHEST_FEATURE_LEVEL),
       ...(refreshClusterLevel === undefined ? {} : { refreshClusterLevel }),
-      ...(readSeed === undefined ? {} : { readSeed: ({ groupId }) => readSeed(groupId, machine) }),
+      ...(readInitialState === undefined
+        ? {}
+        : { readInitialState: ({ groupId }) => readInitialState(groupId, machine) }),
       config,
     });
     if (machines.resources !== undefined) {

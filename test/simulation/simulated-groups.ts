@@ -1,6 +1,6 @@
 /** Stands in for the cluster metadata: it places groups on brokers, reconciles them, and survives all crashes. */
 import type { Member, Membership } from '../../src/raft/core/types.ts';
-import type { GroupSeed } from '../../src/raft/raft-group.ts';
+import type { InitialState } from '../../src/raft/raft-group.ts';
 import {
   type BrokerId,
   type GroupId,
@@ -18,7 +18,7 @@ export interface SimulatedGroup {
   readonly groupId: GroupId;
   readonly initial: Membership;
   /** The restored state that the group starts from. */
-  readonly seed: (GroupSeed & { readonly items: readonly ListItem[] }) | undefined;
+  readonly initialState: (InitialState & { readonly items: readonly ListItem[] }) | undefined;
   /** Voters wanted; reached when `changing` is false. */
   target: readonly Member[];
   changing: boolean;
@@ -33,8 +33,8 @@ export interface SimulatedGroup {
 }
 
 const RECONCILE_MS = 200;
-const SEED_INDEX_MAX = 200;
-const SEED_TERM_MAX = 20;
+const INITIAL_INDEX_MAX = 200;
+const INITIAL_TERM_MAX = 20;
 /** The process that was asked for a change may die without a response. */
 const ANSWER_MS = 20_000;
 
@@ -42,7 +42,7 @@ export class SimulatedGroups {
   readonly #stage: RaftStage;
   readonly #groups = new Map<GroupId, SimulatedGroup>();
   /** Reads of restored states may fail. */
-  losesSeeds = true;
+  losesInitialStates = true;
   #nextGroup = 1;
   #nextReplica = 1;
 
@@ -65,7 +65,7 @@ export class SimulatedGroups {
     this.#groups.set(groupId, {
       groupId,
       initial: { voters, votersOutgoing: [], learners: [] },
-      seed: this.#stage.hasSeeds && this.#stage.random.chance(0.3) ? this.#newSeed(groupId) : undefined,
+      initialState: this.#stage.hasSeeds && this.#stage.random.chance(0.3) ? this.#newInitialState(groupId) : undefined,
       target: voters,
       changing: false,
       asking: false,
@@ -79,25 +79,25 @@ export class SimulatedGroups {
   }
 
   /** Creates a restored state. Its command ids are negative, so that they cannot collide with the workload's. */
-  #newSeed(groupId: GroupId): SimulatedGroup['seed'] {
+  #newInitialState(groupId: GroupId): SimulatedGroup['initialState'] {
     const { random, oracle } = this.#stage;
-    const index = random.between(1, SEED_INDEX_MAX);
+    const index = random.between(1, INITIAL_INDEX_MAX);
     const items: ListItem[] = [];
     for (let at = random.between(1, index); at <= index; at += random.between(1, 10)) {
-      items.push({ index: at, term: 1, id: -(groupId * SEED_INDEX_MAX + at) });
+      items.push({ index: at, term: 1, id: -(groupId * INITIAL_INDEX_MAX + at) });
     }
     oracle.seeded(groupId, items);
-    return { index: logIndex(index), term: term(random.between(1, SEED_TERM_MAX)), items };
+    return { index: logIndex(index), term: term(random.between(1, INITIAL_TERM_MAX)), items };
   }
 
   /** Reads slowly and in pieces, and may fail midway. */
-  async *readSeed(groupId: GroupId, timers: Timers): AsyncGenerator<Uint8Array> {
+  async *readInitialState(groupId: GroupId, timers: Timers): AsyncGenerator<Uint8Array> {
     const { random } = this.#stage;
-    const items = this.#groups.get(groupId)?.seed?.items ?? [];
+    const items = this.#groups.get(groupId)?.initialState?.items ?? [];
     const readable = random.chance(0.3) ? random.below(items.length + 1) : items.length;
     for (const [at, item] of items.entries()) {
       await new Promise<void>((resolve) => timers.after(random.below(50), resolve));
-      if (at === readable && this.losesSeeds) throw new Error('The store does not answer');
+      if (at === readable && this.losesInitialStates) throw new Error('The store does not answer');
       yield encodeItems([item]);
     }
   }
@@ -152,7 +152,7 @@ export class SimulatedGroups {
         replicaId: member.replicaId,
         membership: group.initial,
         descriptor: Buffer.from('list'),
-        seed: group.initial.voters.includes(member) ? group.seed : undefined,
+        initialState: group.initial.voters.includes(member) ? group.initialState : undefined,
       });
     }
   }

@@ -22,7 +22,7 @@ export interface SmallClusterSizes {
   /** Feature level of the cluster; the highest if not set. */
   readonly clusterLevel?: () => number;
   readonly refreshClusterLevel?: () => Promise<boolean>;
-  readonly readSeed?: SimulatedBrokerOptions['readSeed'];
+  readonly readInitialState?: SimulatedBrokerOptions['readInitialState'];
 }
 
 /** Three brokers with `groups` groups of three replicas, whose first leaders are spread over them. */
@@ -33,7 +33,7 @@ export async function smallCluster(
   machines?: MachineKind,
   /** Receives broker failures. By default any failure ends the test. */
   failed?: (error: unknown, broker: SimulatedBroker) => void,
-  { wal = WAL, old, clusterLevel, refreshClusterLevel, readSeed, ...sizes }: SmallClusterSizes = {},
+  { wal = WAL, old, clusterLevel, refreshClusterLevel, readInitialState, ...sizes }: SmallClusterSizes = {},
 ) {
   const time = new SimulatedTime();
   const random = new SeededRandom(seed);
@@ -56,7 +56,7 @@ export async function smallCluster(
         featureLevel: old?.has(id) ? 1 : HIGHEST_FEATURE_LEVEL,
         clusterLevel,
         refreshClusterLevel,
-        readSeed,
+        readInitialState,
         failed: (error, broker) => {
           if (failed !== undefined) failed(error, broker);
           else failure ??= error;

@@ -90,7 +90,7 @@ export async function tierUp(
   to: number,
   term: number,
 ): Promise<boolean> {
-  const { log, tier } = fixture.machine;
+  const { log, tier } = fixture.stateMachine;
   const batches: StoredBatch[] = [];
   for (let offset = tier.endOffset ?? log.startOffset; offset < Math.min(to, log.endOffset); ) {
     const result = log.read(offset, 1_000, true);

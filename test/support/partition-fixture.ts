@@ -89,7 +89,7 @@ export class PartitionFixture {
   failures: Error[] = [];
   damages: PartitionDamageError[] = [];
   resources!: PartitionResources;
-  machine!: PartitionStateMachine;
+  stateMachine!: PartitionStateMachine;
 
   constructor(options: FixtureOptions = {}) {
     this.options = options;
@@ -109,8 +109,8 @@ export class PartitionFixture {
     freeMinBytes = 0,
     checkpoint = (): void => {},
   }): Promise<CleaningOutcome> {
-    const { machine, time } = this;
-    const task = machine.compactionTask();
+    const { stateMachine, time } = this;
+    const task = stateMachine.compactionTask();
     if (task === undefined) return { kind: 'done' };
     let rounds = 0;
     const tools = {
@@ -127,15 +127,15 @@ export class PartitionFixture {
       room: async () => cleaningRoom({ ...(await this.resources.disk.space()), freeMinBytes, isShort: false }),
       checkpoint,
     };
-    const outcome = await time.settle(cleanLog(machine.log, task, tools));
-    if (outcome.kind === 'done') machine.didCompact(task);
+    const outcome = await time.settle(cleanLog(stateMachine.log, task, tools));
+    if (outcome.kind === 'done') stateMachine.didCompact(task);
     return outcome;
   }
 
   /** Starts a new process on the existing disk, and restores `checkpoint`. */
   async start(checkpoint?: StateCheckpoint): Promise<PartitionStateMachine> {
     await this.time.settle(this.launch(checkpoint));
-    return this.machine;
+    return this.stateMachine;
   }
 
   /** Like {@link start}, but the caller advances the simulated time. */
@@ -152,7 +152,7 @@ export class PartitionFixture {
       ...(this.options.filesMax === undefined ? {} : { filesMax: this.options.filesMax }),
       catchUpFreeBytesMin: this.options.catchUpFreeBytesMin ?? 0,
     });
-    this.machine = new PartitionStateMachine({
+    this.stateMachine = new PartitionStateMachine({
       resources: this.resources,
       topic: 'orders',
       partition: 3,
@@ -160,27 +160,31 @@ export class PartitionFixture {
       settings: () => this.settings,
       ...(this.options.extension === undefined ? {} : { extension: this.options.extension() }),
     });
-    return this.machine.restore(checkpoint);
+    return this.stateMachine.restore(checkpoint);
   }
 
   apply(payload: Uint8Array, entryTerm = 1): unknown {
-    return this.machine.apply({ index: logIndex(this.machine.appliedIndex + 1), term: term(entryTerm), payload });
+    return this.stateMachine.apply({
+      index: logIndex(this.stateMachine.appliedIndex + 1),
+      term: term(entryTerm),
+      payload,
+    });
   }
 
   /** The state that a backup stores for a partition without a coordinator. */
   capture(): { readonly state: Uint8Array; readonly logStartOffset: number } {
-    const { state, logStartOffset } = this.machine.capture();
+    const { state, logStartOffset } = this.stateMachine.capture();
     if (typeof state === 'function') throw new Error('The state of a coordinator is encoded in steps');
     return { state, logStartOffset };
   }
 
   checkpoint(): Promise<StateCheckpoint> {
-    return this.time.settle(this.machine.checkpoint());
+    return this.time.settle(this.stateMachine.checkpoint());
   }
 
   /** All batches of the log, read through reads of `maxBytes`. */
   async readAll(maxBytes = 100_000): Promise<StoredBatch[]> {
-    const { log } = this.machine;
+    const { log } = this.stateMachine;
     const batches: StoredBatch[] = [];
     for (let offset = log.startOffset; offset < log.endOffset; ) {
       const result = log.read(offset, maxBytes, true);

@@ -134,7 +134,7 @@ export class PartitionRegistry {
     const own = this.#ownOf(placement);
     if (own === undefined) return undefined;
     const isFirstTarget = placement.version === 0;
-    const seed = isFirstTarget ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
+    const initialState = isFirstTarget ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
     const group = this.#options.raft.create({
       groupId: placement.groupId,
       replicaId: own.replicaId,
@@ -146,10 +146,10 @@ export class PartitionRegistry {
         partition: placement.partition,
         isInternal: topic.isInternal,
       }),
-      seed,
+      initialState,
     });
     // A restored replica campaigns by itself once it can lead.
-    const isFirst = isFirstTarget && placement.replicas[0] === own && seed === undefined;
+    const isFirst = isFirstTarget && placement.replicas[0] === own && initialState === undefined;
     if (isFirst) this.#elections.begin(placement.groupId);
     return group;
   }

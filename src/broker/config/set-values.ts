@@ -3,11 +3,11 @@
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
 import { closestName } from './closest-name.ts';
-import { likelySlips } from './likely-slips.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
 import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { asksForProtection, protects, refuseUnknown, unknownProperty } from './unserved-properties.ts';
+import { valueWarnings } from './value-warnings.ts';
 
 /** Earlier releases ignored these, so an existing file may have any value, such as the class of a custom assignor. */
 const ONCE_IGNORED = /^(group\.consumer\.|compression\.\w+\.level$)/;
@@ -43,7 +43,7 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
   const references = new Map<string, string>();
   for (const [name, value] of values) {
     if (definitionOf(name) === undefined) continue;
-    warnings.push(...likelySlips(name, written.get(name)!));
+    warnings.push(...valueWarnings(name, written.get(name)!));
     // Earlier releases ignored security properties, so existing files may contain invalid values.
     const isUnused = !isProtected && protects(name);
     const mayBeInvalid = isUnused || ONCE_IGNORED.test(name);

@@ -17,7 +17,7 @@ type Sources = Pick<
   | 'process'
   | 'time'
   | 'scrub'
-  | 'barredReplicas'
+  | 'quarantinedReplicas'
   | 'listeners'
   | 'plaintextLinks'
   | 'cleaner'
@@ -119,7 +119,7 @@ function waysToSpace(cluster: Sources['cluster']): Advice {
     : { remedy: `${ways}, or add a broker` };
 }
 
-function* damageFindings({ scrub, barredReplicas }: Sources, broker: number): Generator<Finding> {
+function* damageFindings({ scrub, quarantinedReplicas }: Sources, broker: number): Generator<Finding> {
   const damaged = scrub()?.damagedReplicas ?? 0;
   if (damaged > 0) {
     yield {
@@ -132,12 +132,12 @@ function* damageFindings({ scrub, barredReplicas }: Sources, broker: number): Ge
       remedy: "The broker's log names the files. Replace the disk if the corruption keeps growing",
     };
   }
-  const barred = barredReplicas();
-  if (barred > 0) {
+  const quarantined = quarantinedReplicas();
+  if (quarantined > 0) {
     yield {
       code: 'barred-replicas',
       severity: 'warning',
-      problem: `Broker ${broker} has ${counted(barred, 'quarantined replica')}`,
+      problem: `Broker ${broker} has ${counted(quarantined, 'quarantined replica')}`,
       cause: 'They lost data on disk, so they can neither vote nor lead',
       consequence:
         'They are being re-replicated from their leaders. Until then, losing another broker can take these partitions offline',

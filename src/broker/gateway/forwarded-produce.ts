@@ -17,9 +17,9 @@ import type { BatchContent } from '../partition/producers/batch-content.ts';
 import { appendForwarded, readResults, writeBatches } from './forwarded-batches.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, isOffline, RETRY_MS, reachableLeader } from './gateway-parts.ts';
 import { isKafkajsBatch } from './kafkajs-fingerprint.ts';
-import type { PartitionLane, SentBatch } from './partition-lane.ts';
+import type { PartitionPipeline, SentBatch } from './partition-pipeline.ts';
 import type { CallControl, CallOutcome } from './peer-calls.ts';
-import type { SequenceWitness } from './sequence-witness.ts';
+import type { SequenceTracker } from './sequence-tracker.ts';
 
 /** Too few replicas or a full disk can persist, so report it about as soon as a broker without a gateway would. */
 const REJECTION_HOLD_MS = 2_000;
@@ -29,8 +29,8 @@ const NOT_LEADER = failedProduce(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 const OFFLINE = failedProduce(ErrorCode.LEADER_NOT_AVAILABLE);
 
 /** What a request needs from its connection and from the other requests of its broker. */
-export interface ProduceSurroundings {
-  laneOf(groupId: GroupId): PartitionLane;
+export interface ProduceContext {
+  pipelineOf(groupId: GroupId): PartitionPipeline;
   mayPredatePause(arrivedMs: number): boolean;
   hasRoomAt(leader: BrokerId): boolean;
   /** `bytes` is positive when a call is sent and negative when it ends. */
@@ -47,12 +47,12 @@ interface Batch extends SentBatch {
   readonly groupId: GroupId;
   readonly records: Uint8Array;
   readonly content: BatchContent | undefined;
-  readonly witness: SequenceWitness | undefined;
+  readonly tracker: SequenceTracker | undefined;
   /** False for non-idempotent batches of clients other than kafkajs: they decide whether to risk a duplicate. */
   readonly mayRetry: boolean;
   /** Its retry is stored as a new batch, after the later ones that were in flight with it. */
   readonly mayDuplicate: boolean;
-  readonly lane: PartitionLane;
+  readonly pipeline: PartitionPipeline;
   readonly done: (result: ProduceResult) => void;
   state: 'waiting' | 'sent' | 'answered';
   /** The leader's term at the last attempt; -1 before the first. */
@@ -75,7 +75,7 @@ export class ForwardedProduce implements ProduceRoute {
   /** Its records stay in the broker's request memory until the last batch is answered. */
   sizeBytes = 0;
   readonly #parts: GatewayParts;
-  readonly #around: ProduceSurroundings;
+  readonly #produceContext: ProduceContext;
   readonly #context: RequestContext;
   readonly #options: ProduceOptions;
   readonly #batches: Batch[] = [];
@@ -84,9 +84,9 @@ export class ForwardedProduce implements ProduceRoute {
   #unanswered = 0;
   #isChallenged = false;
 
-  constructor(parts: GatewayParts, around: ProduceSurroundings, context: RequestContext, options: ProduceOptions) {
+  constructor(parts: GatewayParts, produceContext: ProduceContext, context: RequestContext, options: ProduceOptions) {
     this.#parts = parts;
-    this.#around = around;
+    this.#produceContext = produceContext;
     this.#context = context;
     this.#options = options;
     this.arrivedMs = parts.clock.monotonicMs();
@@ -104,21 +104,21 @@ export class ForwardedProduce implements ProduceRoute {
     if (records.length > BATCH_BYTES_MAX) return done(failedProduce(ErrorCode.MESSAGE_TOO_LARGE));
     const { groupId } = placement;
     const { rewinds, random } = this.#parts;
-    const lane = this.#around.laneOf(groupId);
+    const pipeline = this.#produceContext.pipelineOf(groupId);
     const isIdempotent = records.length >= BATCH_HEADER_BYTES && storedProducerId(records, 0) >= 0;
     const isFromKafkajs = isKafkajsBatch(records, this.#context);
-    const witness = isFromKafkajs && isIdempotent ? lane.witnessOf(records) : undefined;
+    const tracker = isFromKafkajs && isIdempotent ? pipeline.trackerOf(records) : undefined;
     const { openedMs } = this.#context.connection;
     this.#batches.push({
       topicId: topic.topicId,
       placement,
       groupId,
       records,
-      content: witness?.contentOf(records, this.arrivedMs, rewinds.isConfirmed(groupId, records, openedMs), random),
-      witness,
+      content: tracker?.contentOf(records, this.arrivedMs, rewinds.isConfirmed(groupId, records, openedMs), random),
+      tracker,
       mayRetry: isFromKafkajs || isIdempotent,
       mayDuplicate: isFromKafkajs && !isIdempotent,
-      lane,
+      pipeline,
       onOldest: undefined,
       done,
       state: 'waiting',
@@ -136,11 +136,11 @@ export class ForwardedProduce implements ProduceRoute {
     if (this.#options.acks !== 0 && this.#batches.some((batch) => batch.mayRetry && this.#isOffline(batch))) {
       for (const batch of this.#batches) this.#answer(batch, OFFLINE);
     }
-    this.#around.sendWaiting();
+    this.#produceContext.sendWaiting();
   }
 
   acknowledged(): void {
-    for (const { content, witness } of this.#batches) witness?.acknowledged(content!);
+    for (const { content, tracker } of this.#batches) tracker?.acknowledged(content!);
   }
 
   /** Sends the batches that are due. Called for a connection's requests in order, all with the same `pass`. */
@@ -159,8 +159,8 @@ export class ForwardedProduce implements ProduceRoute {
       }
       lacksLeader ||= target === undefined;
       const isDue = target !== undefined && (target.term > batch.term || nowMs >= batch.retryAtMs);
-      if (!isDue || !this.#around.hasRoomAt(target.leader) || !batch.lane.admit(batch, target.term, pass)) {
-        batch.lane.holdBack(pass);
+      if (!isDue || !this.#produceContext.hasRoomAt(target.leader) || !batch.pipeline.admit(batch, target.term, pass)) {
+        batch.pipeline.holdBack(pass);
         continue;
       }
       if (batch.term !== -1) this.#parts.metrics.retriedBatches++;
@@ -196,7 +196,7 @@ export class ForwardedProduce implements ProduceRoute {
   /** The response to a waiting batch that is not worth sending. */
   #finalFailure(batch: Batch, lacksLeader: boolean): ProduceResult | undefined {
     // Its client has timed out. Stored again, it would hide the later batch with its sequence from the duplicate check.
-    if (batch.witness?.isAwaited(batch.content!) === false) return batch.lastFailure;
+    if (batch.tracker?.isAwaited(batch.content!) === false) return batch.lastFailure;
     if (!lacksLeader) return undefined;
     const isDeleted = this.#parts.cluster.image.topicById(batch.topicId) === undefined;
     if (isDeleted) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -211,7 +211,7 @@ export class ForwardedProduce implements ProduceRoute {
   #isAbandoned(): boolean {
     if (this.#options.acks === 0) return false;
     const { waitingSinceMs = this.arrivedMs } = this.#options;
-    if (this.#around.mayPredatePause(waitingSinceMs)) closeClient(this.#parts, this.#context, 'paused');
+    if (this.#produceContext.mayPredatePause(waitingSinceMs)) closeClient(this.#parts, this.#context, 'paused');
     return this.#context.isClosed;
   }
 
@@ -233,7 +233,7 @@ export class ForwardedProduce implements ProduceRoute {
     call.control = parts.peers.call(leader, ApiKey.Produce, body, ended);
     if (call.control === undefined) return ended({ kind: 'failed' });
     parts.metrics.forwardedRequests++;
-    this.#around.countInFlight(leader, call.sizeBytes);
+    this.#produceContext.countInFlight(leader, call.sizeBytes);
     this.#calls.push(call);
   }
 
@@ -241,20 +241,20 @@ export class ForwardedProduce implements ProduceRoute {
     if (call.control === undefined) return;
     call.control = undefined;
     this.#calls = this.#calls.filter((other) => other !== call);
-    this.#around.countInFlight(call.leader, -call.sizeBytes);
+    this.#produceContext.countInFlight(call.leader, -call.sizeBytes);
   }
 
   #settle(batch: Batch, result: ProduceResult): void {
     if (batch.state !== 'sent') return;
-    if (batch.mayDuplicate && !batch.lane.isOldest(batch)) {
+    if (batch.mayDuplicate && !batch.pipeline.isOldest(batch)) {
       batch.onOldest = () => this.#settle(batch, result);
       return;
     }
     // An earlier batch is being retried. Resend this one after it, or a key's old value could follow the new one.
-    const isOvertaken = batch.mayDuplicate && batch.lane.hasFailure && result.errorCode === ErrorCode.NONE;
+    const isOvertaken = batch.mayDuplicate && batch.pipeline.hasFailure && result.errorCode === ErrorCode.NONE;
     if (isOvertaken) return this.#settle(batch, NOT_LEADER);
     if (result.errorCode === ErrorCode.NONE) {
-      batch.lane.rejectedSinceMs = undefined;
+      batch.pipeline.rejectedSinceMs = undefined;
       return this.#answer(batch, result);
     }
     const nowMs = this.#parts.clock.monotonicMs();
@@ -263,14 +263,14 @@ export class ForwardedProduce implements ProduceRoute {
       this.#isChallenged = true;
       return this.#answer(batch, NOT_LEADER);
     }
-    const isRetried = batch.mayRetry && isWorthRetrying(result.errorCode, batch.lane, nowMs);
+    const isRetried = batch.mayRetry && isWorthRetrying(result.errorCode, batch.pipeline, nowMs);
     if (!isRetried) return this.#answer(batch, result);
     batch.state = 'waiting';
     batch.retryAtMs = nowMs + RETRY_MS;
     if (result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) batch.lastFailure = result;
     this.#waiting++;
-    batch.lane.ended(batch, true);
-    this.#around.sendWaitingSoon();
+    batch.pipeline.ended(batch, true);
+    this.#produceContext.sendWaitingSoon();
   }
 
   #answer(batch: Batch, result: ProduceResult): void {
@@ -278,17 +278,17 @@ export class ForwardedProduce implements ProduceRoute {
     assert(batch.state !== 'answered', 'A batch gets one response');
     assert(wasSent || result.errorCode !== ErrorCode.NONE, 'Only a leader can acknowledge a batch');
     batch.state = 'answered';
-    if (wasSent) batch.lane.ended(batch, false);
+    if (wasSent) batch.pipeline.ended(batch, false);
     else this.#waiting--;
     this.#unanswered--;
-    if (this.#unanswered === 0 || batch.lane.isIdle) this.#around.sendWaitingSoon();
+    if (this.#unanswered === 0 || batch.pipeline.isIdle) this.#produceContext.sendWaitingSoon();
     // The other batches may be challenged too, and one retry should confirm them all.
     if (this.#unanswered === 0 && this.#isChallenged) closeClient(this.#parts, this.#context, 'rewind');
     batch.done(result);
   }
 }
 
-function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, nowMs: number): boolean {
+function isWorthRetrying(errorCode: ErrorCode, pipeline: PartitionPipeline, nowMs: number): boolean {
   switch (errorCode) {
     case ErrorCode.NOT_LEADER_OR_FOLLOWER:
     // The replica was reassigned. A deleted topic is detected before the next attempt.
@@ -296,10 +296,10 @@ function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, nowMs: numbe
       return true;
     case ErrorCode.NOT_ENOUGH_REPLICAS:
     case ErrorCode.KAFKA_STORAGE_ERROR:
-      lane.rejectedSinceMs ??= nowMs;
-      return nowMs - lane.rejectedSinceMs < REJECTION_HOLD_MS;
+      pipeline.rejectedSinceMs ??= nowMs;
+      return nowMs - pipeline.rejectedSinceMs < REJECTION_HOLD_MS;
     case ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
-      return lane.hasFailure;
+      return pipeline.hasFailure;
     default:
       return false;
   }

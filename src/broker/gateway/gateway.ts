@@ -37,7 +37,7 @@ import type { GatewayMetrics } from './gateway-metrics.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
 import { isKafkajs, isKafkajsFetch, mayHaveGateway } from './kafkajs-fingerprint.ts';
 import { leaderService } from './leader-requests.ts';
-import { LossPrompts, promptDelayMs, strandedKeys } from './loss-prompts.ts';
+import { MetadataRefreshTrigger, promptDelayMs, strandedKeys } from './metadata-refresh-trigger.ts';
 import { OfflinePartitions } from './offline-partitions.ts';
 import { PartitionHomes } from './partition-homes.ts';
 import { PauseWatch } from './pause-watch.ts';
@@ -69,7 +69,7 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #pauses: PauseWatch;
   readonly #produces: ProduceForwarder;
-  readonly #prompts: LossPrompts;
+  readonly #prompts: MetadataRefreshTrigger;
   readonly #coordinators: readonly Coordinator[];
   readonly #homes: PartitionHomes;
   readonly #consumers: ConsumerFetches;
@@ -112,7 +112,7 @@ export class Gateway {
       () => choice.isCutOff,
     );
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
-    this.#prompts = new LossPrompts(clock);
+    this.#prompts = new MetadataRefreshTrigger(clock);
     this.handlers = [
       this.#metadata(),
       this.#produce(),

@@ -11,7 +11,7 @@ import type { RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { GatewayParts } from './gateway-parts.ts';
 import { byTopic } from './leader-requests.ts';
-import { fetchPrompt } from './loss-prompts.ts';
+import { fetchPrompt } from './metadata-refresh-trigger.ts';
 import { homeOf, METADATA_AGE_MS, type PartitionHomes } from './partition-homes.ts';
 
 /** A redirect comes this long before the other fetcher should wake, or a quarter of its wait if that is less. */

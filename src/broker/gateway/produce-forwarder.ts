@@ -5,23 +5,23 @@ import type { TimerHandle } from '../../std/environment.ts';
 import type { ProduceRoute } from '../handlers/produce.ts';
 import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import type { ProduceOptions } from '../partition/partition-log.ts';
-import { ForwardedProduce, type ProduceSurroundings } from './forwarded-produce.ts';
+import { ForwardedProduce, type ProduceContext } from './forwarded-produce.ts';
 import { type GatewayParts, RETRY_MS } from './gateway-parts.ts';
-import { PartitionLane } from './partition-lane.ts';
+import { PartitionPipeline } from './partition-pipeline.ts';
 import type { PauseWatch } from './pause-watch.ts';
 
 /** Requests older than this may use half of the request memory in total, leaving the rest for healthy partitions. */
 const STUCK_MS = 2_000;
 /** The share of the request memory that may be in flight to one leader. Further batches wait at the gateway. */
 const LEADER_SHARE = 1 / 8;
-/** Above this, a connection's lanes are cleared. Only lanes of deleted topics can add up to so many. */
-const LANES_MAX = 100_000;
+/** Above this, a connection's pipelines are cleared. Only pipelines of deleted topics can add up to so many. */
+const PIPELINES_MAX = 100_000;
 
 interface Producer {
-  readonly lanes: Map<GroupId, PartitionLane>;
+  readonly pipelines: Map<GroupId, PartitionPipeline>;
   /** In order of arrival. */
   requests: ForwardedProduce[];
-  readonly around: ProduceSurroundings;
+  readonly produceContext: ProduceContext;
   isScheduled: boolean;
 }
 
@@ -43,8 +43,8 @@ export class ProduceForwarder {
 
   route(context: RequestContext, options: ProduceOptions): ProduceRoute {
     const producer = this.#producerOf(context.connection);
-    if (producer.lanes.size > LANES_MAX && producer.requests.length === 0) producer.lanes.clear();
-    const request = new ForwardedProduce(this.#parts, producer.around, context, options);
+    if (producer.pipelines.size > PIPELINES_MAX && producer.requests.length === 0) producer.pipelines.clear();
+    const request = new ForwardedProduce(this.#parts, producer.produceContext, context, options);
     producer.requests.push(request);
     this.#busy.add(producer);
     this.#sweepTimer ??= this.#parts.timers.after(RETRY_MS, () => this.#sweep());
@@ -66,13 +66,14 @@ export class ProduceForwarder {
     const known = this.#producers.get(connection);
     if (known !== undefined) return known;
     const { openedMs } = connection;
-    const lanes = new Map<GroupId, PartitionLane>();
+    const pipelines = new Map<GroupId, PartitionPipeline>();
     const producer: Producer = {
-      lanes,
+      pipelines,
       requests: [],
       isScheduled: false,
-      around: {
-        laneOf: (groupId) => lanes.get(groupId) ?? lanes.set(groupId, new PartitionLane()).get(groupId)!,
+      produceContext: {
+        pipelineOf: (groupId) =>
+          pipelines.get(groupId) ?? pipelines.set(groupId, new PartitionPipeline()).get(groupId)!,
         mayPredatePause: (arrivedMs) => this.#pauses.mayPredatePause(openedMs, arrivedMs),
         hasRoomAt: (leader) => this.#hasRoomAt(leader),
         countInFlight: (leader, bytes) => this.#countInFlight(leader, bytes),

@@ -5,7 +5,7 @@
 import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';
 import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
 import type { GatewayParts } from './gateway-parts.ts';
-import { producePrompt } from './loss-prompts.ts';
+import { producePrompt } from './metadata-refresh-trigger.ts';
 
 /** Another broker may name this gateway again. The producer is then served, so that it does not run out of retries. */
 const AGAIN_AFTER_MS = 30_000;

@@ -89,7 +89,7 @@ async function fetch(
     const answers = await readTargets(scope, cold, bytesMax, records);
     // ACLs changed while it waited.
     if (context.rights !== rights) dropUnauthorized(context, targets, answers);
-    if (rack !== undefined) addWaysBack(rack, targets, answers);
+    if (rack !== undefined) addRedirects(rack, targets, answers);
     const hinted = context.apiVersion >= HINTED_FROM_VERSION ? addLeaderHints(services, targets, answers) : undefined;
     const responses = scope.toTopics(answers);
     const nodeEndpoints = hinted === undefined ? [] : endpointsOf(cluster, hinted, context.listener);
@@ -112,7 +112,7 @@ function dropUnauthorized(
   }
 }
 
-function addWaysBack(rack: RackReads, targets: readonly FetchTarget[], answers: PartitionResponse[]): void {
+function addRedirects(rack: RackReads, targets: readonly FetchTarget[], answers: PartitionResponse[]): void {
   for (let position = 0; position < answers.length; position++) {
     const answer = answers[position]!;
     if (!REPLICA_ERRORS.includes(answer.errorCode)) continue;

@@ -78,7 +78,7 @@ function setUp() {
         { listener: 'SSL', certificate: { expiresMs: 9_000, revocationListExpiresMs: undefined, isRefused: true } },
         { listener: 'HTTP', certificate: { expiresMs: 500, revocationListExpiresMs: 4_000, isRefused: false } },
       ],
-      arrivals: { handshakesDone: 5, handshakesFailed: 2, waitingCount: 3 },
+      admission: { handshakesDone: 5, handshakesFailed: 2, waitingCount: 3 },
       openCount: 1,
       wallMs: () => 1_000,
     },
@@ -138,7 +138,7 @@ function setUp() {
       ageMs: 1500,
     }),
     replacedReplicas: () => 1,
-    barredReplicas: () => disk.damaged - 1,
+    quarantinedReplicas: () => disk.damaged - 1,
     time,
   };
   const registry = createMetricsRegistry(sources);

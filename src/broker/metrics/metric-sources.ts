@@ -85,7 +85,7 @@ export interface ClusterTimeFacts {
 export interface ListenerSources {
   /** The current certificates of the TLS listeners. */
   readonly certificates: readonly { readonly listener: string; readonly certificate: ListenerCertificate }[];
-  readonly arrivals: {
+  readonly admission: {
     readonly handshakesDone: number;
     readonly handshakesFailed: number;
     readonly waitingCount: number;
@@ -158,7 +158,7 @@ export interface MetricSources extends ProcessSources {
   /** The values in this broker's properties file. */
   readonly fileValues?: ReadonlyMap<string, string>;
   /** Quarantined replicas that are not yet repaired. */
-  barredReplicas(): number;
+  quarantinedReplicas(): number;
   /** Replicas replaced since startup because they may have forgotten a vote. */
   replacedReplicas(): number;
   readonly time: ClusterTimeFacts;

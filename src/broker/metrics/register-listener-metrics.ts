@@ -59,8 +59,8 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
       watch: 'failures: a client does not trust the broker, or the reverse',
     },
     () => [
-      { labels: { outcome: 'done' }, value: listeners.arrivals.handshakesDone },
-      { labels: { outcome: 'failed' }, value: listeners.arrivals.handshakesFailed },
+      { labels: { outcome: 'done' }, value: listeners.admission.handshakesDone },
+      { labels: { outcome: 'failed' }, value: listeners.admission.handshakesFailed },
     ],
   );
   registerGauge(
@@ -70,6 +70,6 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
       help: 'Connections queued for admission',
       watch: 'above 0 for minutes: clients connect faster than allowed (`tls.handshakes.per.second.max`)',
     },
-    () => listeners.arrivals.waitingCount,
+    () => listeners.admission.waitingCount,
   );
 }

@@ -18,7 +18,7 @@ export function registerPartitionMetrics(registry: Registry, sources: MetricSour
 /** Metrics for all local replicas, leaders or not. */
 function registerReplicas(
   registry: Registry,
-  { cluster, raft, barredReplicas, replacedReplicas, producerBudget }: MetricSources,
+  { cluster, raft, quarantinedReplicas, replacedReplicas, producerBudget }: MetricSources,
 ): void {
   registerGauge(registry, { name: 'partitions', help: 'Replicas of partitions on this broker' }, () =>
     sumOf(cluster.partitions(), () => 1),
@@ -57,7 +57,7 @@ function registerReplicas(
       help: 'Replicas on this broker that are quarantined after losing data on disk; they cannot vote or lead until repaired',
       watch: 'above 0',
     },
-    () => barredReplicas(),
+    () => quarantinedReplicas(),
   );
   registerCounter(
     registry,

@@ -4,8 +4,8 @@ import { type NamedEndpoint, securityOf } from '../config/listener.ts';
 import { listenerProperty } from '../config/listener-properties.ts';
 import { tlsSettingsOf } from '../config/listener-tls.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
-import type { ArrivalLimits } from './arrivals.ts';
 import type { ClientAddress } from './client-listener.ts';
+import type { AdmissionLimits } from './connection-admission.ts';
 
 export function clientAddress(
   config: BrokerConfig,
@@ -33,7 +33,7 @@ export function clientAddress(
 }
 
 /** `connectionsMax` may be lowered to fit the file descriptor limit. */
-export function arrivalLimits(config: BrokerConfig, connectionsMax = config['max.connections']): ArrivalLimits {
+export function admissionLimits(config: BrokerConfig, connectionsMax = config['max.connections']): AdmissionLimits {
   return {
     connectionsMax,
     connectionsPerAddressMax: config['max.connections.per.ip'],

@@ -1,20 +1,20 @@
 /**
- * The Kafka listeners. They serve admitted clients (`arrivals.ts`), and close connections that are idle, do not read,
- * hold memory without progress, or have an expired certificate.
+ * The Kafka listeners. They serve admitted clients (`connection-admission.ts`), and close connections that are idle,
+ * do not read, hold memory without progress, or have an expired certificate.
  */
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
 import type { Client } from '../security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
+import { ClientConnection, type ConnectionEnvironment } from './connection.ts';
 import {
+  type AdmissionLimits,
   type AdmissionOptions,
-  type ArrivalLimits,
-  Arrivals,
+  ConnectionAdmission,
   type IncomingConnection,
   ListenerAdmission,
-} from './arrivals.ts';
-import { ClientConnection, type ConnectionEnvironment } from './connection.ts';
+} from './connection-admission.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
 /** After this many consecutive sweeps without request memory, the largest incomplete request is dropped. */
@@ -34,14 +34,14 @@ export interface ClientListenerOptions {
   readonly network: Network;
   readonly timers: Timers;
   readonly addresses: readonly ClientAddress[];
-  readonly limits: ArrivalLimits;
+  readonly limits: AdmissionLimits;
   readonly environment: Omit<ConnectionEnvironment, 'listener' | 'sasl'>;
   /** Called when a client has authenticated with a certificate. */
   readonly onCertified?: (client: Client) => void;
 }
 
 export class ClientListener {
-  readonly arrivals: Arrivals;
+  readonly admission: ConnectionAdmission;
   readonly #options: ClientListenerOptions;
   readonly #connections = new Map<ClientConnection, Socket>();
   #listeners: readonly Listener[] = [];
@@ -55,7 +55,7 @@ export class ClientListener {
     const { limits, timers, environment } = options;
     const { clock, log, observer, quotas } = environment;
     this.#options = options;
-    this.arrivals = new Arrivals({
+    this.admission = new ConnectionAdmission({
       limits,
       timers,
       clock,
@@ -89,7 +89,7 @@ export class ClientListener {
         const door = new ListenerAdmission({ ...address, isTls: address.tls !== undefined }, (visitor) =>
           this.#serve(visitor, address, named),
         );
-        return network.listen(address, (socket) => this.arrivals.arrive(socket, door));
+        return network.listen(address, (socket) => this.admission.arrive(socket, door));
       }),
     );
     this.#scheduleSweep();
@@ -99,7 +99,7 @@ export class ClientListener {
   async close(timeoutMs: number): Promise<void> {
     this.#sweepTimer?.cancel();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
-    this.arrivals.close();
+    this.admission.close();
     if (this.#connections.size === 0) return;
     await new Promise<void>((resolve) => {
       this.#onAllClosed = resolve;
@@ -167,7 +167,7 @@ export class ClientListener {
     const forget = (closed: ClientConnection): void => {
       environment.observer.connectionClosed();
       this.#connections.delete(closed);
-      this.arrivals.leave(visitor);
+      this.admission.leave(visitor);
       if (this.#connections.size === 0) this.#onAllClosed?.();
     };
     const connection = new ClientConnection(this.#nextConnectionId++, socket, environment, forget, principal);
@@ -186,7 +186,7 @@ export class ClientListener {
   #sweep(): void {
     const { clock, requestMemory } = this.#options.environment;
     this.closeExpiredConnections();
-    this.arrivals.sweep(clock.monotonicMs());
+    this.admission.sweep(clock.monotonicMs());
     this.#sweepsWithoutMemory = requestMemory.isExhausted ? this.#sweepsWithoutMemory + 1 : 0;
     if (this.#sweepsWithoutMemory >= SWEEPS_WITHOUT_MEMORY_MAX) this.#closeLargestUnfinished();
   }

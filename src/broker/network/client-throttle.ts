@@ -45,7 +45,7 @@ export class ClientThrottle {
   }
 
   /** Charges a completed request. Returns undefined if the client is not throttled. */
-  settle(request: InFlightRequest, answerBytes: number, nowMs: number): Wait | undefined {
+  charge(request: InFlightRequest, answerBytes: number, nowMs: number): Wait | undefined {
     if (!this.#quotas.isActive) return undefined;
     const { producer, consumer, requests } = this.#accountOf(request);
     const { waitedMs } = this.#quotas;

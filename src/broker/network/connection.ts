@@ -378,7 +378,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       return this.#fail(request, error.within(`the response to ${request.handler.api.name}`));
     }
     const nowMs = clock.monotonicMs();
-    const wait = this.#hasAccount ? this.throttle.settle(request, sizeOf(request.answer), nowMs) : undefined;
+    const wait = this.#hasAccount ? this.throttle.charge(request, sizeOf(request.answer), nowMs) : undefined;
     if (wait !== undefined) {
       if (isAnswered) request.answer = encodeAnswer(request, throttledResponse(response, wait));
       if (wait.isWithheld) this.withheldResponses++;

@@ -49,10 +49,10 @@ async function withBlobs(options: ConstructorParameters<typeof PartitionFixture>
   };
   const fixture = new PartitionFixture({ ...options, extension });
   await fixture.start();
-  const group = new FakeRaftGroup(fixture.machine);
+  const group = new FakeRaftGroup(fixture.stateMachine);
   const partition = new Partition({
     group,
-    machine: fixture.machine,
+    stateMachine: fixture.stateMachine,
     resources: fixture.resources,
     topic: 'orders',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -115,7 +115,7 @@ describe('PartitionExtension', () => {
     leader.propose(`a=${'y'.repeat(2_500_000)}`);
     leader.propose('b=2');
     const follower = await withBlobs({ time: leader.fixture.time });
-    const opened = leader.fixture.machine.openCatchUp(follower.fixture.machine.catchUpPosition());
+    const opened = leader.fixture.stateMachine.openCatchUp(follower.fixture.stateMachine.catchUpPosition());
     const source = (await leader.fixture.time.settle(opened))!;
     let pieces = 0;
     const stream: CatchUpStream = {
@@ -129,7 +129,7 @@ describe('PartitionExtension', () => {
         }
       },
     };
-    await leader.fixture.time.settle(follower.fixture.machine.installCatchUp(stream));
+    await leader.fixture.time.settle(follower.fixture.stateMachine.installCatchUp(stream));
     await source.close();
     expect(pieces).toBeGreaterThanOrEqual(5);
     expect(follower.blobs().blobs).toEqual(leader.blobs().blobs);

@@ -148,7 +148,7 @@ export interface PartitionLog {
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number };
 
   /** The first offset of the earliest aborted transaction that was open at `offset`, or Infinity. */
-  abortedSince(offset: number): number;
+  firstAbortedOffsetAt(offset: number): number;
 
   describeProducers(): readonly ProducerDescription[];
   /** False with `cleanup.policy=compact`. */

@@ -11,7 +11,7 @@ import type { TimestampAndOffset } from './timestamp-lookup.ts';
 import { type CommittedRange, committedRead } from './transactions/committed-read.ts';
 
 export interface PartitionReaderOptions {
-  readonly machine: PartitionStateMachine;
+  readonly stateMachine: PartitionStateMachine;
   readonly records: TieredLog;
   readonly resources: Pick<PartitionResources, 'onDamage'>;
   readonly metrics: { reads: number; bytesOut: number };
@@ -33,8 +33,8 @@ export class PartitionReader {
     atLeastOne: boolean,
     isolation: Isolation,
   ): ReadResult | Promise<ReadResult> {
-    const { machine, records, isDestroyed, isEndKnown } = this.#options;
-    const { log, lastStableOffset } = machine;
+    const { stateMachine, records, isDestroyed, isEndKnown } = this.#options;
+    const { log, lastStableOffset } = stateMachine;
     if (isDestroyed()) return failedRead(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     if (fetchOffset < log.startOffset) return failedRead(ErrorCode.OFFSET_OUT_OF_RANGE);
     if (fetchOffset > log.endOffset) {
@@ -48,7 +48,7 @@ export class PartitionReader {
         : {
             from: fetchOffset,
             to,
-            aborted: machine.transactions.aborted.view(),
+            aborted: stateMachine.transactions.aborted.view(),
             hasNoGaps: isolation === 'committedWithoutGaps',
           };
     const read = records.read(fetchOffset, maxBytes, atLeastOne);
@@ -56,9 +56,9 @@ export class PartitionReader {
   }
 
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation: Isolation): number {
-    const { machine, records } = this.#options;
-    const { lastStableOffset } = machine;
-    if (isolation === 'uncommitted' || lastStableOffset === machine.log.endOffset) {
+    const { stateMachine, records } = this.#options;
+    const { lastStableOffset } = stateMachine;
+    if (isolation === 'uncommitted' || lastStableOffset === stateMachine.log.endOffset) {
       return records.bytesAvailable(fetchOffset, maxBytes);
     }
     if (fetchOffset >= lastStableOffset) return 0;
@@ -94,27 +94,27 @@ export class PartitionReader {
 
   #result(
     read: Pick<LogRead, 'pieces' | 'sizeBytes'>,
-    lastStableOffset: number = this.#options.machine.lastStableOffset,
+    lastStableOffset: number = this.#options.stateMachine.lastStableOffset,
   ): ReadResult {
-    const { machine, metrics } = this.#options;
+    const { stateMachine, metrics } = this.#options;
     metrics.reads++;
     metrics.bytesOut += read.sizeBytes;
     return {
       errorCode: ErrorCode.NONE,
       records: read.pieces,
       sizeBytes: read.sizeBytes,
-      highWatermark: machine.log.endOffset,
+      highWatermark: stateMachine.log.endOffset,
       lastStableOffset,
-      logStartOffset: machine.log.startOffset,
+      logStartOffset: stateMachine.log.startOffset,
     };
   }
 
   async #reportingDamage<T>(lookup: Promise<T>): Promise<T> {
-    const { resources, machine } = this.#options;
+    const { resources, stateMachine } = this.#options;
     try {
       return await lookup;
     } catch (error) {
-      if (error instanceof PartitionDamageError) resources.onDamage(error, machine.log.directory);
+      if (error instanceof PartitionDamageError) resources.onDamage(error, stateMachine.log.directory);
       throw error;
     }
   }

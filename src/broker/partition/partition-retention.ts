@@ -11,7 +11,7 @@ import type { RetentionHold } from './retention-hold.ts';
 
 export interface PartitionRetentionOptions {
   readonly log: PartitionLog;
-  readonly machine: PartitionStateMachine;
+  readonly stateMachine: PartitionStateMachine;
   readonly settings: () => TopicSettings;
   readonly confirmSettings: ConfirmSettings;
   /** Undefined if retention never waits for the export. */
@@ -29,12 +29,12 @@ export class PartitionRetention {
 
   /** If `nowMs` is undefined, time-based retention is skipped. `adjust` changes retention.ms for this round. */
   maintain(nowMs: number | undefined, adjust = (retentionMs: number): number => retentionMs): void {
-    const { log, machine, settings, confirmSettings } = this.#options;
+    const { log, stateMachine, settings, confirmSettings } = this.#options;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
     const counted = this.#sized(this.#aged(parts));
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(settings().retentionMs) };
-    const wanted = this.#heldStart(parts, retentionLogStart(counted, limits, nowMs, machine.timeMs));
+    const wanted = this.#heldStart(parts, retentionLogStart(counted, limits, nowMs, stateMachine.timeMs));
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
@@ -54,14 +54,14 @@ export class PartitionRetention {
    * partition has all values and tombstones that were ever backed up.
    */
   #sized(parts: readonly RetainedSegment[]): readonly RetainedSegment[] {
-    const { machine, restored, settings } = this.#options;
-    const { to, removeTo } = machine.compaction;
+    const { stateMachine, restored, settings } = this.#options;
+    const { to, removeTo } = stateMachine.compaction;
     const willShrink =
       restored === undefined
-        ? !machine.isCompacted && settings().cleanupPolicy !== 'delete'
-        : !machine.isCompacted || removeTo === 0;
+        ? !stateMachine.isCompacted && settings().cleanupPolicy !== 'delete'
+        : !stateMachine.isCompacted || removeTo === 0;
     if (to === 0 || !willShrink) return parts;
-    let baseOffset = machine.log.startOffset;
+    let baseOffset = stateMachine.log.startOffset;
     return parts.map((part) => {
       const sizeBytes = baseOffset < to ? 0 : part.sizeBytes;
       baseOffset = part.nextOffset;
@@ -71,8 +71,8 @@ export class PartitionRetention {
 
   /** Shifts the age of restored records. Otherwise a backup older than retention.ms would be deleted on restore. */
   #aged(parts: readonly RetainedSegment[]): readonly RetainedSegment[] {
-    const { machine, restored } = this.#options;
-    const { epochs, endOffset } = machine.log;
+    const { stateMachine, restored } = this.#options;
+    const { epochs, endOffset } = stateMachine.log;
     const { term, pauseMs } = restored ?? { term: 0, pauseMs: 0 };
     if (pauseMs === 0) return parts;
     const last = epochs.endOffset(term, endOffset);

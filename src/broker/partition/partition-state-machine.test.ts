@@ -58,7 +58,7 @@ async function history(commands: number, seed: number) {
   const results: unknown[] = [];
   const terms: number[] = [];
   for (let step = 0; step < commands; step++) {
-    const payload = randomCommand(random, step, fixture.machine.log.endOffset);
+    const payload = randomCommand(random, step, fixture.stateMachine.log.endOffset);
     const term = 1 + Math.floor(step / 17);
     payloads.push(payload);
     terms.push(term);
@@ -86,7 +86,7 @@ describe('PartitionStateMachine', () => {
     const first = testBatch({ records: 2, options: { producerId: 5, producerEpoch: 0, baseSequence: 0 } });
     const batches = [first, testBatch({ records: 3 }), first];
     const expected = whole.apply(batchesCommand(batches, 7), 2);
-    const results = inPieces.machine.apply({
+    const results = inPieces.stateMachine.apply({
       index: logIndex(1),
       term: term(2),
       pieces: [encodeBatchesHeader(7, 3), ...batches],
@@ -95,7 +95,7 @@ describe('PartitionStateMachine', () => {
       },
     });
     expect(results).toEqual(expected);
-    expect(inPieces.machine.timeMs).toBe(7);
+    expect(inPieces.stateMachine.timeMs).toBe(7);
     expectSameBatches(await inPieces.readAll(), await whole.readAll());
   });
 
@@ -135,10 +135,10 @@ describe('PartitionStateMachine', () => {
     fixture.apply(batchesCommand([testBatch({ records: 4 }), testBatch()]));
     expect(fixture.apply(moveLogStartCommand(2))).toBe(ErrorCode.NONE);
     expect(fixture.apply(moveLogStartCommand(1))).toBe(ErrorCode.NONE);
-    expect(fixture.machine.log.startOffset).toBe(2);
+    expect(fixture.stateMachine.log.startOffset).toBe(2);
     expect(fixture.apply(moveLogStartCommand(6))).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
     expect(fixture.apply(moveLogStartCommand(5))).toBe(ErrorCode.NONE);
-    expect(fixture.machine.log.segments).toEqual([]);
+    expect(fixture.stateMachine.log.segments).toEqual([]);
     fixture.apply(batchesCommand([testBatch()]), 2);
     expect((await fixture.readAll()).map(({ baseOffset }) => baseOffset)).toEqual([5]);
   });
@@ -164,7 +164,7 @@ describe('PartitionStateMachine', () => {
     // The first checkpoint removes the segment's nonexistent files, and the second syncs the removal.
     for (let checkpoints = 0; checkpoints < 2; checkpoints++) {
       const { index } = await fixture.checkpoint();
-      fixture.machine.checkpointDurable(index);
+      fixture.stateMachine.checkpointDurable(index);
       await fixture.time.runFor(100);
     }
     expect(fixture.platter.paths()).toEqual([]);
@@ -188,8 +188,8 @@ describe('PartitionStateMachine', () => {
       if (random.chance(0.1)) await other.checkpoint();
     }
     expectSameBatches(await other.readAll(), reference.batches);
-    expect(other.machine.log.epochs.rows).toEqual(reference.fixture.machine.log.epochs.rows);
-    expect(stateOf(other.machine)).toEqual(stateOf(reference.fixture.machine));
+    expect(other.stateMachine.log.epochs.rows).toEqual(reference.fixture.stateMachine.log.epochs.rows);
+    expect(stateOf(other.stateMachine)).toEqual(stateOf(reference.fixture.stateMachine));
     expect(other.failures).toEqual([]);
   });
 
@@ -218,18 +218,18 @@ describe('PartitionStateMachine', () => {
           fixture.launch(checkpoint).then(() => true),
           () => crashed,
         );
-        if (!crashed) expect(fixture.machine.appliedIndex).toBe(checkpoint?.index ?? 0);
+        if (!crashed) expect(fixture.stateMachine.appliedIndex).toBe(checkpoint?.index ?? 0);
         let pending: StateCheckpoint | undefined;
-        while (!crashed && fixture.machine.appliedIndex < reference.payloads.length) {
-          const step = fixture.machine.appliedIndex;
+        while (!crashed && fixture.stateMachine.appliedIndex < reference.payloads.length) {
+          const step = fixture.stateMachine.appliedIndex;
           expect(fixture.apply(reference.payloads[step]!, reference.terms[step])).toEqual(reference.results[step]);
           if (random.chance(0.3)) await fixture.time.runFor(random.below(3));
           if (pending !== undefined && random.chance(0.4)) {
             checkpoint = pending;
-            fixture.machine.checkpointDurable(pending.index);
+            fixture.stateMachine.checkpointDurable(pending.index);
           }
           if (!random.chance(0.2) || crashed) continue;
-          const made = await whileAlive(fixture, fixture.machine.checkpoint(), () => crashed);
+          const made = await whileAlive(fixture, fixture.stateMachine.checkpoint(), () => crashed);
           if (made === undefined) break;
           // Files may be removed only after the frame is flushed, which happens later or never.
           pending = made;
@@ -237,7 +237,7 @@ describe('PartitionStateMachine', () => {
         fixture.platter.onOperation = () => undefined;
         if (!crashed) {
           expectSameBatches(await fixture.readAll(), reference.batches);
-          expect(stateOf(fixture.machine)).toEqual(stateOf(reference.fixture.machine));
+          expect(stateOf(fixture.stateMachine)).toEqual(stateOf(reference.fixture.stateMachine));
           done = true;
         } else {
           crashes++;
@@ -259,12 +259,12 @@ describe('PartitionStateMachine', () => {
     await fixture.start();
     const checkpoints: StateCheckpoint[] = [];
     const applyNext = (): void => {
-      const step = fixture.machine.appliedIndex;
+      const step = fixture.stateMachine.appliedIndex;
       if (step < reference.payloads.length) fixture.apply(reference.payloads[step]!, reference.terms[step]);
     };
-    while (fixture.machine.appliedIndex < reference.payloads.length) {
+    while (fixture.stateMachine.appliedIndex < reference.payloads.length) {
       applyNext();
-      const making = fixture.machine.checkpoint();
+      const making = fixture.stateMachine.checkpoint();
       fixture.platter.onOperation = () => {
         applyNext();
         return undefined;
@@ -283,7 +283,7 @@ describe('PartitionStateMachine', () => {
         expect(again.apply(reference.payloads[step]!, reference.terms[step])).toEqual(reference.results[step]);
       }
       expectSameBatches(await again.readAll(600), reference.batches);
-      expect(again.machine.log.segments.some(({ isIndexDamaged }) => isIndexDamaged)).toBe(false);
+      expect(again.stateMachine.log.segments.some(({ isIndexDamaged }) => isIndexDamaged)).toBe(false);
     }
   });
 
@@ -292,13 +292,13 @@ describe('PartitionStateMachine', () => {
     await fixture.start();
     for (let i = 0; i < 30; i++) fixture.apply(batchesCommand([testBatch()]));
     const expected = await fixture.readAll();
-    const making = fixture.machine.checkpoint();
+    const making = fixture.stateMachine.checkpoint();
     fixture.platter.onOperation = ({ kind }) => {
       if (kind === 'makeDirectory') fixture.apply(moveLogStartCommand(30));
       return undefined;
     };
     const checkpoint = await fixture.time.settle(making);
-    expect(fixture.machine.log.segments).toEqual([]);
+    expect(fixture.stateMachine.log.segments).toEqual([]);
     expect(fixture.resources.tail.usedBytes).toBe(0);
     fixture.platter.crash(new SeededRandom(1), 'lose');
     await fixture.start(checkpoint);
@@ -317,16 +317,16 @@ describe('PartitionStateMachine', () => {
     const again = await fixture.checkpoint();
     const stateFiles = () => fixture.platter.paths().filter((path) => path.endsWith('.state'));
     // Both have the same index, and a crash now would still fall back to the first.
-    fixture.machine.checkpointDurable(first.index);
+    fixture.stateMachine.checkpointDurable(first.index);
     await fixture.time.drain();
     expect(stateFiles()).toHaveLength(2);
-    fixture.machine.checkpointDurable(again.index);
+    fixture.stateMachine.checkpointDurable(again.index);
     await fixture.time.drain();
     const state = stateFiles();
     expect(state).toHaveLength(1);
     fixture.platter.crash(new SeededRandom(1), 'lose');
     await fixture.start(again);
-    expect(fixture.machine.producers.count).toBe(100);
+    expect(fixture.stateMachine.producers.count).toBe(100);
     fixture.platter.kill(new SeededRandom(1));
     fixture.platter.flipBit(state[0]!, 500, 3);
     await expect(fixture.start(again)).rejects.toThrow(PartitionDamageError);
@@ -340,11 +340,11 @@ describe('PartitionStateMachine', () => {
     );
     fixture.apply(batchesCommand(batches));
     const checkpoints = [await fixture.checkpoint(), await fixture.checkpoint(), await fixture.checkpoint()];
-    for (const { index } of checkpoints) fixture.machine.checkpointDurable(index);
+    for (const { index } of checkpoints) fixture.stateMachine.checkpointDurable(index);
     await fixture.time.drain();
     fixture.platter.kill(new SeededRandom(1));
     await fixture.start(checkpoints[2]);
-    expect(fixture.machine.producers.count).toBe(100);
+    expect(fixture.stateMachine.producers.count).toBe(100);
   });
 
   it('reports a missing or short log file as corrupt, and tolerates a lost index', async () => {
@@ -377,13 +377,13 @@ describe('PartitionStateMachine', () => {
       fixture.platter.crash(new SeededRandom(1), 'lose');
       fixture.platter.loseFile(fixture.platter.paths().find((path) => path.endsWith(fault))!);
       await expect(fixture.start(checkpoint)).rejects.toThrow(StateDamageError);
-      await fixture.time.settle(fixture.machine.restore(undefined));
+      await fixture.time.settle(fixture.stateMachine.restore(undefined));
       expect(fixture.platter.paths()).toEqual([]);
-      expect([fixture.machine.appliedIndex, fixture.machine.producers.count]).toEqual([0, 0]);
+      expect([fixture.stateMachine.appliedIndex, fixture.stateMachine.producers.count]).toEqual([0, 0]);
       for (let i = 0; i < 10; i++) fixture.apply(batchesCommand([testBatch()]));
       const expected = await fixture.readAll();
       const again = await fixture.checkpoint();
-      fixture.machine.checkpointDurable(again.index);
+      fixture.stateMachine.checkpointDurable(again.index);
       await fixture.time.drain();
       fixture.platter.crash(new SeededRandom(1), 'lose');
       await fixture.start(again);
@@ -396,12 +396,12 @@ describe('PartitionStateMachine', () => {
     await fixture.start();
     for (let i = 0; i < 20; i++) fixture.apply(batchesCommand([testBatch()]));
     const before = await fixture.checkpoint();
-    fixture.machine.checkpointDurable(before.index);
+    fixture.stateMachine.checkpointDurable(before.index);
     fixture.apply(moveLogStartCommand(12));
     const files = fixture.platter.paths().length;
-    expect(fixture.machine.bytesSinceCheckpoint()).toBe(Number.MAX_SAFE_INTEGER);
+    expect(fixture.stateMachine.bytesSinceCheckpoint()).toBe(Number.MAX_SAFE_INTEGER);
     const after = await fixture.checkpoint();
-    expect(fixture.machine.bytesSinceCheckpoint()).toBe(0);
+    expect(fixture.stateMachine.bytesSinceCheckpoint()).toBe(0);
     await fixture.time.drain();
     expect(fixture.platter.paths().length).toBe(files);
     // A crash now may still fall back to the checkpoint before.
@@ -409,14 +409,14 @@ describe('PartitionStateMachine', () => {
     await new PartitionFixture({ platter, time: fixture.time, settings: { segmentBytes: 500 } }).start(before);
     // A checkpoint still references segments that are dropped after its cut.
     fixture.apply(moveLogStartCommand(18));
-    fixture.machine.checkpointDurable(after.index);
+    fixture.stateMachine.checkpointDurable(after.index);
     await fixture.time.drain();
     const left = fixture.platter.paths().length;
     expect(left).toBeLessThan(files);
     const fallback = new PartitionFixture({ platter: fixture.platter.clone(), time: fixture.time });
     await fallback.start(after);
     expect((await fallback.readAll())[0]!.baseOffset).toBeLessThanOrEqual(12);
-    fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
+    fixture.stateMachine.checkpointDurable((await fixture.checkpoint()).index);
     await fixture.time.drain();
     expect(fixture.platter.paths().length).toBeLessThan(left);
     expect((await fixture.readAll())[0]!.baseOffset).toBeLessThanOrEqual(18);
@@ -429,7 +429,7 @@ describe('PartitionStateMachine', () => {
     await fixture.checkpoint();
     const other = await fixture.time.settle(fixture.resources.disk.openFile('topics/other', { create: true }));
     await fixture.time.settle(other.sync());
-    await fixture.time.settle(fixture.machine.destroy());
+    await fixture.time.settle(fixture.stateMachine.destroy());
     expect(fixture.platter.paths()).toEqual(['topics/other']);
   });
 });
@@ -455,11 +455,11 @@ describe('catch-up', () => {
       follower.platter.crash(new SeededRandom(position), 'lose');
       await follower.start(checkpoint);
       expectSameBatches(await follower.readAll(), reference.batches);
-      expect(stateOf(follower.machine)).toEqual(stateOf(reference.fixture.machine));
-      expect(follower.machine.log.epochs.rows).toEqual(reference.fixture.machine.log.epochs.rows);
+      expect(stateOf(follower.stateMachine)).toEqual(stateOf(reference.fixture.stateMachine));
+      expect(follower.stateMachine.log.epochs.rows).toEqual(reference.fixture.stateMachine.log.epochs.rows);
       const next = batchesCommand([testBatch({ records: 2 })]);
       expect(follower.apply(next, 99)).toEqual([
-        expect.objectContaining({ baseOffset: reference.fixture.machine.log.endOffset }),
+        expect.objectContaining({ baseOffset: reference.fixture.stateMachine.log.endOffset }),
       ]);
     }
   });
@@ -479,7 +479,7 @@ describe('catch-up', () => {
       const checkpoint = await catchUp(leader, follower);
       follower.platter.crash(new SeededRandom(known), 'lose');
       await follower.start(checkpoint);
-      const { log } = follower.machine;
+      const { log } = follower.stateMachine;
       expect([log.localStartOffset, log.endOffset]).toEqual([0, 30]);
       for (const [offset, next] of [
         [known, Math.max(known, 24)],
@@ -525,7 +525,7 @@ describe('catch-up', () => {
     }
     const follower = new PartitionFixture({ time: leader.time });
     await follower.start();
-    const { log } = follower.machine;
+    const { log } = follower.stateMachine;
     const incoming: number[] = [];
     await catchUp(leader, follower, undefined, () => incoming.push(log.incomingBytes));
     expectSameBatches(await follower.readAll(), await leader.readAll());
@@ -546,7 +546,7 @@ describe('catch-up', () => {
         piece[piece.length - 1]! ^= 4;
       }),
     ).rejects.toThrow(CatchUpDataError);
-    expect(follower.machine.log.endOffset).toBe(0);
+    expect(follower.stateMachine.log.endOffset).toBe(0);
   });
 
   it('aborts cleanly if it would fill the disk, and succeeds once there is space', async () => {
@@ -587,7 +587,7 @@ describe('catch-up', () => {
     await leader.start();
     await follower.start();
     follower.apply(batchesCommand([testBatch()]));
-    const opened = leader.machine.openCatchUp(follower.machine.catchUpPosition());
+    const opened = leader.stateMachine.openCatchUp(follower.stateMachine.catchUpPosition());
     expect(await leader.time.settle(opened)).toBeUndefined();
   });
 
@@ -601,7 +601,9 @@ describe('catch-up', () => {
       leader.resources.catchUpPace.didCommit(nowMs - 1, nowMs);
     };
     write(100);
-    const source = (await leader.time.settle(leader.machine.openCatchUp(follower.machine.catchUpPosition())))!;
+    const source = (await leader.time.settle(
+      leader.stateMachine.openCatchUp(follower.stateMachine.catchUpPosition()),
+    ))!;
     const nextBytes = async (): Promise<number> => (await leader.time.settle(source.next(true)))!.length;
     await nextBytes();
     for (let step = 0; step < 3; step++) expect(await nextBytes()).toBeLessThan(100_000);
@@ -615,9 +617,9 @@ describe('catch-up', () => {
     await leader.start();
     for (let i = 0; i < 30; i++) leader.apply(batchesCommand([testBatch()]));
     const expected = await leader.readAll();
-    const source = (await leader.time.settle(leader.machine.openCatchUp(new PartitionPosition(leader).bytes)))!;
+    const source = (await leader.time.settle(leader.stateMachine.openCatchUp(new PartitionPosition(leader).bytes)))!;
     leader.apply(moveLogStartCommand(25));
-    for (let i = 0; i < 2; i++) leader.machine.checkpointDurable((await leader.checkpoint()).index);
+    for (let i = 0; i < 2; i++) leader.stateMachine.checkpointDurable((await leader.checkpoint()).index);
     await leader.time.drain();
     const follower = new PartitionFixture({ time: leader.time });
     await follower.start();
@@ -642,7 +644,7 @@ class PartitionPosition {
   }
 }
 
-type Source = NonNullable<Awaited<ReturnType<PartitionFixture['machine']['openCatchUp']>>>;
+type Source = NonNullable<Awaited<ReturnType<PartitionFixture['stateMachine']['openCatchUp']>>>;
 
 function install(follower: PartitionFixture, source: Source, piecesMax?: number, change?: (piece: Uint8Array) => void) {
   const stream: CatchUpStream = {
@@ -659,7 +661,7 @@ function install(follower: PartitionFixture, source: Source, piecesMax?: number,
       }
     },
   };
-  return follower.time.settle(follower.machine.installCatchUp(stream));
+  return follower.time.settle(follower.stateMachine.installCatchUp(stream));
 }
 
 async function catchUp(
@@ -668,7 +670,7 @@ async function catchUp(
   piecesMax?: number,
   change?: (piece: Uint8Array) => void,
 ): Promise<StateCheckpoint> {
-  const source = (await leader.time.settle(leader.machine.openCatchUp(follower.machine.catchUpPosition())))!;
+  const source = (await leader.time.settle(leader.stateMachine.openCatchUp(follower.stateMachine.catchUpPosition())))!;
   try {
     return await install(follower, source, piecesMax, change);
   } finally {

@@ -55,7 +55,7 @@ beforeEach(async () => {
   featureLevel = 2;
   fixture = new PartitionFixture();
   await fixture.start();
-  group = new FakeRaftGroup(fixture.machine);
+  group = new FakeRaftGroup(fixture.stateMachine);
   const { clock } = fixture.resources;
   hold = new RetentionHold({ clock, log: SILENT_LOG, bytesMax: 1_000_000, isSpaceShort: () => false });
   partition = openPartition();
@@ -67,7 +67,7 @@ function openPartition(restored?: RestoredRecords, more: Partial<PartitionOption
     hold,
     restored,
     group,
-    machine: fixture.machine,
+    stateMachine: fixture.stateMachine,
     resources: fixture.resources,
     topic: 'orders',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -513,10 +513,10 @@ describe('read', () => {
     const expected = Buffer.concat((await read(0)).records);
     fixture.platter.kill(fixture.platter.random);
     await fixture.start(checkpoint);
-    group = new FakeRaftGroup(fixture.machine);
+    group = new FakeRaftGroup(fixture.stateMachine);
     partition = new Partition({
       group,
-      machine: fixture.machine,
+      stateMachine: fixture.stateMachine,
       resources: fixture.resources,
       topic: 'orders',
       topicId: 'x',
@@ -620,7 +620,7 @@ describe('the log start', () => {
     platter.crash(new SeededRandom(1), 'lose');
     const again = new PartitionFixture({ platter, time: fixture.time });
     await again.start(checkpoint);
-    expect(again.machine.exportedOffset).toBe(2);
+    expect(again.stateMachine.exportedOffset).toBe(2);
     partition.maintain(60_000);
     group.commit();
     expect([partition.logStartOffset, hold.heldBytes]).toEqual([2, 0]);
@@ -701,8 +701,8 @@ describe('producers', () => {
     await turn();
     group.commit();
     expect(partition.producerCount).toBe(6_001);
-    expect(fixture.machine.producers.has(1_999)).toBe(false);
-    expect(fixture.machine.producers.has(2_000)).toBe(true);
+    expect(fixture.stateMachine.producers.has(1_999)).toBe(false);
+    expect(fixture.stateMachine.producers.has(2_000)).toBe(true);
   });
 });
 
@@ -710,7 +710,7 @@ describe('a deleted partition', () => {
   it('fails waiting requests and reads with UNKNOWN_TOPIC_OR_PARTITION', async () => {
     group.become('leader', false);
     const parked = produce(testBatch());
-    await fixture.time.settle(fixture.machine.destroy());
+    await fixture.time.settle(fixture.stateMachine.destroy());
     expect(parked.result).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
     expect(await read(0)).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
     expect(partition.isLeader).toBe(false);

@@ -62,7 +62,7 @@ export interface PartitionMetrics extends ProduceMetrics {
 const CONSUMERS_RETURN_MS = 10 * 60_000;
 export interface PartitionOptions {
   readonly group: RaftGroup;
-  readonly machine: PartitionStateMachine;
+  readonly stateMachine: PartitionStateMachine;
   readonly resources: PartitionResources;
   readonly topic: string;
   /** Base64url. */
@@ -112,7 +112,7 @@ export class Partition implements PartitionLog {
   readonly #records: TieredLog;
   readonly #reader: PartitionReader;
   readonly #producerLimits: ProducerLimits;
-  readonly #machine: PartitionStateMachine;
+  readonly #stateMachine: PartitionStateMachine;
   readonly #resources: PartitionResources;
   readonly #settings: () => TopicSettings;
   readonly #featureLevel: () => number;
@@ -136,35 +136,35 @@ export class Partition implements PartitionLog {
     this.topic = options.topic;
     this.topicId = options.topicId;
     this.partition = options.partition;
-    this.#machine = options.machine;
+    this.#stateMachine = options.stateMachine;
     this.#resources = options.resources;
     this.#settings = options.settings;
     this.#featureLevel = options.featureLevel ?? (() => 1);
     this.#restored = options.restored;
     this.#recompressor = options.recompressor;
     const { clock, timers } = options.resources;
-    this.#records = options.records ?? new TieredLog(options.machine, options);
+    this.#records = options.records ?? new TieredLog(options.stateMachine, options);
     this.#reader = new PartitionReader({
-      machine: options.machine,
+      stateMachine: options.stateMachine,
       records: this.#records,
       resources: options.resources,
       metrics: this.metrics,
       isDestroyed: () => this.#isDestroyed,
       // Only a leader that has applied everything committed knows that there is no such offset.
-      isEndKnown: () => this.isReady && !this.#mayBeOfLostCluster(),
+      isEndKnown: () => this.isReady && !this.#isInRestoreGracePeriod(),
     });
     const { confirmSettings = (done) => done(true) } = options;
     this.retention = new PartitionRetention({
       log: this,
       confirmSettings,
-      machine: options.machine,
+      stateMachine: options.stateMachine,
       settings: options.settings,
       hold: options.hold,
       restored: options.restored,
     });
     this.#producerLimits = new ProducerLimits({
       group: options.group,
-      machine: options.machine,
+      stateMachine: options.stateMachine,
       clock,
       expirationMs: options.producerIdExpirationMs ?? 86_400_000,
       featureLevel: this.#featureLevel,
@@ -177,7 +177,7 @@ export class Partition implements PartitionLog {
     this.tier = new PartitionTier({
       log: this,
       group: options.group,
-      replica: options.machine,
+      replica: options.stateMachine,
       records: this.#records,
       timers,
       settings: options.settings,
@@ -189,7 +189,7 @@ export class Partition implements PartitionLog {
     });
     this.compaction = new PartitionCompaction({
       group: options.group,
-      replica: options.machine,
+      replica: options.stateMachine,
       clock,
       settings: options.settings,
       featureLevel: this.#featureLevel,
@@ -198,10 +198,10 @@ export class Partition implements PartitionLog {
       exportedOffset: () => this.exportedOffset,
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
     });
-    this.#newProducers = new NewProducers(() => this.#machine.producers, clock);
+    this.#newProducers = new NewProducers(() => this.#stateMachine.producers, clock);
     this.#transactions = new LedTransactions({
       group: options.group,
-      producers: () => this.#machine.producers,
+      producers: () => this.#stateMachine.producers,
       ask: options.askTransaction,
       topicId: options.topicId,
       partition: options.partition,
@@ -221,11 +221,11 @@ export class Partition implements PartitionLog {
       metrics: this.metrics,
       catchUps: this.#resources.catchUpPace,
     });
-    this.#machine.onApplied = () => this.notify();
-    this.#machine.log.keepsTail = this.isLeader;
-    this.#machine.onLeadershipChanged = () => {
-      this.#machine.log.keepsTail = this.isLeader;
-      this.#machine.isReadOnFollowers = false;
+    this.#stateMachine.onApplied = () => this.notify();
+    this.#stateMachine.log.keepsTail = this.isLeader;
+    this.#stateMachine.onLeadershipChanged = () => {
+      this.#stateMachine.log.keepsTail = this.isLeader;
+      this.#stateMachine.isReadOnFollowers = false;
       this.#noteLeadership();
       if (!this.isLeader) {
         this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
@@ -237,7 +237,7 @@ export class Partition implements PartitionLog {
       options.onLeadershipChanged?.();
     };
     this.#noteLeadership();
-    this.#machine.onDestroyed = () => {
+    this.#stateMachine.onDestroyed = () => {
       this.#isDestroyed = true;
       this.retention.release();
       const refusal = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted'] as const;
@@ -253,7 +253,7 @@ export class Partition implements PartitionLog {
   }
 
   get logStartOffset(): Offset {
-    return offset(this.#machine.log.startOffset);
+    return offset(this.#stateMachine.log.startOffset);
   }
 
   get parts(): readonly StoredPart[] {
@@ -261,20 +261,20 @@ export class Partition implements PartitionLog {
   }
 
   get localStartOffset(): Offset {
-    return offset(this.#machine.log.localStartOffset);
+    return offset(this.#stateMachine.log.localStartOffset);
   }
 
   get tieredEndOffset(): Offset | undefined {
-    const { endOffset } = this.#machine.tier;
+    const { endOffset } = this.#stateMachine.tier;
     return endOffset === undefined ? undefined : offset(endOffset);
   }
 
   get highWatermark(): Offset {
-    return offset(this.#machine.log.endOffset);
+    return offset(this.#stateMachine.log.endOffset);
   }
 
   get lastStableOffset(): Offset {
-    return offset(this.#machine.lastStableOffset);
+    return offset(this.#stateMachine.lastStableOffset);
   }
 
   get leaderEpoch(): Term {
@@ -290,11 +290,11 @@ export class Partition implements PartitionLog {
   }
 
   get sizeBytes(): number {
-    return this.#machine.log.sizeBytes;
+    return this.#stateMachine.log.sizeBytes;
   }
 
   get incomingBytes(): number {
-    return this.#machine.log.incomingBytes;
+    return this.#stateMachine.log.incomingBytes;
   }
 
   get inSyncMin(): number {
@@ -306,11 +306,11 @@ export class Partition implements PartitionLog {
   }
 
   get unfitCopyBytes(): number | undefined {
-    return this.#machine.log.unfitCopy?.sizeBytes;
+    return this.#stateMachine.log.unfitCopy?.sizeBytes;
   }
 
   get producerCount(): number {
-    return this.#machine.producers.count;
+    return this.#stateMachine.producers.count;
   }
 
   /** Bytes of queued and in-flight Produce requests. */
@@ -358,7 +358,7 @@ export class Partition implements PartitionLog {
     }
     const { batch } = inspection;
     const sent = batch.producerId === -1 ? undefined : sequenceOf(batch, options.content);
-    const sequence = sent && this.#machine.producers.distinguish(sent);
+    const sequence = sent && this.#stateMachine.producers.distinguish(sent);
     if (sequence !== undefined) this.#noteArrival(sequence);
     if (sequence !== sent && sequence?.content?.mayRewind !== true) {
       return refuse(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'The batch may be a delayed copy of an earlier one');
@@ -370,7 +370,7 @@ export class Partition implements PartitionLog {
     }
     if (
       sequence !== undefined &&
-      !this.#newProducers.letsIn(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
+      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
     ) {
       return refuse(
         ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -398,7 +398,7 @@ export class Partition implements PartitionLog {
     this.findTransaction({ transactionalId, producerId, producerEpoch, isJoining, sizeBytes }, (found) => {
       if (found.kind === 'refused') return refuse(found.errorCode, found.message);
       // Older clients keep their epoch after an abort, so the batch would become part of their next transaction.
-      if (!isJoining && this.#machine.producers.hasAbortedSince(producerId, waitingSinceMs)) {
+      if (!isJoining && this.#stateMachine.producers.hasAbortedSince(producerId, waitingSinceMs)) {
         return refuse(ErrorCode.REQUEST_TIMED_OUT, 'The producer aborted a transaction while this request was waiting');
       }
       this.#queue.add({ ...queued, transaction: found });
@@ -431,7 +431,7 @@ export class Partition implements PartitionLog {
   #isStored(batch: RecordBatch, content: BatchContent | undefined): boolean | undefined {
     if (batch.producerId === -1) return false;
     if (!this.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;
-    const { producers } = this.#machine;
+    const { producers } = this.#stateMachine;
     const { openNumber } = producers.transactionsOf(batch.producerId);
     const verdict = producers.check(producers.distinguish(sequenceOf(batch, content)), false, openNumber);
     if (verdict.kind === 'refused') return verdict.errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER;
@@ -451,7 +451,7 @@ export class Partition implements PartitionLog {
 
   /** Whether this broker leads, and has applied the end of a transaction. */
   hasEnded({ producerId, number }: TransactionIdentity): boolean {
-    return this.isReady && number <= this.#machine.producers.transactionsOf(producerId).endedNumber;
+    return this.isReady && number <= this.#stateMachine.producers.transactionsOf(producerId).endedNumber;
   }
 
   /** See {@link LedTransactions.end}. */
@@ -471,7 +471,7 @@ export class Partition implements PartitionLog {
   }
 
   #notingFailure(sequence: SequencedBatch, done: QueuedBatch['done']): QueuedBatch['done'] {
-    if (this.#machine.producers.has(sequence.producerId)) return done;
+    if (this.#stateMachine.producers.has(sequence.producerId)) return done;
     return (result) => {
       if (result.errorCode !== ErrorCode.NONE) this.#newProducers.failed(sequence);
       done(result);
@@ -507,8 +507,8 @@ export class Partition implements PartitionLog {
   }
 
   noteFollowerRead(): void {
-    this.#machine.isReadOnFollowers = true;
-    this.#machine.log.keepsTail = true;
+    this.#stateMachine.isReadOnFollowers = true;
+    this.#stateMachine.log.keepsTail = true;
   }
 
   findByTimestamp(timestampMs: number): Promise<TimestampAndOffset | undefined> {
@@ -520,7 +520,7 @@ export class Partition implements PartitionLog {
   }
 
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } {
-    const { log } = this.#machine;
+    const { log } = this.#stateMachine;
     const current = this.group.currentTerm;
     if (epoch > current || epoch < 0) return { leaderEpoch: -1, endOffset: -1 };
     // The epoch table lacks the current epoch until its first record.
@@ -537,12 +537,12 @@ export class Partition implements PartitionLog {
     );
   }
 
-  abortedSince(at: number): number {
-    return this.#machine.transactions.aborted.within(at, at + 1).firstOffset;
+  firstAbortedOffsetAt(at: number): number {
+    return this.#stateMachine.transactions.aborted.within(at, at + 1).firstOffset;
   }
 
   describeProducers(): readonly ProducerDescription[] {
-    const { producers, transactions } = this.#machine;
+    const { producers, transactions } = this.#stateMachine;
     return Array.from(producers.all(), (producer) => {
       const { openNumber, coordinatorTerm } = producers.transactionsOf(producer.producerId);
       const openOffset = transactions.openOffsetOf(producer.producerId) ?? -1;
@@ -551,7 +551,7 @@ export class Partition implements PartitionLog {
   }
 
   openTransactions(): TransactionIdentity[] {
-    const { producers } = this.#machine;
+    const { producers } = this.#stateMachine;
     return Array.from(producers.all(), ({ producerId, producerEpoch }) => ({
       producerId,
       producerEpoch,
@@ -560,7 +560,7 @@ export class Partition implements PartitionLog {
   }
 
   get exportedOffset(): number | undefined {
-    return this.#machine.exportedOffset;
+    return this.#stateMachine.exportedOffset;
   }
 
   noteExported(next: number): void {
@@ -582,7 +582,7 @@ export class Partition implements PartitionLog {
   }
 
   /** Some clients reset on OFFSET_OUT_OF_RANGE. NOT_LEADER_OR_FOLLOWER makes them refetch their committed offset. */
-  #mayBeOfLostCluster(): boolean {
+  #isInRestoreGracePeriod(): boolean {
     const ledMs = this.#resources.clock.monotonicMs() - this.#ledSinceMs;
     return this.#restored !== undefined && ledMs < CONSUMERS_RETURN_MS;
   }
@@ -601,7 +601,7 @@ export class Partition implements PartitionLog {
       const message = 'The producer state expired while the batch was waiting';
       return { kind: 'refused', errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message };
     }
-    switch (this.#newProducers.beginningOf(batch, transaction !== undefined)) {
+    switch (this.#newProducers.firstBatchDecision(batch, transaction !== undefined)) {
       case 'proceeds':
         return { kind: 'normal' };
       case 'waits':
@@ -643,7 +643,7 @@ export class Partition implements PartitionLog {
   #nextTimeMs(): number | undefined {
     const stampMs = this.#resources.stampMs();
     if (stampMs === undefined) return undefined;
-    this.#commandTimeMs = Math.max(this.#commandTimeMs, this.#machine.timeMs, stampMs);
+    this.#commandTimeMs = Math.max(this.#commandTimeMs, this.#stateMachine.timeMs, stampMs);
     return this.#commandTimeMs;
   }
 

@@ -219,7 +219,7 @@ export class ProduceQueue {
       if (!this.#hasRoom(taken)) break;
       const timeMs = this.#nextTimeMs();
       if (timeMs === undefined) {
-        this.#resume((callback) => this.#timers.after(TIME_RETRY_MS, callback));
+        this.#pauseUntil((callback) => this.#timers.after(TIME_RETRY_MS, callback));
         break;
       }
       taken += this.#proposeOne(taken, timeMs, admission.kind === 'resuming');
@@ -236,7 +236,7 @@ export class ProduceQueue {
   #hasRoom(from: number): boolean {
     const isTailFull = this.#tail.isOverfull;
     if (!isTailFull && this.#group.hasRoomFor(this.#entryBytesAtMost(from))) return true;
-    this.#resume((callback) => (isTailFull ? this.#tail.whenRoom(callback) : this.#group.whenRoom(callback)));
+    this.#pauseUntil((callback) => (isTailFull ? this.#tail.whenRoom(callback) : this.#group.whenRoom(callback)));
     return false;
   }
 
@@ -248,7 +248,7 @@ export class ProduceQueue {
   }
 
   /** Pauses the queue until `whenPossible` calls back. */
-  #resume(whenPossible: (callback: () => void) => void): void {
+  #pauseUntil(whenPossible: (callback: () => void) => void): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
     whenPossible(() => {

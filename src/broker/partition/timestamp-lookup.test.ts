@@ -33,14 +33,14 @@ async function allRecords(fixture: PartitionFixture): Promise<Stamped[]> {
   const records: Stamped[] = [];
   for (const { bytes } of await fixture.readAll()) {
     for (const { offset, timestamp } of readRecords(RecordBatch.at(bytes)!)) {
-      if (offset >= fixture.machine.log.startOffset) records.push({ offset, timestamp });
+      if (offset >= fixture.stateMachine.log.startOffset) records.push({ offset, timestamp });
     }
   }
   return records;
 }
 
 async function checkEverything(fixture: PartitionFixture): Promise<void> {
-  const { log } = fixture.machine;
+  const { log } = fixture.stateMachine;
   const records = await allRecords(fixture);
   const newest = Math.max(...records.map(({ timestamp }) => timestamp));
   for (let asked = 0; asked <= newest + 5; asked += 7) {
@@ -65,7 +65,7 @@ describe('timestamp lookup', () => {
       await fixture.start(checkpoint);
       await checkEverything(fixture);
       for (const share of [0.3, 0.55, 0.8, 0.99]) {
-        fixture.apply(moveLogStartCommand(Math.floor(fixture.machine.log.endOffset * share)), 9);
+        fixture.apply(moveLogStartCommand(Math.floor(fixture.stateMachine.log.endOffset * share)), 9);
         await checkEverything(fixture);
       }
     }
@@ -84,15 +84,15 @@ describe('timestamp lookup', () => {
       await fixture.start(checkpoint);
       await checkEverything(fixture);
       await fixture.time.drain();
-      expect(fixture.machine.log.segments[0]!.isIndexDamaged).toBe(false);
+      expect(fixture.stateMachine.log.segments[0]!.isIndexDamaged).toBe(false);
     }
   });
 
   it("returns the record's leader epoch", async () => {
     const fixture = await withTimestamps(1, {});
-    const first = await fixture.time.settle(findByTimestamp(fixture.machine.log, 0));
+    const first = await fixture.time.settle(findByTimestamp(fixture.stateMachine.log, 0));
     expect(first).toMatchObject({ offset: 0, leaderEpoch: 1 });
-    const late = await fixture.time.settle(findByTimestamp(fixture.machine.log, 790));
+    const late = await fixture.time.settle(findByTimestamp(fixture.stateMachine.log, 790));
     expect(late).toMatchObject({ leaderEpoch: 3 });
   });
 
@@ -105,7 +105,7 @@ describe('timestamp lookup', () => {
     fixture.apply(moveLogStartCommand(1));
     const decodeHeaders = vi.spyOn(RecordCursor.prototype, 'headers');
     onTestFinished(() => decodeHeaders.mockRestore());
-    const found = await fixture.time.settle(findMaxTimestamp(fixture.machine.log));
+    const found = await fixture.time.settle(findMaxTimestamp(fixture.stateMachine.log));
     expect(found).toMatchObject({ offset: 2, timestampMs: 7 });
     expect(decodeHeaders).not.toHaveBeenCalled();
   });
@@ -113,8 +113,8 @@ describe('timestamp lookup', () => {
   it('finds nothing in an empty log', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
-    expect(await findByTimestamp(fixture.machine.log, 0)).toBeUndefined();
-    expect(await findMaxTimestamp(fixture.machine.log)).toBeUndefined();
+    expect(await findByTimestamp(fixture.stateMachine.log, 0)).toBeUndefined();
+    expect(await findMaxTimestamp(fixture.stateMachine.log)).toBeUndefined();
   });
 
   it('falls back to the batch header if the records cannot be decompressed', async () => {
@@ -126,7 +126,7 @@ describe('timestamp lookup', () => {
         encodeRecordBatch([{ timestamp: 5 }, { timestamp: 9 }], { compression: { codec: 1, compress } }),
       ]),
     );
-    expect(await findByTimestamp(fixture.machine.log, 7)).toEqual({ offset: 0, timestampMs: 9, leaderEpoch: 1 });
-    expect(await findMaxTimestamp(fixture.machine.log)).toEqual({ offset: 0, timestampMs: 9, leaderEpoch: 1 });
+    expect(await findByTimestamp(fixture.stateMachine.log, 7)).toEqual({ offset: 0, timestampMs: 9, leaderEpoch: 1 });
+    expect(await findMaxTimestamp(fixture.stateMachine.log)).toEqual({ offset: 0, timestampMs: 9, leaderEpoch: 1 });
   });
 });

@@ -95,12 +95,12 @@ export class ReplicaSurvey {
   }
 
   #extentOf(groupId: GroupId, { kind }: ReplicaReport): ReplicaExtent {
-    const machine = kind === 'survivor' ? this.#raft.get(groupId)?.stateMachine : undefined;
-    if (machine instanceof PartitionStateMachine) {
-      const { log, lastStableOffset, timeMs } = machine;
+    const stateMachine = kind === 'survivor' ? this.#raft.get(groupId)?.stateMachine : undefined;
+    if (stateMachine instanceof PartitionStateMachine) {
+      const { log, lastStableOffset, timeMs } = stateMachine;
       return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
     }
-    const timeMs = machine instanceof MetadataStateMachine ? machine.image.clusterTimeMs : undefined;
+    const timeMs = stateMachine instanceof MetadataStateMachine ? stateMachine.image.clusterTimeMs : undefined;
     return { endOffset: null, stableOffset: null, lastWriteMs: timeMs ?? null };
   }
 

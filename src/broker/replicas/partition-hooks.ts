@@ -19,7 +19,7 @@ export interface PartitionHooks {
   readonly backups?: BackupRecords;
   readonly askTransaction?: AskTransaction;
   /** Reads the first state of a restored replica. */
-  readSeed?(partition: RestoredPartition): AsyncIterable<Uint8Array>;
+  readInitialState?(partition: RestoredPartition): AsyncIterable<Uint8Array>;
   /** Records of the named partition are corrupt or missing in an object store. */
   onRemoteDamage?(partition: string, damage: PartitionDamageError): void;
 }
@@ -35,7 +35,7 @@ export interface RestoredPartition extends PartitionId {
 
 export interface RestoredReplica extends PartitionId {
   readonly groupId: GroupId;
-  readonly machine: PartitionStateMachine;
+  readonly stateMachine: PartitionStateMachine;
   /** Its missing records are copied to this cluster's tiered storage instead of to disk. */
   readonly isLeftInBucket: boolean;
 }

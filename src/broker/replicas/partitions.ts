@@ -51,7 +51,7 @@ interface LocalPartition {
   readonly groupId: GroupId;
   readonly topicId: string;
   readonly partition: number;
-  readonly machine: PartitionStateMachine;
+  readonly stateMachine: PartitionStateMachine;
   /** For consumers and for the repair of files. */
   readonly records: TieredLog;
   readonly coordinated: CoordinatedPartition | undefined;
@@ -172,8 +172,9 @@ export class Partitions {
       entriesApplied: () => raft.metrics.entriesApplied,
       bytesPerSecond: () => cleanerRate(this.#options.image().brokerConfigs.get(''), config),
       partitions: () => this.#open,
-      replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),
-      replicaOf: (group) => [...this.#byStateMachine.values()].find(({ groupId }) => groupId === group)?.machine,
+      replicas: () =>
+        Array.from(this.#byStateMachine.values(), (local) => [local.groupId, local.stateMachine] as const),
+      replicaOf: (group) => [...this.#byStateMachine.values()].find(({ groupId }) => groupId === group)?.stateMachine,
       nextTimeMs: () => time.next(),
       freeMinBytes: config['disk.free.min.bytes'],
       isSpaceShort,
@@ -220,7 +221,7 @@ export class Partitions {
       groupId: group.groupId,
       topicId,
       partition,
-      machine: stateMachine,
+      stateMachine,
       records,
       coordinated,
       settings: this.#settingsOf(configs, coordinated !== undefined),
@@ -232,9 +233,10 @@ export class Partitions {
 
   *replicas(): Generator<RestoredReplica> {
     const { image } = this.#options;
-    for (const { topicId, partition, groupId, machine } of this.#byStateMachine.values()) {
+    for (const { topicId, partition, groupId, stateMachine } of this.#byStateMachine.values()) {
       const topic = image().topicById(topicId);
-      yield { topicId, partition, groupId, machine, isLeftInBucket: topic !== undefined && this.staysInBucket(topic) };
+      const isLeftInBucket = topic !== undefined && this.staysInBucket(topic);
+      yield { topicId, partition, groupId, stateMachine, isLeftInBucket };
     }
   }
 
@@ -243,12 +245,12 @@ export class Partitions {
     return this.#hooks.cold !== undefined && deletesLocalCopies(this.#resolve(configs));
   }
 
-  readSeed(group: RaftGroup): AsyncIterable<Uint8Array> {
-    assert(this.#hooks.readSeed !== undefined, 'No module provides the readSeed hook');
+  readInitialState(group: RaftGroup): AsyncIterable<Uint8Array> {
+    assert(this.#hooks.readInitialState !== undefined, 'No module provides the readInitialState hook');
     const local = this.#byStateMachine.get(group.stateMachine);
     assert(local !== undefined, `Group ${group.groupId} is not a local partition`);
     const { topicId, partition, coordinated } = local;
-    return this.#hooks.readSeed({ topicId, partition, extension: coordinated?.extension });
+    return this.#hooks.readInitialState({ topicId, partition, extension: coordinated?.extension });
   }
 
   open(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog {
@@ -257,7 +259,7 @@ export class Partitions {
     const origin = originOf(this.#options.image(), topic.topicId, { groupId: group.groupId, partition });
     const log = new Partition({
       group,
-      machine: local.machine,
+      stateMachine: local.stateMachine,
       resources: this.#resources,
       topic: topic.name,
       topicId: topic.topicId,
@@ -305,7 +307,7 @@ export class Partitions {
     this.#openByGroup.get(groupId)?.notify();
     this.#openByGroup.delete(groupId);
     // A new replica of the group may already have replaced this one.
-    if (this.#targets.get(groupId)?.log === local?.machine.log) this.#targets.delete(groupId);
+    if (this.#targets.get(groupId)?.log === local?.stateMachine.log) this.#targets.delete(groupId);
     this.#byStateMachine.delete(log.group.stateMachine);
     this.#options.coordinatorOf(log.topic)?.removeShard(log.partition);
   }
@@ -357,7 +359,7 @@ export class Partitions {
 
   /** Runs in parallel on a full disk, where one partition's write may be waiting for another's leftovers to go. */
   async #tidy(): Promise<void> {
-    const logs = Array.from(this.#byStateMachine.values(), ({ machine }) => machine.log);
+    const logs = Array.from(this.#byStateMachine.values(), ({ stateMachine }) => stateMachine.log);
     if (this.#options.isSpaceShort()) await Promise.all(logs.map((log) => log.tidy()));
     else for (const log of logs) await log.tidy();
   }

@@ -43,42 +43,42 @@ export async function* searchRecords(
   search: Search,
   read: (spans: readonly Span[]) => AsyncIterable<Piece>,
 ): AsyncGenerator<SearchReport> {
-  const lanes = search.spans.map((span) => new Lane(span, search));
+  const scans = search.spans.map((span) => new PartitionScan(span, search));
   const sign = search.isBackwards ? -1 : 1;
-  const rank = ({ nextMs }: Lane): number => (nextMs === undefined ? Number.NEGATIVE_INFINITY : sign * nextMs);
+  const rank = ({ nextMs }: PartitionScan): number => (nextMs === undefined ? Number.NEGATIVE_INFINITY : sign * nextMs);
   const first = () =>
-    lanes.reduce<Lane | undefined>(
-      (best, lane) => (lane.isOpen && (!best || rank(lane) < rank(best)) ? lane : best),
+    scans.reduce<PartitionScan | undefined>(
+      (best, scan) => (scan.isOpen && (!best || rank(scan) < rank(best)) ? scan : best),
       undefined,
     );
   let problems: string[] = [];
   for (let wanted = search.limit; ; ) {
     const rows: RecordRow[] = [];
-    for (let lane = first(); lane?.matches.length && wanted > 0; lane = first(), wanted--)
-      rows.push(lane.matches.shift()!);
+    for (let scan = first(); scan?.matches.length && wanted > 0; scan = first(), wanted--)
+      rows.push(scan.matches.shift()!);
     yield {
       rows,
       problems,
-      rest: lanes.map(({ rest }) => rest).filter(({ from, to }) => from < to),
-      searched: sum(lanes, ({ searched }) => searched),
+      rest: scans.map(({ rest }) => rest).filter(({ from, to }) => from < to),
+      searched: sum(scans, ({ searched }) => searched),
       reachedMs: first()?.nextMs,
     };
     if (wanted === 0 || first() === undefined) return;
 
     problems = [];
     const reading = new Map(
-      lanes.filter((lane) => lane.isOpen && lane.matches.length === 0).map((lane) => [lane.partition, lane]),
+      scans.filter((scan) => scan.isOpen && scan.matches.length === 0).map((scan) => [scan.partition, scan]),
     );
-    for await (const piece of read([...reading.values()].map((lane) => lane.beginWindow()))) {
+    for await (const piece of read([...reading.values()].map((scan) => scan.beginWindow()))) {
       reading.get(piece.partition)!.take(piece);
       if (piece.problem !== undefined) problems.push(piece.problem);
     }
-    for (const lane of reading.values()) lane.endWindow(ROUND_BYTES / reading.size);
+    for (const scan of reading.values()) scan.endWindow(ROUND_BYTES / reading.size);
   }
 }
 
 /** One partition's part of a search. */
-class Lane {
+class PartitionScan {
   readonly partition: number;
   /** Found and not yet reported, in the direction of the search. */
   matches: RecordRow[] = [];

@@ -3,7 +3,7 @@ import { entryOf } from '../entry-of.ts';
 import { MINUTE_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';
-import { RaftWatch, type Witness } from '../watch/raft-watch.ts';
+import { type Observer, RaftWatch } from '../watch/raft-watch.ts';
 import { tellEvents } from './tell-events.ts';
 import type { ViewContext } from './view.ts';
 
@@ -19,13 +19,13 @@ const CATCH_UPS_SHOWN = 12;
 const watches = new WeakMap<ClusterWatch, RaftWatch>();
 
 export async function clusterView(context: ViewContext) {
-  const { metadata, witness, catchUps } = await entryOf(watches, context.watch, () => new RaftWatch()).look(context);
+  const { metadata, observer, catchUps } = await entryOf(watches, context.watch, () => new RaftWatch()).look(context);
   const live = new Set(metadata.brokers.map(({ nodeId }) => nodeId));
   const ids = [...new Set([...live, ...context.look.brokers.map(({ id }) => id)])].sort((a, b) => a - b);
   const partitions = metadata.topics.flatMap((topic) => topic.partitions);
   const newlyLed = new Set(
-    witness?.events.flatMap((event) =>
-      event.kind === 'elected' && witness.report.log.nowMs - event.timeMs < NEW_LEADER_MS
+    observer?.events.flatMap((event) =>
+      event.kind === 'elected' && observer.report.log.nowMs - event.timeMs < NEW_LEADER_MS
         ? `${event.topic} ${event.partition}`
         : [],
     ),
@@ -50,7 +50,7 @@ export async function clusterView(context: ViewContext) {
       id,
       isGone: !live.has(id),
       leads: sum(partitions, ({ leaderId }) => Number(leaderId === id)),
-      heardAgoMs: witness?.report.peers.find(({ broker }) => broker === id)?.heardAgoMs,
+      heardAgoMs: observer?.report.peers.find(({ broker }) => broker === id)?.heardAgoMs,
     })),
     topics: metadata.topics
       .toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal) || (a.name! < b.name! ? -1 : 1))
@@ -65,11 +65,11 @@ export async function clusterView(context: ViewContext) {
     catchUps: catchUps
       .sort((a, b) => (b.copiedBytes ?? 0) - (a.copiedBytes ?? 0) || b.entriesBehind - a.entriesBehind)
       .slice(0, CATCH_UPS_SHOWN),
-    raft: witness && storyOf(witness),
+    raft: observer && storyOf(observer),
   };
 }
 
-function storyOf({ broker, events, report: { log, metadata } }: Witness) {
+function storyOf({ broker, events, report: { log, metadata } }: Observer) {
   const elections = events.filter(({ kind }) => kind === 'elected');
   const startMs = (Math.floor(log.nowMs / MINUTE_MS) - CHART_MINUTES + 1) * MINUTE_MS;
   const values = new Array<number>(CHART_MINUTES).fill(0);

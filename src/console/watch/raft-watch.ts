@@ -13,7 +13,7 @@ import { LatestAnswer } from './latest-answer.ts';
 import { POLL_MS, type Poll } from './poll.ts';
 
 /** The broker whose events are shown. One is enough, because every broker sees the whole cluster. */
-export interface Witness {
+export interface Observer {
   readonly broker: number;
   readonly report: RaftReport;
   readonly events: readonly ClusterEvent[];
@@ -30,7 +30,7 @@ const EVENTS_MAX = 10_000;
 
 export class RaftWatch {
   readonly #reports = new Map<number, LatestAnswer<RaftReport>>();
-  readonly #witness = new LatestAnswer<Witness>();
+  readonly #observer = new LatestAnswer<Observer>();
   readonly #metadata = new LatestAnswer<Metadata>();
   /** The newest event at the time of the last metadata request. */
   #metadataAsOf: ClusterEvent | undefined;
@@ -44,9 +44,9 @@ export class RaftWatch {
     const chosen =
       reports.find(({ broker, report }) => this.#eventsOf(broker, report) !== undefined) ??
       reports.toSorted((a, b) => a.report.log.sinceMs - b.report.log.sinceMs)[0];
-    if (chosen !== undefined) await this.#witness.renew(context, 0, () => this.#hear(client, chosen));
-    const witness = this.#witness.answer;
-    const newest = witness?.events.at(-1);
+    if (chosen !== undefined) await this.#observer.renew(context, 0, () => this.#hear(client, chosen));
+    const observer = this.#observer.answer;
+    const newest = observer?.events.at(-1);
     await this.#metadata.renew(context, newest === this.#metadataAsOf ? POLL_MS : 0, () => {
       this.#metadataAsOf = newest;
       return client.metadata(null);
@@ -54,26 +54,26 @@ export class RaftWatch {
     const catchUps = reports.flatMap(({ report }) => report.catchUps);
     return {
       metadata: this.#metadata.answer ?? (await client.metadata(null)),
-      witness,
+      observer,
       catchUps: this.#progressOf(catchUps, client.clock.monotonicMs()),
     };
   }
 
-  async #reportOf(broker: number, context: Context): Promise<Omit<Witness, 'events'>[]> {
+  async #reportOf(broker: number, context: Context): Promise<Omit<Observer, 'events'>[]> {
     const latest = entryOf(this.#reports, broker, () => new LatestAnswer<RaftReport>());
     await latest.renew(context, REPORT_MS, () => runCommand(context.client, DOCTOR.raft, {}, broker));
     return latest.isCurrent ? [{ broker, report: latest.answer! }] : [];
   }
 
-  /** Undefined unless this broker has been the witness since it last started. */
+  /** Undefined unless this broker has been the observer since it last started. */
   #eventsOf(broker: number, { log }: RaftReport): readonly ClusterEvent[] | undefined {
-    const known = this.#witness.answer;
+    const known = this.#observer.answer;
     const isSame =
       known?.broker === broker && known.report.log.session === log.session && known.report.log.last <= log.last;
     return isSame ? known.events : undefined;
   }
 
-  async #hear(client: KafkaClient, { broker, report }: Omit<Witness, 'events'>): Promise<Witness> {
+  async #hear(client: KafkaClient, { broker, report }: Omit<Observer, 'events'>): Promise<Observer> {
     let events = this.#eventsOf(broker, report) ?? [];
     for (let after = events.at(-1)?.number ?? 0; after < report.log.last; ) {
       const page = await runCommand(client, DOCTOR.events, { after }, broker);

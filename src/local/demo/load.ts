@@ -98,15 +98,15 @@ export class Load {
   }
 
   async #sendWhile(goesOn: (turn: number) => boolean): Promise<void> {
-    const lanes = this.#producers.flatMap((producer) =>
-      Array.from({ length: producer.style.lanes }, async () => {
+    const senders = this.#producers.flatMap((producer) =>
+      Array.from({ length: producer.style.senders }, async () => {
         for (let turn = 1; goesOn(turn); turn++) {
           await this.#send(producer, recordsInSend(turn, Math.random()));
           await pause(SEND_PAUSE_MS);
         }
       }),
     );
-    await Promise.all(lanes);
+    await Promise.all(senders);
   }
 
   async #send(producer: ApplicationProducer, count: number): Promise<void> {

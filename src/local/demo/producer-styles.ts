@@ -9,29 +9,29 @@ export interface ProducerStyle {
   readonly isBatch?: true;
   readonly isTransactional?: true;
   /** Sends in flight at a time. 1: each is awaited. */
-  readonly lanes: number;
+  readonly senders: number;
 }
 
 export const PRODUCER_STYLES: readonly ProducerStyle[] = [
-  { name: 'keyed-idempotent', isKeyed: true, isIdempotent: true, lanes: 1 },
+  { name: 'keyed-idempotent', isKeyed: true, isIdempotent: true, senders: 1 },
   {
     name: 'keyed-idempotent-gzip-batch',
     isKeyed: true,
     isIdempotent: true,
     isCompressed: true,
     isBatch: true,
-    lanes: 1,
+    senders: 1,
   },
-  { name: 'keyless-idempotent', isIdempotent: true, lanes: 1 },
-  { name: 'concurrent-idempotent', isKeyed: true, isIdempotent: true, lanes: 4 },
-  { name: 'keyed-default', isKeyed: true, lanes: 1 },
-  { name: 'keyless-default-batch', isBatch: true, lanes: 1 },
-  { name: 'transactional', isKeyed: true, isIdempotent: true, isTransactional: true, lanes: 1 },
+  { name: 'keyless-idempotent', isIdempotent: true, senders: 1 },
+  { name: 'concurrent-idempotent', isKeyed: true, isIdempotent: true, senders: 4 },
+  { name: 'keyed-default', isKeyed: true, senders: 1 },
+  { name: 'keyless-default-batch', isBatch: true, senders: 1 },
+  { name: 'transactional', isKeyed: true, isIdempotent: true, isTransactional: true, senders: 1 },
 ];
 
 /** Whether acknowledged records are stored exactly once and in order. Other styles may produce duplicates. */
-export function isExactlyOnce({ isKeyed, isIdempotent, lanes }: ProducerStyle): boolean {
-  return isKeyed === true && isIdempotent === true && lanes === 1;
+export function isExactlyOnce({ isKeyed, isIdempotent, senders }: ProducerStyle): boolean {
+  return isKeyed === true && isIdempotent === true && senders === 1;
 }
 
 /**

@@ -226,7 +226,7 @@ class LocalLogs {
     if (origin === undefined) return 0;
     const restoredEnd = log.endOffsetForEpoch(origin.seed.term).endOffset;
     // The lost cluster may have committed and exported a transaction that the restore aborted.
-    return Math.min(restoredEnd, Math.max(log.logStartOffset, log.abortedSince(restoredEnd - 1)));
+    return Math.min(restoredEnd, Math.max(log.logStartOffset, log.firstAbortedOffsetAt(restoredEnd - 1)));
   }
 
   led(): PartitionLog[] {

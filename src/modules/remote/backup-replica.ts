@@ -24,13 +24,13 @@ const HOLD_MS = 75_000;
 
 export class BackupReplica {
   readonly #log: PartitionLog;
-  readonly #machine: PartitionStateMachine;
+  readonly #stateMachine: PartitionStateMachine;
 
   constructor(log: PartitionLog) {
     const { stateMachine } = log.group;
     assert(stateMachine instanceof PartitionStateMachine, 'A partition must have a PartitionStateMachine');
     this.#log = log;
-    this.#machine = stateMachine;
+    this.#stateMachine = stateMachine;
   }
 
   get topicId(): string {
@@ -46,11 +46,11 @@ export class BackupReplica {
   }
 
   get index(): number {
-    return this.#machine.appliedIndex;
+    return this.#stateMachine.appliedIndex;
   }
 
   get compacted(): CompactionState | undefined {
-    const { compaction } = this.#machine;
+    const { compaction } = this.#stateMachine;
     return compaction.to === 0 ? undefined : compaction;
   }
 
@@ -58,17 +58,17 @@ export class BackupReplica {
   async capture(knownIndex: number, knownTerm?: number, knownEnd = 0): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const { appliedTerm, log, compaction, transactions } = this.#machine;
+    const { appliedTerm, log, compaction, transactions } = this.#stateMachine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
-    const tiered = tieredRecords(this, this.#machine.tier.extents);
+    const tiered = tieredRecords(this, this.#stateMachine.tier.extents);
     return {
-      ...this.#machine.capture(),
+      ...this.#stateMachine.capture(),
       knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
       hasCompactedAbort:
         (compaction.to > knownEnd && !transactions.aborted.within(knownEnd, knownEnd).isEmpty) || undefined,
       tiered,
-      hold: this.#machine.holdCompaction(HOLD_MS),
+      hold: this.#stateMachine.holdCompaction(HOLD_MS),
     };
   }
 

@@ -50,7 +50,7 @@ export const BACKUP_SERVICES: {
 } = {
   capture: definePeerService({ name: 'backup.capture', request: json(), response: json() }),
   upload: definePeerService({ name: 'backup.upload', request: json(), response: json() }),
-  settle: definePeerService({ name: 'backup.settle', request: json(), response: json() }),
+  backfill: definePeerService({ name: 'backup.settle', request: json(), response: json() }),
   cover: definePeerService({ name: 'backup.cover', request: json(), response: json() }),
 };
 

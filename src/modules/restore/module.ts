@@ -17,7 +17,7 @@ export function restoreModule(core: BrokerCore, openStore: OpenStore, remote: Re
   const source = new RestoreSource({ openStore, records, image: () => cluster.image });
   cluster.onImageChanged(() => source.forget());
   return {
-    partitionHooks: { backups: source, readSeed: (partition) => source.read(partition) },
+    partitionHooks: { backups: source, readInitialState: (partition) => source.read(partition) },
     memoryPools: () => [records.memoryPool],
     start() {
       const restores = new Restores({

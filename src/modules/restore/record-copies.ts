@@ -70,10 +70,10 @@ export class RecordCopies {
   #poll(): void {
     const nowMs = this.#options.environment.clock.monotonicMs();
     for (const replica of this.#options.replicas()) {
-      const { groupId, machine, isLeftInBucket } = replica;
-      if (machine.hasAllRecords || machine.log.isClosed || this.#busy.has(groupId)) continue;
+      const { groupId, stateMachine, isLeftInBucket } = replica;
+      if (stateMachine.hasAllRecords || stateMachine.log.isClosed || this.#busy.has(groupId)) continue;
       if (nowMs < (this.#pausedUntilMs.get(groupId) ?? Number.NEGATIVE_INFINITY)) continue;
-      if (machine.log.localStartOffset <= machine.log.commonStartOffset) this.#secure(groupId);
+      if (stateMachine.log.localStartOffset <= stateMachine.log.commonStartOffset) this.#secure(groupId);
       else if (!isLeftInBucket && this.#busy.size < COPIES_MAX) this.#begin(replica);
     }
   }
@@ -105,12 +105,12 @@ export class RecordCopies {
   }
 
   /** Copies the newest missing records. `blocked` means that dropped files must be deleted first. */
-  async #copy({ machine, topicId, partition }: RestoredReplica): Promise<'copied' | 'blocked' | 'compacting'> {
+  async #copy({ stateMachine, topicId, partition }: RestoredReplica): Promise<'copied' | 'blocked' | 'compacting'> {
     const { source, environment, freeBytesMin } = this.#options;
-    const { log } = machine;
+    const { log } = stateMachine;
     const { folder, row } = await source.find({ topicId, partition });
     const roomBytes = (await environment.disk.space()).freeBytes - freeBytesMin;
-    if (this.#waitsForCompaction(machine, roomBytes)) return 'compacting';
+    if (this.#waitsForCompaction(stateMachine, roomBytes)) return 'compacting';
     const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
     const run = lastRun(row === undefined ? [] : restoredExtents(row), log, runBytes);
     if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
@@ -118,18 +118,18 @@ export class RecordCopies {
       throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
     }
     const batches = read(folder, run, source.records.pace);
-    return (await machine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
+    return (await stateMachine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
   }
 
   /** The backup of a compacted topic includes superseded values, so it may be far larger than the disk. */
-  #waitsForCompaction(machine: PartitionStateMachine, roomBytes: number): boolean {
-    const { log, compaction } = machine;
+  #waitsForCompaction(stateMachine: PartitionStateMachine, roomBytes: number): boolean {
+    const { log, compaction } = stateMachine;
     // Records must not be added during a compaction.
-    if (machine.compactionTask() !== undefined) return true;
+    if (stateMachine.compactionTask() !== undefined) return true;
     const neededBytes = RUNS_IN_ROOM * RUN_BYTES + Math.min(log.sizeBytes, log.settings.segmentBytes);
     if (compaction.to === 0 || roomBytes >= neededBytes) return false;
-    if (machine.compactCopied()) return true;
-    for (const { machine: other } of this.#options.replicas()) {
+    if (stateMachine.compactCopied()) return true;
+    for (const { stateMachine: other } of this.#options.replicas()) {
       if (other.compactedTo === 0 && other.compactionTask() !== undefined) return true;
     }
     return false;

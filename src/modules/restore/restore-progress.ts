@@ -67,7 +67,7 @@ export class RestoreProgress {
   #left({ index, topicId }: RemainingRequest): Left {
     const { image, brokerId } = this.#controller;
     if (image.appliedIndex < index) return {};
-    const waiting = new Map(this.#driver.unseededReplicas().map(({ groupId, problem }) => [groupId, problem]));
+    const waiting = new Map(this.#driver.replicasAwaitingState().map(({ groupId, problem }) => [groupId, problem]));
     let replicas = 0;
     let copying = 0;
     let problem: string | undefined;
@@ -78,10 +78,11 @@ export class RestoreProgress {
       if (own === undefined || (topicId !== undefined && originOf(image, topicId, placement) === undefined)) continue;
       const group = this.#driver.get(groupId);
       if (group?.replicaId === own.replicaId && !waiting.has(groupId)) {
-        const machine = group.stateMachine;
+        const { stateMachine } = group;
         // A snapshot transfer from a leader that is still copying lacks the restored records.
-        if (!(machine instanceof PartitionStateMachine) || (machine.isFilled && machine.hasAllRecords)) continue;
-        if (machine.isFilled) copying++;
+        if (!(stateMachine instanceof PartitionStateMachine) || (stateMachine.isFilled && stateMachine.hasAllRecords))
+          continue;
+        if (stateMachine.isFilled) copying++;
       }
       replicas++;
       problem ??= waiting.get(groupId) ?? this.#copies.problemOf(groupId);

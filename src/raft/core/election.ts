@@ -43,11 +43,11 @@ function startVote(replica: Replica, transfer: boolean): void {
   role.voteWrite = replica.hardStateWrite;
 }
 
-/** Enters the appointed term. A barred (quarantined) replica is released, and leads with the entries it has. */
+/** Enters the appointed term. A quarantined replica is released, and leads with the entries it has. */
 export function acceptAppointment(replica: Replica, appointment: Appointment): void {
   assert(replica.role.kind !== 'leader', 'A leader cannot be appointed again');
   assert(isVoter(appointment.membership, replica.id), 'An appointed leader is a voter');
-  replica.barred = false;
+  replica.quarantined = false;
   replica.enterTerm(appointment.term);
   replica.vote(replica.id);
   const role = becomeCandidate(replica, 'candidate', false);
@@ -147,7 +147,7 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
     const granted =
       request.term > replica.currentTerm &&
       upToDate &&
-      !replica.barred &&
+      !replica.quarantined &&
       (request.transfer || !(sticksToLeader(replica) || prefersOther(replica, request)));
     if (granted) makePledge(replica, from);
     replica.respond({
@@ -161,7 +161,7 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
     return;
   }
   let granted = false;
-  if (request.term === replica.currentTerm && upToDate && !replica.barred) {
+  if (request.term === replica.currentTerm && upToDate && !replica.quarantined) {
     if (replica.votedFor === from) granted = true;
     else if (replica.votedFor === 0 && replica.leaderId === 0) {
       granted = true;

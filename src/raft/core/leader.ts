@@ -20,7 +20,7 @@ import type { AppendEntriesResponse, Appointment, Membership } from './types.ts'
 /** Appends the term's no-op. An appointment's entries come before it, so a ready leader has applied them. */
 export function becomeLeader(replica: Replica, appointment?: Appointment): void {
   assert(replica.role.kind === 'candidate' && replica.votedFor === replica.id, 'Only an elected candidate leads');
-  assert(!replica.barred, 'A quarantined replica must not lead');
+  assert(!replica.quarantined, 'A quarantined replica must not lead');
   const appointed = appointment === undefined ? 0 : appointment.commands.length + 1;
   const role: LeaderState = {
     kind: 'leader',

@@ -2,14 +2,14 @@
  * One replica's Raft state machine: `step(event) → effects`, pure and synchronous.
  *
  * Transitions:
- * - follower → preCandidate: timeout or leader lost; never while held, nor as a learner, removed or barred replica
+ * - follower → preCandidate: timeout or leader lost; never as a learner, nor while held, removed or quarantined
  * - follower → candidate: TimeoutNow from its leader
  * - preCandidate → candidate: a quorum would vote for it
  * - candidate → leader: a quorum voted for it, its own flushed vote included
  * - any non-leader → candidate → leader: appointed after the loss of a majority; needs only its own flushed vote
- * - preCandidate, candidate → follower: rejected by a quorum, leader of its term found, higher term seen, or barred
+ * - preCandidate, candidate → follower: rejected by a quorum, its term's leader found, higher term seen, or quarantined
  * - preCandidate, candidate → preCandidate: the election timed out
- * - leader → follower: higher term seen, CheckQuorum failed, removal as a voter committed, resigned, or barred
+ * - leader → follower: higher term seen, CheckQuorum failed, removal as a voter committed, resigned, or quarantined
  *
  * Durability: each step that writes gets a number (`write`), which the driver reports in `persisted` after the flush.
  * Until then the core holds back vote responses, acknowledgements (one per flush), its own vote and vote requests, and
@@ -133,8 +133,8 @@ export class RaftCore {
     return this.#replica.isReady;
   }
 
-  get barred(): boolean {
-    return this.#replica.barred;
+  get quarantined(): boolean {
+    return this.#replica.quarantined;
   }
 
   /** Replica that leadership is being handed to, 0 if none. */
@@ -257,8 +257,8 @@ export class RaftCore {
       case 'compacted':
         assert(event.firstIndex - 1 <= replica.appliedIndex, 'Only applied entries are compacted');
         return replica.log.compactTo(logIndex(event.firstIndex - 1));
-      case 'barred':
-        return this.#setBarred(event.barred);
+      case 'quarantined':
+        return this.#setQuarantined(event.quarantined);
       default:
         return unreachable(event, 'event');
     }
@@ -432,11 +432,11 @@ export class RaftCore {
     if (replica.role.kind === 'follower') replica.role.deadlineMs += 2 * replica.options.electionTimeoutMs;
   }
 
-  #setBarred(barred: boolean): void {
+  #setQuarantined(quarantined: boolean): void {
     const replica = this.#replica;
-    if (replica.barred === barred) return;
-    replica.barred = barred;
-    if (barred && replica.role.kind === 'leader') this.#resign();
+    if (replica.quarantined === quarantined) return;
+    replica.quarantined = quarantined;
+    if (quarantined && replica.role.kind === 'leader') this.#resign();
     else if (replica.role.kind !== 'follower') replica.becomeFollower(replica.currentTerm, 0);
     else replica.role.deadlineMs = replica.nowMs + replica.role.timeoutMs;
   }

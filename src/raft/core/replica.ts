@@ -39,7 +39,7 @@ export class Replica {
   #votedFor: ReplicaId | 0;
   #commitIndex: LogIndex;
   appliedIndex: LogIndex;
-  barred: boolean;
+  quarantined: boolean;
   nowMs: number;
   role: RoleState;
   /** Elections lost in a row, for the backoff. */
@@ -68,7 +68,7 @@ export class Replica {
     assert(this.#currentTerm >= this.log.lastTerm, 'A term must be flushed before its entries');
     this.#commitIndex = options.commitIndex;
     this.appliedIndex = options.appliedIndex;
-    this.barred = options.barred ?? false;
+    this.quarantined = options.quarantined ?? false;
     this.nowMs = options.nowMs;
     this.role = this.#followerState(0);
   }
@@ -104,9 +104,9 @@ export class Replica {
     return this.role.kind === 'follower' ? this.role.leaderId : 0;
   }
 
-  /** False for a learner, after a committed removal, and while barred (acknowledged entries may be lost). */
+  /** False for a learner, after a committed removal, and while quarantined (acknowledged entries may be lost). */
   get isPromotable(): boolean {
-    if (this.barred) return false;
+    if (this.quarantined) return false;
     for (const { membership } of this.configurations.possible) if (isVoter(membership, this.id)) return true;
     return false;
   }
@@ -131,7 +131,7 @@ export class Replica {
 
   vote(candidate: ReplicaId): void {
     assert(this.#votedFor === 0, 'A replica votes once in a term');
-    assert(!this.barred, 'A quarantined replica must not vote');
+    assert(!this.quarantined, 'A quarantined replica must not vote');
     this.#votedFor = candidate;
     this.#writeHardState();
   }

@@ -51,7 +51,7 @@ export interface Appointment {
 
 export interface RaftCoreOptions {
   readonly replicaId: ReplicaId;
-  /** As flushed. */
+  /** The term and vote that were last flushed to the WAL. The core reads them once, when it starts. */
   readonly hardState: HardState;
   /** The log starts after this index. Index and term are 0 without a checkpoint. */
   readonly checkpointIndex: LogIndex;
@@ -67,7 +67,7 @@ export interface RaftCoreOptions {
   /** Applied so far; at least checkpointIndex. */
   readonly appliedIndex: LogIndex;
   /** See the event of that name. */
-  readonly barred?: boolean;
+  readonly quarantined?: boolean;
   readonly nowMs: number;
   /** Uniform in [0, 1), from the broker's seeded generator. */
   readonly random: () => number;
@@ -233,11 +233,11 @@ export type RaftEvent =
   /** Entries below firstIndex can no longer be read from the WAL. */
   | { readonly kind: 'compacted'; readonly firstIndex: LogIndex }
   /**
-   * Quarantines (bars) a replica that lost entries to corruption, or releases it. A barred replica accepts entries, but
+   * Quarantines a replica that lost entries to corruption, or releases it. A quarantined replica accepts entries, but
    * does not vote, pre-vote, campaign or lead. That is not enough if a term or vote may be lost: such a replica must
    * not acknowledge either, and rejoins as a learner under a new id.
    */
-  | { readonly kind: 'barred'; readonly nowMs: number; readonly barred: boolean };
+  | { readonly kind: 'quarantined'; readonly nowMs: number; readonly quarantined: boolean };
 
 // ---------------------------------------------------------------- effects
 

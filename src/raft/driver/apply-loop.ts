@@ -85,7 +85,7 @@ export class ApplyLoop {
     while (this.#bytes > 0 && this.#entries > 0 && clock.monotonicMs() < endMs) {
       const replica = this.#hurried.shift() ?? queue.shift();
       if (replica === undefined) return;
-      // Was in two queues.
+      // The replica was in two queues, and has had its turn.
       if (!replica.applyQueued) continue;
       replica.applyQueued = false;
       if (replica.frozen || replica.removed || replica.applyReading) continue;

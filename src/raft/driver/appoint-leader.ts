@@ -10,11 +10,11 @@ export function reportReplica({ brokerId, storeId }: DriverContext, replica: Gro
   if (replica.damage?.kind === 'identity' && core === undefined) return { kind: 'voteForgotten', member };
   if (core === undefined || core.leaderId !== 0) return { kind: 'busy' };
   if (replica.stateLost !== undefined) return { kind: 'stateLost', member, term: core.term };
-  if (replica.frozen || replica.seed !== undefined) return { kind: 'busy' };
-  const { term, commitIndex, lastIndex, barred, possibleMemberships: memberships, uncommittedTerms: terms } = core;
+  if (replica.frozen || replica.initialState !== undefined) return { kind: 'busy' };
+  const { term, commitIndex, lastIndex, quarantined, possibleMemberships: memberships, uncommittedTerms: terms } = core;
   return {
     kind: 'survivor',
-    survivor: { ...member, isIntact: !barred, term, commitIndex, lastIndex, terms, memberships },
+    survivor: { ...member, isIntact: !quarantined, term, commitIndex, lastIndex, terms, memberships },
   };
 }
 

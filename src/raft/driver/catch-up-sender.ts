@@ -38,7 +38,7 @@ interface Wanted {
   readonly behindEntries: number;
 }
 
-interface Lane {
+interface TransferQueue {
   readonly waiting: Fifo<Wanted>;
   running: number;
 }
@@ -46,7 +46,7 @@ interface Lane {
 export class CatchUpSender {
   readonly #context: DriverContext;
   /** Catch-ups that can wait may be slow, so they have their own slots. */
-  readonly #lanes = { urgent: newLane(), patient: newLane() };
+  readonly #queues = { urgent: newQueue(), patient: newQueue() };
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
   #nextId = 1;
@@ -57,20 +57,20 @@ export class CatchUpSender {
 
   /** The core gets a `snapshotSent` event on success and on failure, unless its leadership has ended. */
   start(replica: GroupReplica, follower: ReplicaId): void {
-    const lane = canWait(replica, follower) ? this.#lanes.patient : this.#lanes.urgent;
-    lane.waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
-    this.#startNext(lane);
+    const queue = canWait(replica, follower) ? this.#queues.patient : this.#queues.urgent;
+    queue.waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
+    this.#startNext(queue);
   }
 
-  #startNext(lane: Lane): void {
-    while (lane.running < this.#context.config.catchUpsSendingMax) {
-      const next = lane.waiting.shift();
+  #startNext(queue: TransferQueue): void {
+    while (queue.running < this.#context.config.catchUpsSendingMax) {
+      const next = queue.waiting.shift();
       if (next === undefined) return;
-      this.#begin(lane, next);
+      this.#begin(queue, next);
     }
   }
 
-  #begin(lane: Lane, wanted: Wanted): void {
+  #begin(queue: TransferQueue, wanted: Wanted): void {
     const { replica, follower, term } = wanted;
     const brokerId = replica.brokerOf(follower);
     const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
@@ -86,18 +86,18 @@ export class CatchUpSender {
     const id = this.#nextId++;
     const sending = new Sending(this.#context, id, replica, follower, peer, (index, reason) => {
       this.#running.delete(id);
-      lane.running--;
+      queue.running--;
       this.#ended(replica, follower, index, reason);
       const behindEntries = index === undefined ? 0 : replica.commitIndex - index;
       // Repeat only while the lag halves: the throttle may be below the produce rate.
       const isAgain =
         behindEntries > this.#context.config.catchUpAgainEntries && behindEntries <= wanted.behindEntries / 2;
-      if (isAgain) this.#begin(lane, { ...wanted, behindEntries });
+      if (isAgain) this.#begin(queue, { ...wanted, behindEntries });
       else this.#report(replica, term, follower, index);
-      this.#startNext(lane);
+      this.#startNext(queue);
     });
     this.#running.set(id, sending);
-    lane.running++;
+    queue.running++;
     sending.begin((fromIndex) => this.#hold(replica, follower, fromIndex));
   }
 
@@ -190,7 +190,7 @@ export class CatchUpSender {
   }
 }
 
-function newLane(): Lane {
+function newQueue(): TransferQueue {
   return { waiting: new Fifo(), running: 0 };
 }
 

@@ -47,7 +47,7 @@ export interface DriverServices {
    * Whether an entry above {@link entryBytesMax} is definitely too large. A broker that just started, or was
    * partitioned, may not know yet that the cluster's feature level allows it.
    */
-  isNeverTaken(bytes: number): Promise<boolean>;
+  exceedsEntryLimit(bytes: number): Promise<boolean>;
   /** Whether a proposal of this size fits the broker's in-flight budget and its WAL. */
   hasRoomFor(bytes: number): boolean;
   /** Calls back once, in a pass in which there is room for proposals. */

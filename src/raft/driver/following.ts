@@ -56,7 +56,7 @@ export class Following {
   #electLeaderless(): void {
     const { replicas, peers, brokerId, nowMs, config } = this.#context;
     const leaderless = [...replicas.values()].filter(
-      ({ core, role }) => core !== undefined && !core.barred && role === 'follower' && core.leaderId === 0,
+      ({ core, role }) => core !== undefined && !core.quarantined && role === 'follower' && core.leaderId === 0,
     );
     // The same order on every broker, with the cluster metadata first.
     leaderless.sort((some, other) => some.groupId - other.groupId);
@@ -108,7 +108,7 @@ export class Following {
     return replica?.core !== undefined && replica.replicaId === announcement.receiver ? replica : undefined;
   }
 
-  /** Call when a replica is created, removed, barred or released, or when its term or leader changes. */
+  /** Call when a replica is created, removed, quarantined or released, or when its term or leader changes. */
   reviewGroup(groupId: GroupId): void {
     for (const peer of this.#context.peers.values()) {
       const announcement = peer.leaderships.get(groupId);
@@ -124,7 +124,7 @@ export class Following {
       return;
     }
     const core = this.#receiverOf(announcement)?.core;
-    const follows = core !== undefined && !core.barred && core.term === term && core.leaderId === leader;
+    const follows = core !== undefined && !core.quarantined && core.term === term && core.leaderId === leader;
     peer.setOwnException(groupId, !follows);
   }
 

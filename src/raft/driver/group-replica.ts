@@ -16,7 +16,7 @@ import { ENTRY_KIND, type ReplicaDamage } from '../../wal/replica-storage.ts';
 import { allMembers, allVoters } from '../core/membership.ts';
 import type { RaftCore } from '../core/raft-core.ts';
 import type { ConfirmedRead, Effects, Member, Membership, RaftEvent, ReplicaProgress, Role } from '../core/types.ts';
-import type { GroupSeed, ProposalOptions, ProposalOutcome } from '../raft-group.ts';
+import type { InitialState, ProposalOptions, ProposalOutcome } from '../raft-group.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { AppendStream } from './append-stream.ts';
 import { type Deadline, DeadlineTimer } from './deadline-heap.ts';
@@ -53,8 +53,8 @@ export class GroupReplica implements ReplicaView, Deadline {
   /** Undefined until the state is restored, and forever if corruption may have lost a vote or term. */
   #core: RaftCore | undefined;
   damage: ReplicaDamage | undefined;
-  /** Set while a restored group's initial state is missing (seeding.ts). The replica is barred until then. */
-  seed: GroupSeed | undefined;
+  /** Set while a restored group's initial state is missing. The replica is quarantined until then. */
+  initialState: InitialState | undefined;
   /** Why the state could not be restored. The replica stays frozen, with its data untouched, until it has a leader. */
   stateLost: string | undefined;
 
@@ -96,7 +96,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   change: MembershipChange | undefined;
   /** The term in which this replica leads, as last seen by the driver. Used to detect won and lost leaderships. */
   ledTerm: Term | undefined;
-  /** The leader's commit index that a barred replica must reach (repair-watch.ts). */
+  /** The leader's commit index that a quarantined replica must reach (repair-watch.ts). */
   repairTarget: { readonly term: Term; readonly index: LogIndex } | undefined;
 
   constructor(
@@ -171,7 +171,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   }
 
   get isInSyncFollower(): boolean {
-    return this.#core?.barred === false && !this.frozen && !this.removed && isListedInSync(this.#context, this);
+    return this.#core?.quarantined === false && !this.frozen && !this.removed && isListedInSync(this.#context, this);
   }
 
   isKeepingUp(broker: BrokerId): boolean {
@@ -194,7 +194,7 @@ export class GroupReplica implements ReplicaView, Deadline {
       this.#context.metrics.proposalsRefused++;
       const refuse = (why: typeof reason) => this.#context.enqueue(() => done({ kind: 'refused', reason: why }));
       if (reason !== 'tooLarge') return refuse(reason);
-      void this.#context.isNeverTaken(bytes).then((isNever) => refuse(isNever ? reason : 'notReady'));
+      void this.#context.exceedsEntryLimit(bytes).then((isTooLarge) => refuse(isTooLarge ? reason : 'notReady'));
       return;
     }
     this.#context.metrics.proposals++;

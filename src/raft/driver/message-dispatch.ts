@@ -159,7 +159,7 @@ export class MessageDispatch {
     }
     this.#context.metrics.entriesReceived += message.entries.length;
     this.#context.step(replica, { kind: 'message', nowMs: this.#context.nowMs, message });
-    if (replica.core?.barred) this.#parts.repair.heard(replica, message);
+    if (replica.core?.quarantined) this.#parts.repair.heard(replica, message);
     return true;
   }
 }

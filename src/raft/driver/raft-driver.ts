@@ -59,6 +59,7 @@ import { Following } from './following.ts';
 import { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { HeartbeatSchedule } from './heartbeat-schedule.ts';
+import { InitialStateLoader, type ReadInitialState } from './initial-state-loader.ts';
 import { type LaggingFollower, laggingFollowers } from './lagging-followers.ts';
 import { LeaderTable } from './leader-table.ts';
 import { LeadershipList } from './leadership-list.ts';
@@ -74,7 +75,6 @@ import { RaftDriverMetrics } from './raft-driver-metrics.ts';
 import { RepairWatch } from './repair-watch.ts';
 import { ReplicaLifecycle } from './replica-lifecycle.ts';
 import { resignAll } from './resign-all.ts';
-import { type ReadSeed, Seeding } from './seeding.ts';
 
 export interface RaftDriverOptions {
   readonly brokerId: BrokerId;
@@ -101,8 +101,8 @@ export interface RaftDriverOptions {
   readonly createStateMachine: (group: RaftGroup, descriptor: Uint8Array) => StateMachine;
   /** Finishes a removal that a crash interrupted: deletes the files of a replica that the WAL no longer has. */
   readonly destroyRemains?: (groupId: GroupId, replicaId: ReplicaId) => Promise<void>;
-  /** Where groups with a {@link GroupSeed} get their state from. */
-  readonly readSeed?: ReadSeed;
+  /** Where groups with an {@link InitialState} get their state from. */
+  readonly readInitialState?: ReadInitialState;
   /** A heartbeat tells how far a peer's WAL is flushed. */
   readonly onPeerFlushed?: (peer: LinkInfo, flushedLsn: number) => void;
   /** The broker must stop (failed flush, broken invariant). Called once. */
@@ -116,12 +116,15 @@ type AwaitingFlush =
   | { readonly lsn: Lsn; readonly replica: GroupReplica; readonly write: number; readonly receivedBytes: number }
   | { readonly lsn: Lsn; readonly replica?: undefined; readonly done: () => void };
 
-/** A younger hold survives WAL pressure. Otherwise a follower might never get from catch-ups to the log. */
+/**
+ * WAL entries that a snapshot transfer needs are kept at least this long, even when the WAL is full. Otherwise a
+ * follower might never get from snapshot transfers to the log.
+ */
 const HOLD_MS_MIN = 5_000;
 
 /**
  * A needed entry is unreadable. The loss is not handled while other replicas still count on this one: the next start
- * determines it, bars the replica and has it repaired.
+ * determines it, quarantines the replica and has it repaired.
  */
 export class UnreadableEntryError extends Error {
   override name = 'UnreadableEntryError';
@@ -183,7 +186,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly #checkpointer: Checkpointer;
   readonly #catchUpSender: CatchUpSender;
   readonly #catchUpReceiver: CatchUpReceiver;
-  readonly #seeding: Seeding;
+  readonly #initialStates: InitialStateLoader;
   readonly #requests: PeerRequests;
   readonly #repair: RepairWatch;
   readonly #lifecycle: ReplicaLifecycle;
@@ -222,7 +225,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       this.#applyLoop.offer(replica);
     };
     this.#catchUpReceiver = new CatchUpReceiver(this, this.#checkpointer, unfrozen);
-    this.#seeding = new Seeding(this, options.readSeed, unfrozen);
+    this.#initialStates = new InitialStateLoader(this, options.readInitialState, unfrozen);
     this.#requests = new PeerRequests(this, this.#bulkSender);
     this.#repair = new RepairWatch(this);
     this.#lifecycle = new ReplicaLifecycle(this, {
@@ -230,7 +233,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       apply: this.#applyLoop,
       settled: async (replica) => {
         await this.#catchUpReceiver.settled(replica);
-        await this.#seeding.settled(replica);
+        await this.#initialStates.settled(replica);
         await this.#checkpointer.settled(replica);
       },
       started: (replica) => this.#replicaStarted(replica),
@@ -265,7 +268,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return level < LEVEL.largeEntries ? wholeEntryBytesMax(this) : this.config.entryBytesMax;
   }
 
-  async isNeverTaken(bytes: number): Promise<boolean> {
+  async exceedsEntryLimit(bytes: number): Promise<boolean> {
     const { refreshClusterLevel } = this.#options;
     if (bytes > this.config.entryBytesMax || refreshClusterLevel === undefined) return true;
     return (await refreshClusterLevel()) && bytes > this.entryBytesMax;
@@ -336,7 +339,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
         this.#requests.close();
         this.#catchUpSender.close();
         this.#catchUpReceiver.close();
-        this.#seeding.close();
+        this.#initialStates.close();
         for (const replica of this.replicas.values()) replica.abandon();
         resolve();
       });
@@ -513,7 +516,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       // Let time advance before the same core fires again.
       this.deadlines.schedule(replica, deadlineMs <= this.#nowMs ? this.#nowMs + 1 : deadlineMs);
     }
-    if (core.barred) this.#repair.consider(replica);
+    if (core.quarantined) this.#repair.consider(replica);
     return effects;
   }
 
@@ -604,13 +607,13 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#leadershipDirty.add(replica);
     // A sole voter need not wait for a timeout.
     if (replica.campaignOnStart || isOnlyVoter(replica)) replica.campaignNow();
-    if (replica.seed !== undefined) this.#seeding.begin(replica, replica.seed);
+    if (replica.initialState !== undefined) this.#initialStates.begin(replica, replica.initialState);
   }
 
   #replicaRemoved(replica: GroupReplica): void {
     this.#catchUpSender.leadershipLost(replica);
     this.#catchUpReceiver.removed(replica);
-    this.#seeding.removed(replica);
+    this.#initialStates.removed(replica);
     this.#heartbeats.votersChanged();
     this.#leading.changed(replica);
     this.#following.reviewGroup(replica.groupId);
@@ -623,7 +626,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   /**
    * A checkpoint can replace an applied entry, and lagging followers then get a catch-up. An unapplied entry is lost on
-   * this broker: the next start detects that and bars the replica.
+   * this broker: the next start detects that and quarantines the replica.
    */
   #entryDamaged(replica: GroupReplica, index: LogIndex, error: DamageError): void {
     const { groupId, replicaId } = replica;
@@ -863,14 +866,14 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }[] {
     const damaged = [];
     for (const { groupId, replicaId, damage, core } of this.replicas.values()) {
-      if (damage !== undefined && core?.barred !== false) damaged.push({ groupId, replicaId, kind: damage.kind });
+      if (damage !== undefined && core?.quarantined !== false) damaged.push({ groupId, replicaId, kind: damage.kind });
     }
     return damaged;
   }
 
   /** Replicas that wait for their initial state, with the last error if a read failed. */
-  unseededReplicas(): { readonly groupId: GroupId; readonly problem: string | undefined }[] {
-    return Array.from(this.#seeding.waiting(), ({ replica, problem }) => ({ groupId: replica.groupId, problem }));
+  replicasAwaitingState(): { readonly groupId: GroupId; readonly problem: string | undefined }[] {
+    return Array.from(this.#initialStates.waiting(), ({ replica, problem }) => ({ groupId: replica.groupId, problem }));
   }
 
   /** True while recovered, committed entries are still being applied. */

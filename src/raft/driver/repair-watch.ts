@@ -1,5 +1,5 @@
 /**
- * Decides when a barred (quarantined) replica is released. It may have acknowledged entries that it then lost, so it
+ * Decides when a quarantined replica is released. It may have acknowledged entries that it then lost, so it
  * must not vote or lead until it has everything that was committed with its help.
  *
  * A leader that has committed an entry of its own term knows all commits of earlier terms. This replica's old
@@ -17,7 +17,7 @@ export class RepairWatch {
     this.#context = context;
   }
 
-  /** A barred replica received a message from its leader. */
+  /** A quarantined replica received a message from its leader. */
   heard(replica: GroupReplica, message: AppendEntries): void {
     const { core } = replica;
     if (core === undefined || core.term !== message.term || core.leaderId !== message.from) return;
@@ -25,7 +25,7 @@ export class RepairWatch {
     this.consider(replica);
   }
 
-  /** After a step of a barred replica. */
+  /** After a step of a quarantined replica. */
   consider(replica: GroupReplica): void {
     const { core, repairTarget } = replica;
     // A complete log does not make up for a lost state.
@@ -40,7 +40,7 @@ export class RepairWatch {
     this.#context.enqueue(() => {
       if (replica.removed) return;
       this.#context.storage.repaired(replica.replicaId);
-      this.#context.step(replica, { kind: 'barred', nowMs: this.#context.nowMs, barred: false });
+      this.#context.step(replica, { kind: 'quarantined', nowMs: this.#context.nowMs, quarantined: false });
       this.#context.reviewFollowing(replica);
     });
   }

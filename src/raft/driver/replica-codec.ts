@@ -2,13 +2,13 @@
 import { assert } from '../../std/assert.ts';
 import { type GroupId, logIndex, term } from '../../std/brands.ts';
 import type { Membership } from '../core/types.ts';
-import type { GroupSeed } from '../raft-group.ts';
+import type { InitialState } from '../raft-group.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
 import { WireReader, WireWriter } from './wire.ts';
 
 const DESCRIPTOR_VERSION = 1;
-/** Only restored groups have a seed, which needs feature level 4. */
-const SEEDED_DESCRIPTOR_VERSION = 2;
+/** Only restored groups have an initial state, which needs feature level 4. */
+const RESTORED_DESCRIPTOR_VERSION = 2;
 const CHECKPOINT_VERSION = 1;
 
 export interface ReplicaDescriptor {
@@ -16,29 +16,34 @@ export interface ReplicaDescriptor {
   readonly membership: Membership;
   /** Identifies the state machine. Opaque to the driver. */
   readonly descriptor: Uint8Array;
-  readonly seed?: GroupSeed | undefined;
+  readonly initialState?: InitialState | undefined;
 }
 
-export function encodeReplicaDescriptor({ groupId, membership, descriptor, seed }: ReplicaDescriptor): Uint8Array {
+export function encodeReplicaDescriptor({
+  groupId,
+  membership,
+  descriptor,
+  initialState,
+}: ReplicaDescriptor): Uint8Array {
   const writer = new WireWriter()
-    .byte(seed === undefined ? DESCRIPTOR_VERSION : SEEDED_DESCRIPTOR_VERSION)
+    .byte(initialState === undefined ? DESCRIPTOR_VERSION : RESTORED_DESCRIPTOR_VERSION)
     .number(groupId)
     .bytes([encodeMembership(membership)])
     .bytes([descriptor]);
-  return join(seed === undefined ? writer : writer.number(seed.index).number(seed.term));
+  return join(initialState === undefined ? writer : writer.number(initialState.index).number(initialState.term));
 }
 
 export function decodeReplicaDescriptor(bytes: Uint8Array): ReplicaDescriptor {
   const reader = new WireReader(bytes);
   const version = reader.byte();
-  const isSeeded = version === SEEDED_DESCRIPTOR_VERSION;
-  assert(isSeeded || version === DESCRIPTOR_VERSION, `Unknown version of a replica descriptor: ${version}`);
+  const isRestored = version === RESTORED_DESCRIPTOR_VERSION;
+  assert(isRestored || version === DESCRIPTOR_VERSION, `Unknown version of a replica descriptor: ${version}`);
   const groupId = reader.number() as GroupId;
   const membership = decodeMembership(reader.bytes());
   const descriptor = reader.bytes();
-  const seed = isSeeded ? { index: logIndex(reader.number()), term: term(reader.number()) } : undefined;
+  const initialState = isRestored ? { index: logIndex(reader.number()), term: term(reader.number()) } : undefined;
   reader.end();
-  return { groupId, membership, descriptor, seed };
+  return { groupId, membership, descriptor, initialState };
 }
 
 export interface CheckpointPayload {

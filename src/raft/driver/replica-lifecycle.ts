@@ -78,7 +78,7 @@ export class ReplicaLifecycle {
   }
 
   create(group: CreateGroup): GroupReplica {
-    const { groupId, replicaId, membership, descriptor, seed } = group;
+    const { groupId, replicaId, membership, descriptor, initialState } = group;
     const existing = this.#context.replicas.get(groupId);
     if (existing !== undefined) {
       assert(existing.replicaId === replicaId, `Group ${groupId} has another replica on this broker`);
@@ -86,9 +86,12 @@ export class ReplicaLifecycle {
     }
     const replica = new GroupReplica(this.#context, groupId, replicaId, membership, undefined);
     this.#register(replica);
-    this.#context.storage.createReplica(replicaId, encodeReplicaDescriptor({ groupId, membership, descriptor, seed }));
-    replica.seed = seed;
-    const hardState = this.#enterTermOfSeed(replica, { currentTerm: 0 as Term, votedFor: 0 });
+    this.#context.storage.createReplica(
+      replicaId,
+      encodeReplicaDescriptor({ groupId, membership, descriptor, initialState }),
+    );
+    replica.initialState = initialState;
+    const hardState = this.#enterInitialTerm(replica, { currentTerm: 0 as Term, votedFor: 0 });
     replica.attach(this.#options.createStateMachine(replica, descriptor));
     const restored = replica.stateMachine.restore(undefined);
     this.#restoring.set(replica, restored);
@@ -96,7 +99,7 @@ export class ReplicaLifecycle {
       () =>
         this.#context.enqueue(() => {
           this.#restoring.delete(replica);
-          if (!replica.removed) this.#startCore(replica, emptyStart(hardState, membership, seed !== undefined));
+          if (!replica.removed) this.#startCore(replica, emptyStart(hardState, membership, initialState !== undefined));
         }),
       (error: unknown) => this.#context.fail(error),
     );
@@ -105,12 +108,12 @@ export class ReplicaLifecycle {
     return replica;
   }
 
-  /** Elections continue from the seed's term. Recovery repeats this, because a crash may have split the creation. */
-  #enterTermOfSeed({ replicaId, seed }: GroupReplica, hardState: HardState): HardState {
-    if (seed === undefined || hardState.currentTerm >= seed.term) return hardState;
-    const seeded: HardState = { currentTerm: seed.term, votedFor: 0 };
-    this.#context.storage.setHardState(replicaId, seeded);
-    return seeded;
+  /** Elections continue from the initial term. Recovery repeats this, because a crash may have split the creation. */
+  #enterInitialTerm({ replicaId, initialState }: GroupReplica, hardState: HardState): HardState {
+    if (initialState === undefined || hardState.currentTerm >= initialState.term) return hardState;
+    const entered: HardState = { currentTerm: initialState.term, votedFor: 0 };
+    this.#context.storage.setHardState(replicaId, entered);
+    return entered;
   }
 
   #register(replica: GroupReplica): void {
@@ -195,7 +198,7 @@ export class ReplicaLifecycle {
   /** Restores a replica from its checkpoint. Returns undefined if its core must not start. */
   async #restore(recovered: RecoveredReplica): Promise<{ replica: GroupReplica; start: CoreStart } | undefined> {
     const { replicaId, checkpoint, lastIndex, termRuns, damage } = recovered;
-    const { groupId, membership: initial, descriptor, seed } = decodeReplicaDescriptor(recovered.descriptor);
+    const { groupId, membership: initial, descriptor, initialState } = decodeReplicaDescriptor(recovered.descriptor);
     const payload = checkpoint === undefined ? undefined : decodeCheckpointPayload(checkpoint.payload);
     const membership = payload?.membership ?? initial;
     const checkpointIndex = checkpoint?.index ?? logIndex(0);
@@ -208,9 +211,9 @@ export class ReplicaLifecycle {
     replica.commitIndexAtStart = logIndex(Math.max(checkpointIndex, recovered.commitHint));
     this.#register(replica);
     replica.attach(this.#options.createStateMachine(replica, descriptor));
-    // A replica that lost its state must not return to the seed: a leader has the later entries.
-    if (checkpoint === undefined && damage === undefined) replica.seed = seed;
-    const hardState = this.#enterTermOfSeed(replica, recovered.hardState);
+    // A replica that lost its state must not return to the initial one: a leader has the later entries.
+    if (checkpoint === undefined && damage === undefined) replica.initialState = initialState;
+    const hardState = this.#enterInitialTerm(replica, recovered.hardState);
     // The WAL has lost its state. As with unreadable files, the files stay until there is a leader.
     if (damage !== undefined && checkpoint === undefined && lastIndex === 0)
       return this.#restoreNothing(replica, hardState, membership, damage.reason);
@@ -239,16 +242,25 @@ export class ReplicaLifecycle {
       assert(entry?.index === index, 'A configuration entry can be read');
       configurations.push({ index, membership: membershipCodec.decode(entry.payload) });
     }
-    const barred = damage !== undefined || replica.seed !== undefined;
+    const quarantined = damage !== undefined || replica.initialState !== undefined;
     return {
       replica,
-      start: { hardState, checkpointIndex, checkpointTerm, lastIndex, termRuns, configurations, commitIndex, barred },
+      start: {
+        hardState,
+        checkpointIndex,
+        checkpointTerm,
+        lastIndex,
+        termRuns,
+        configurations,
+        commitIndex,
+        quarantined,
+      },
     };
   }
 
   /**
-   * The state cannot be restored, so the core starts empty and barred, but keeps its term and vote. Nothing is deleted
-   * yet: if a majority is in this condition, no leader can be elected and these files may be the last copy.
+   * The state cannot be restored, so the core starts empty and quarantined, but keeps its term and vote. Nothing is
+   * deleted yet: if a majority is in this condition, no leader can be elected and these files may be the last copy.
    */
   #restoreNothing(
     replica: GroupReplica,
@@ -404,7 +416,7 @@ export class ReplicaLifecycle {
   }
 }
 
-function emptyStart(hardState: HardState, membership: Membership, barred: boolean): CoreStart {
+function emptyStart(hardState: HardState, membership: Membership, quarantined: boolean): CoreStart {
   const none = logIndex(0);
   return {
     hardState,
@@ -414,6 +426,6 @@ function emptyStart(hardState: HardState, membership: Membership, barred: boolea
     termRuns: [],
     configurations: [{ index: none, membership }],
     commitIndex: none,
-    barred,
+    quarantined,
   };
 }

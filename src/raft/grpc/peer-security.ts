@@ -17,7 +17,7 @@ import { readInto } from '../../node/tuning/read-into.ts';
 import type { Timers } from '../../std/environment.ts';
 import { isLoopback } from '../../std/is-loopback.ts';
 import type { HostPort } from '../transport.ts';
-import { Strangers } from './strangers.ts';
+import { PendingHandshakes } from './pending-handshakes.ts';
 
 const ALPN_PROTOCOLS = ['h2'];
 /** The first byte of a TLS connection; that of HTTP/2 is a letter. */
@@ -89,10 +89,10 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
     const options = { noDelay: true, pauseOnConnect: true };
     return createServer(options, (socket) => accept(socket, (onread) => readInto(socket, onread)));
   }
-  const strangers = new Strangers(timers);
+  const handshakes = new PendingHandshakes(timers);
   const options = { requestCert: true, ALPNProtocols: ALPN_PROTOCOLS, ...tlsOptions };
   const letIn = (socket: Socket): void => {
-    strangers.forget(socket);
+    handshakes.forget(socket);
     accept(socket, () => socket);
   };
   // Never listens. Node verifies certificates only on sockets that pass through a TLS server.
@@ -111,7 +111,7 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
   };
   return createServer({ noDelay: true }, (socket) => {
     socket.on('error', () => {});
-    strangers.add(socket);
+    handshakes.add(socket);
     socket.once('readable', () => {
       const first = socket.read() as Buffer | null;
       // A port probe, which closes without sending anything.

@@ -11,7 +11,7 @@ import { IdentityError } from './identity-error.ts';
 import { readProperties, writeProperties } from './properties-file.ts';
 import { isIgnored, META_FILE, type Store, type StoredIdentity, someNames, storedIdentity } from './store.ts';
 import { directoryId } from './store-claim.ts';
-import { isShortage, recordedLsn } from './wal-witness.ts';
+import { isShortage, recordedLsn } from './wal-marker.ts';
 
 /** Where the WAL is in a data directory, unless `wal.dir` is set. */
 export const WAL_FOLDER = 'wal';

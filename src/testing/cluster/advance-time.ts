@@ -63,7 +63,7 @@ async function untilProposed({ services, driver }: Assembly): Promise<void> {
 }
 
 function replicasOn(side: readonly Assembly[]): PartitionStateMachine[] {
-  return side.flatMap(({ partitions }) => Array.from(partitions.replicas(), ({ machine }) => machine));
+  return side.flatMap(({ partitions }) => Array.from(partitions.replicas(), ({ stateMachine }) => stateMachine));
 }
 
 function progressOn(side: readonly Assembly[]): string {

@@ -56,7 +56,7 @@ export interface Tally {
 }
 
 /** Only a producer that leaves a frozen broker can be overtaken by its own old request when that broker thaws. */
-const LEAVES_FROZEN: ProducerStyle = { name: 'socket-factory', isKeyed: true, isIdempotent: true, lanes: 1 };
+const LEAVES_FROZEN: ProducerStyle = { name: 'socket-factory', isKeyed: true, isIdempotent: true, senders: 1 };
 const SILENCE_MS = 1_000;
 const PARTITIONS = 6;
 const ABORT_CHANCE = 0.15;
@@ -70,7 +70,7 @@ export class KafkajsLoad {
   readonly transactionTopic: Topic;
   readonly #options: KafkajsLoadOptions;
   readonly #tallies = new Map<ApplicationProducer, Tally>();
-  readonly #lanes: Promise<void>[] = [];
+  readonly #senders: Promise<void>[] = [];
   readonly #sending = new Set<{ name: string }>();
   #state: 'running' | 'stopping' | 'stopped' = 'running';
 
@@ -95,7 +95,7 @@ export class KafkajsLoad {
       const producer = new ApplicationProducer(kafka, style);
       await producer.connect();
       this.#tallies.set(producer, { acknowledged: 0, failedSends: [], otherErrors: [] });
-      for (let lane = 0; lane < style.lanes; lane++) this.#lanes.push(this.#run(producer, random.fork()));
+      for (let sender = 0; sender < style.senders; sender++) this.#senders.push(this.#run(producer, random.fork()));
     }
   }
 
@@ -121,7 +121,7 @@ export class KafkajsLoad {
   /** Returns the producers whose sends did not end in time. Their outcomes stay unknown. */
   async stop(): Promise<string[]> {
     this.#state = 'stopping';
-    await Promise.race([Promise.all(this.#lanes), pause(STOP_TIMEOUT_MS)]);
+    await Promise.race([Promise.all(this.#senders), pause(STOP_TIMEOUT_MS)]);
     this.#state = 'stopped';
     const late = [...this.#sending].map(({ name }) => `kafkajs producer ${name}`);
     for (const producer of this.#tallies.keys()) void producer.disconnect();
@@ -154,13 +154,13 @@ export class KafkajsLoad {
     const { style } = producer;
     // An unknown outcome retires the history's process, but the producer continues.
     let process = recorder.newProcess();
-    const lane = { name: style.name };
+    const sender = { name: style.name };
     for (let turn = random.below(3); this.#state === 'running'; turn++) {
       const records = this.#plan(style, recordsInSend(turn, random.next()), random);
       const complete = this.#invoke(process, style, records);
-      this.#sending.add(lane);
+      this.#sending.add(sender);
       const outcome = await producer.send(records, random.chance(ABORT_CHANCE) ? 'abort' : 'commit');
-      this.#sending.delete(lane);
+      this.#sending.delete(sender);
       // The final read may have begun.
       if ((this.#state as string) === 'stopped') return;
       complete(outcome);

@@ -39,36 +39,36 @@ interface Upsert {
 class Replica extends PartitionFixture {
   #durable: StateCheckpoint | undefined;
 
-  async makeDurable(checkpoint = this.machine.checkpoint()): Promise<void> {
+  async makeDurable(checkpoint = this.stateMachine.checkpoint()): Promise<void> {
     this.#durable = await this.time.settle(checkpoint);
-    this.machine.checkpointDurable(this.#durable.index);
+    this.stateMachine.checkpointDurable(this.#durable.index);
     // Waits for the deletion of the files that the checkpoint made obsolete.
-    await this.time.settle(this.machine.log.exclusive(async () => {}));
+    await this.time.settle(this.stateMachine.log.exclusive(async () => {}));
   }
 
   async losePower(random: SeededRandom): Promise<void> {
-    await this.time.settle(this.machine.close());
+    await this.time.settle(this.stateMachine.close());
     this.platter.crash(random);
     await this.start(this.#durable);
   }
 
   follow(entries: readonly Uint8Array[]): void {
-    for (const entry of entries.slice(this.machine.appliedIndex)) this.apply(entry);
+    for (const entry of entries.slice(this.stateMachine.appliedIndex)) this.apply(entry);
   }
 
   async catchUp(leader: Replica): Promise<void> {
-    if (this.machine.appliedIndex === leader.machine.appliedIndex) return;
-    const source = (await this.time.settle(leader.machine.openCatchUp(this.machine.catchUpPosition())))!;
+    if (this.stateMachine.appliedIndex === leader.stateMachine.appliedIndex) return;
+    const source = (await this.time.settle(leader.stateMachine.openCatchUp(this.stateMachine.catchUpPosition())))!;
     async function* pieces() {
       for (let piece = await source.next(); piece !== undefined; piece = await source.next()) yield piece;
     }
-    await this.makeDurable(this.machine.installCatchUp({ index: source.index, term: source.term, pieces }));
+    await this.makeDurable(this.stateMachine.installCatchUp({ index: source.index, term: source.term, pieces }));
     await this.time.settle(source.close());
   }
 
   /** No checksum covers the offset of a batch. Where nothing is compacted yet, one that is too high is not a gap. */
   async meetDamagedOffset(): Promise<void> {
-    const { log } = this.machine;
+    const { log } = this.stateMachine;
     const segment = log.segments.find(
       ({ baseOffset, gapsTo, writtenBytes }) => writtenBytes > 0 && baseOffset >= gapsTo,
     );
@@ -82,7 +82,7 @@ class Replica extends PartitionFixture {
   }
 
   async check(committed: readonly Upsert[]): Promise<void> {
-    const { lastStableOffset, transactions } = this.machine;
+    const { lastStableOffset, transactions } = this.stateMachine;
     const withdrawn = transactions.aborted.within(0, lastStableOffset);
     const batches = (await this.readAll()).filter(({ bytes }) => !withdrawn.has(bytes, 0));
     const records = batches
@@ -149,11 +149,11 @@ export async function compactedReplicas(seed: number): Promise<void> {
     if (random.chance(0.1)) replicas = random.shuffle(replicas);
     const [leader, ...followers] = replicas as [Replica, ...Replica[]];
     leader.follow(entries);
-    if (step % QUIET_EVERY < QUIET_EVERY - QUIET_STEPS) history.write(step, leader.machine.log.endOffset, random);
+    if (step % QUIET_EVERY < QUIET_EVERY - QUIET_STEPS) history.write(step, leader.stateMachine.log.endOffset, random);
     leader.follow(entries);
     const compaction = new PartitionCompaction({
       group: { currentTerm: term(1), propose: (pieces) => void entries.push(Buffer.concat(pieces)) },
-      replica: leader.machine,
+      replica: leader.stateMachine,
       clock: time,
       settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
       featureLevel: () => (step < raisedAt ? LEVEL.compaction : LEVEL.compactionRules2),
@@ -163,7 +163,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
       nextTimeMs: () => step,
     });
     await compaction.maintain(step, async () =>
-      Math.min(...followers.map(({ machine }) => machine.durablyCompactedTo)),
+      Math.min(...followers.map(({ stateMachine }) => stateMachine.durablyCompactedTo)),
     );
     leader.follow(entries);
     for (const replica of replicas) {

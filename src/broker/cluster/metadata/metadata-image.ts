@@ -1,6 +1,6 @@
 /** A read-only view of the applied cluster metadata. It does not include leadership: see RaftGroups.leaderOf. */
 
-import type { GroupSeed } from '../../../raft/raft-group.ts';
+import type { InitialState } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId, ReplicaId } from '../../../std/brands.ts';
 import type { SchemaState } from '../schemas/schema-state.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
@@ -91,7 +91,7 @@ export function brokersOf({ replicas }: Pick<PartitionPlacement, 'replicas'>): B
 
 /** The starting point of a restored partition's first replicas. */
 interface PartitionOrigin {
-  readonly seed: GroupSeed;
+  readonly seed: InitialState;
   readonly pauseMs: number;
 }
 

@@ -1,7 +1,7 @@
 /** The metadata about the backup that a cluster was restored from. */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
-import type { GroupSeed } from '../../../raft/raft-group.ts';
+import type { InitialState } from '../../../raft/raft-group.ts';
 import { type GroupId, groupId, logIndex, term } from '../../../std/brands.ts';
 
 export interface BackupOrigin {
@@ -13,8 +13,11 @@ export interface BackupOrigin {
   /** When the recovery point was started. `timeMs` is when it was restored. */
   readonly pointMs: number;
   readonly timeMs: number;
-  /** Restored groups start after this index and term, which exceed any that a client or broker has seen. */
-  readonly seed: GroupSeed;
+  /**
+   * Restored groups start after this index and term, which exceed any that a client or broker has seen. The field's
+   * name is part of a call between brokers.
+   */
+  readonly seed: InitialState;
 }
 
 export interface RestoredFrom extends BackupOrigin {

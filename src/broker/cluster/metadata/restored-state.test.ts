@@ -64,7 +64,7 @@ describe('a cluster that is restored', () => {
         for (const { groupId, partition, replicas } of topic.partitions) {
           expect(replicas).toHaveLength(1);
           const here = replicas[0]!.brokerId === controller.brokerId;
-          expect(raft.get(groupId)?.seed).toEqual(here ? ORIGIN.seed : undefined);
+          expect(raft.get(groupId)?.initialState).toEqual(here ? ORIGIN.seed : undefined);
           expect(registry.get(name, partition) !== undefined).toBe(here);
         }
       }
@@ -84,7 +84,7 @@ describe('a cluster that is restored', () => {
       controller.createPartitions([{ name: 'old', count: 3, assignments: null }], { validateOnly: false, timeoutMs }),
     );
     const added = controller.image.topics.get('old')!.partitions[2]!;
-    for (const { raft } of cluster.brokers) expect(raft.get(added.groupId)?.seed).toBeUndefined();
+    for (const { raft } of cluster.brokers) expect(raft.get(added.groupId)?.initialState).toBeUndefined();
   });
 
   test('ignores a retry of the same restore and rejects a different one', async () => {
@@ -142,8 +142,10 @@ describe('a topic that is restored', () => {
     const more = [{ name: 'copy', count: 3, assignments: null }];
     await cluster.time.settle(controller.createPartitions(more, { validateOnly: false, timeoutMs: 5_000 }));
     const { image } = controller;
-    const seeds = image.topics.get('copy')!.partitions.map(({ groupId }) => cluster.broker(1).raft.get(groupId)!.seed);
-    expect(seeds).toEqual([ORIGIN.seed, ORIGIN.seed, undefined]);
+    const initialStates = image.topics
+      .get('copy')!
+      .partitions.map(({ groupId }) => cluster.broker(1).raft.get(groupId)!.initialState);
+    expect(initialStates).toEqual([ORIGIN.seed, ORIGIN.seed, undefined]);
     expect(image.topics.get('copy')!.configs).toEqual(new Map([['retention.ms', '7']]));
     expect(encodeMetadataState(decodeMetadataState(encodeMetadataState(image)))).toEqual(encodeMetadataState(image));
   });

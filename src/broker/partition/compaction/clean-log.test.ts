@@ -66,7 +66,7 @@ function compacted(records: readonly Record[], to: number, removeTo: number): Re
 
 /** Simulates power loss and a restart, so that all reads come from flushed files. */
 async function restart(fixture: PartitionFixture, checkpoint: StateCheckpoint): Promise<void> {
-  fixture.machine.checkpointDurable(checkpoint.index);
+  fixture.stateMachine.checkpointDurable(checkpoint.index);
   fixture.platter.crash(new SeededRandom(checkpoint.index), 'lose');
   await fixture.start(checkpoint);
 }
@@ -87,7 +87,7 @@ describe('cleanLog()', () => {
       for (let step = 0; step < 120; step++) {
         const command = batchesCommand([randomBatch(random)]);
         for (const fixture of [...replicas, untouched]) fixture.apply(command);
-        const { endOffset } = untouched.machine.log;
+        const { endOffset } = untouched.stateMachine.log;
         if (random.chance(0.08)) {
           to = Math.max(to, Math.floor((endOffset - 1) * random.next()));
           removeTo = Math.max(removeTo, Math.floor(to * random.next()));
@@ -103,16 +103,16 @@ describe('cleanLog()', () => {
       for (const fixture of replicas) {
         expect(await fixture.compact()).toBe(true);
         const checkpoint = await fixture.checkpoint();
-        fixture.machine.checkpointDurable(checkpoint.index);
+        fixture.stateMachine.checkpointDurable(checkpoint.index);
         // Reads must return the same records from memory as from the files.
         if (random.chance(0.5)) await restart(fixture, checkpoint);
         const batches = await fixture.readAll(1 + random.below(3_000));
         expect(recordsOf(batches)).toEqual(compacted(recordsOf(all), to, removeTo));
         contents.push(Buffer.concat(batches.map(({ bytes }) => bytes)));
-        expect(fixture.machine.durablyCompactedTo).toBe(to);
+        expect(fixture.stateMachine.durablyCompactedTo).toBe(to);
         // A read at any offset finds the next remaining batch.
         for (let offset = 0; offset < all.at(-1)!.nextOffset; offset += 1 + random.below(20)) {
-          const read = await fixture.time.settle(Promise.resolve(fixture.machine.log.read(offset, 1, true)));
+          const read = await fixture.time.settle(Promise.resolve(fixture.stateMachine.log.read(offset, 1, true)));
           const next = batches.find(({ nextOffset }) => nextOffset > offset)!;
           expect(read?.nextOffset).toBe(next.nextOffset);
         }
@@ -156,7 +156,7 @@ describe('cleanLog()', () => {
       ];
       for (const fixture of replicas) await fixture.start();
       const apply = (command: Uint8Array): unknown[] => replicas.map((fixture) => fixture.apply(command));
-      const { machine } = replicas[1]!;
+      const { stateMachine } = replicas[1]!;
       const open = new Map<number, { number: number; records: Record[] }>();
       const sequences = [0, 0, 0];
       const committed: Record[] = [];
@@ -173,7 +173,7 @@ describe('cleanLog()', () => {
         } else {
           const transaction = known ?? { number, records: [] };
           open.set(producerId, transaction);
-          const baseOffset = machine.log.endOffset;
+          const baseOffset = stateMachine.log.endOffset;
           const options = { producerId, producerEpoch: 0, baseSequence: sequences[producerId]!, isTransactional: true };
           const batch = randomBatch(random, options);
           sequences[producerId]! += RecordBatch.at(batch)!.recordCount;
@@ -186,7 +186,7 @@ describe('cleanLog()', () => {
           );
         }
         if (random.chance(0.1)) {
-          to = Math.max(to, Math.min(machine.log.endOffset - 1, machine.lastStableOffset));
+          to = Math.max(to, Math.min(stateMachine.log.endOffset - 1, stateMachine.lastStableOffset));
           apply(compact(to, removeTo));
           if (random.chance(0.5)) expect(await replicas[0]!.compact(16 * 24)).toBe(true);
         }
@@ -213,17 +213,17 @@ describe('cleanLog()', () => {
     const random = new SeededRandom(7);
     for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
     const all = recordsOf(await fixture.readAll());
-    const to = fixture.machine.log.endOffset - 1;
+    const to = fixture.stateMachine.log.endOffset - 1;
     fixture.apply(compact(to, 0));
     const checkpoint = await fixture.checkpoint();
-    fixture.machine.checkpointDurable(checkpoint.index);
+    fixture.stateMachine.checkpointDurable(checkpoint.index);
     expect(await fixture.compact()).toBe(true);
     const files = fixture.platter.paths().length;
     // No later checkpoint is durable, so the restart uses this one's files.
     fixture.platter.crash(random);
     await fixture.start(checkpoint);
     expect(recordsOf(await fixture.readAll())).toEqual(all);
-    await fixture.time.settle(fixture.machine.log.tidy());
+    await fixture.time.settle(fixture.stateMachine.log.tidy());
     expect(fixture.platter.paths().length).toBeLessThan(files);
     expect(await fixture.compact()).toBe(true);
     await restart(fixture, await fixture.checkpoint());
@@ -240,7 +240,7 @@ describe('cleanLog()', () => {
     for (let i = 0; i < 6; i++) append(`once-${i}`);
     for (let i = 0; i < 9; i++) append(`often-${i % 2}`);
     const all = recordsOf(await fixture.readAll());
-    const to = fixture.machine.log.endOffset - 1;
+    const to = fixture.stateMachine.log.endOffset - 1;
     fixture.apply(compact(to, 0));
     expect(await fixture.compact()).toBe(true);
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, to, 0));
@@ -251,7 +251,7 @@ describe('cleanLog()', () => {
     await fixture.start();
     const random = new SeededRandom(9);
     for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
-    const { log } = fixture.machine;
+    const { log } = fixture.stateMachine;
     fixture.apply(compact(log.endOffset - 1, 0));
     const start = log.segments[4]!.baseOffset;
     fixture.time.soon(() => fixture.apply(moveLogStartCommand(start)));
@@ -267,12 +267,12 @@ describe('cleanLog()', () => {
     const random = new SeededRandom(13);
     for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
     const all = recordsOf(await fixture.readAll());
-    fixture.apply(compact(fixture.machine.log.endOffset - 1, 0));
+    fixture.apply(compact(fixture.stateMachine.log.endOffset - 1, 0));
     const earlier = await fixture.checkpoint();
     await fixture.compact();
     await fixture.checkpoint();
-    fixture.machine.checkpointDurable(earlier.index);
-    await fixture.time.settle(fixture.machine.log.exclusive(async () => {}));
+    fixture.stateMachine.checkpointDurable(earlier.index);
+    await fixture.time.settle(fixture.stateMachine.log.exclusive(async () => {}));
     fixture.platter.crash(random, 'keep');
     await fixture.start(earlier);
     expect(recordsOf(await fixture.readAll())).toEqual(all);
@@ -295,7 +295,9 @@ describe('cleanLog()', () => {
     platter.capacityBytes += (outcome as { missingBytes: number }).missingBytes + 100_000;
     expect(await fixture.tryToCompact({ freeMinBytes: 100_000 })).toEqual({ kind: 'done' });
     await restart(fixture, await fixture.checkpoint());
-    expect(Math.max(...fixture.machine.log.segments.map(({ sizeBytes }) => sizeBytes))).toBeLessThanOrEqual(100_000);
+    expect(Math.max(...fixture.stateMachine.log.segments.map(({ sizeBytes }) => sizeBytes))).toBeLessThanOrEqual(
+      100_000,
+    );
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
@@ -307,7 +309,7 @@ describe('cleanLog()', () => {
     fixture.apply(compact(all.length - 1, 0, 2));
     await restart(fixture, await fixture.checkpoint());
     await fixture.compact();
-    expect(fixture.machine.log.sizeBytes).toBeLessThan(5_000);
+    expect(fixture.stateMachine.log.sizeBytes).toBeLessThan(5_000);
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
@@ -321,12 +323,12 @@ describe('cleanLog()', () => {
       for (const fixture of [damaged, other]) fixture.apply(command);
     }
     for (const fixture of [damaged, other]) {
-      fixture.apply(compact(fixture.machine.log.endOffset - 10, 0));
+      fixture.apply(compact(fixture.stateMachine.log.endOffset - 10, 0));
       expect(await fixture.compact()).toBe(true);
       await restart(fixture, await fixture.checkpoint());
     }
     const expected = await other.readAll();
-    const { log } = damaged.machine;
+    const { log } = damaged.stateMachine;
     for (const segment of [...log.segments]) {
       damaged.platter.flipBit(segment.logPath, 70, 3);
       const read = (offset: number): Promise<Uint8Array> => {

@@ -18,11 +18,11 @@ function leaderOf(
 ): PartitionCompaction {
   const propose: PartitionCompactionOptions['group']['propose'] = (pieces, done) => {
     const result = fixture.apply(Buffer.concat(pieces));
-    done({ kind: 'applied', result, index: fixture.machine.appliedIndex, term: term(1) });
+    done({ kind: 'applied', result, index: fixture.stateMachine.appliedIndex, term: term(1) });
   };
   return new PartitionCompaction({
     group: { currentTerm: term(1), propose },
-    replica: fixture.machine,
+    replica: fixture.stateMachine,
     clock: fixture.time,
     settings: () => ({ cleanupPolicy: 'compact', compaction, isExported: false }),
     featureLevel,
@@ -40,7 +40,7 @@ function write(fixture: PartitionFixture, key: string, value: string | null, tim
 
 async function compactDurably(fixture: PartitionFixture): Promise<void> {
   await fixture.compact();
-  fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
+  fixture.stateMachine.checkpointDurable((await fixture.checkpoint()).index);
 }
 
 it.each(['finishes', 'is stuck'])('PartitionCompaction changes its rules after a follower %s', async (follower) => {

@@ -18,7 +18,7 @@ async function readAt(
   maxBytes: number,
   atLeastOne: boolean,
 ): Promise<LogRead> {
-  const read = fixture.machine.log.read(offset, maxBytes, atLeastOne);
+  const read = fixture.stateMachine.log.read(offset, maxBytes, atLeastOne);
   const result = read instanceof Promise ? await fixture.time.settle(read) : read;
   expect(result).toBeDefined();
   return result!;
@@ -49,7 +49,7 @@ function expectSame(actual: readonly StoredBatch[], wanted: readonly StoredBatch
 }
 
 async function findByTimestampIn(fixture: PartitionFixture, timestampMs: number): Promise<number | undefined> {
-  return (await fixture.time.settle(findByTimestamp(fixture.machine.log, timestampMs)))?.offset;
+  return (await fixture.time.settle(findByTimestamp(fixture.stateMachine.log, timestampMs)))?.offset;
 }
 
 /** Appends random batches and returns the expected log content. */
@@ -82,7 +82,7 @@ describe('SegmentedLog', () => {
       150,
       1,
     );
-    const { log } = fixture.machine;
+    const { log } = fixture.stateMachine;
     expect(batches.map(({ baseOffset }) => baseOffset)).toEqual([
       0,
       ...batches.slice(0, -1).map(({ nextOffset }) => nextOffset),
@@ -137,7 +137,7 @@ describe('SegmentedLog', () => {
       expect(fixture.resources.tail.usedBytes).toBeLessThanOrEqual(128 * 1024);
     }
     expect(await fixture.readAll()).toHaveLength(400);
-    await fixture.time.settle(fixture.machine.close());
+    await fixture.time.settle(fixture.stateMachine.close());
     expect(fixture.resources.tail.usedBytes).toBe(0);
   });
 
@@ -196,7 +196,7 @@ describe('SegmentedLog', () => {
     for (const bytes of [entries, misplaced]) {
       fixture.platter.damage(index, 0, bytes);
       await fixture.start(checkpoint);
-      const { log } = fixture.machine;
+      const { log } = fixture.stateMachine;
       const find = async (): Promise<void> => {
         for (const { baseOffset } of [...batches].reverse()) {
           expect(splitBatches((await readAt(fixture, baseOffset, 1, true)).pieces)[0]!.baseOffset).toBe(baseOffset);
@@ -213,7 +213,7 @@ describe('SegmentedLog', () => {
       fixture.platter.kill(random);
       await fixture.start(repaired);
       await find();
-      expect(fixture.machine.log.segments[0]!.isIndexDamaged).toBe(false);
+      expect(fixture.stateMachine.log.segments[0]!.isIndexDamaged).toBe(false);
       fixture.platter.kill(random);
     }
   });
@@ -235,11 +235,11 @@ describe('SegmentedLog', () => {
 
   it('drops records below the log start, even during a read', async () => {
     const { fixture } = await filled({ settings: { segmentBytes: 1_000 }, tailBytesMax: 4_096 }, 60, 7);
-    const { log } = fixture.machine;
+    const { log } = fixture.stateMachine;
     const reading = log.read(2, 1_000, true);
     expect(reading).toBeInstanceOf(Promise);
     fixture.apply(moveLogStartCommand(log.endOffset - 3), 9);
-    fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
+    fixture.stateMachine.checkpointDurable((await fixture.checkpoint()).index);
     await fixture.time.drain();
     const read = await reading;
     if (read !== undefined) expect(splitBatches(read.pieces)[0]!.baseOffset).toBeLessThanOrEqual(2);
@@ -251,7 +251,7 @@ describe('SegmentedLog', () => {
     const fixture = new PartitionFixture({ settings: { segmentMs: 100 } });
     await fixture.start();
     for (const timeMs of [1_000, 1_050, 1_101, 1_102]) fixture.apply(batchesCommand([testBatch()], timeMs));
-    expect(fixture.machine.log.segments.map(({ baseOffset }) => baseOffset)).toEqual([0, 2]);
+    expect(fixture.stateMachine.log.segments.map(({ baseOffset }) => baseOffset)).toEqual([0, 2]);
   });
 
   it('respects the open file limit however many segments are written', async () => {
@@ -261,7 +261,7 @@ describe('SegmentedLog', () => {
       fixture.apply(batchesCommand([testBatch({ valueBytes: 290_000 })]));
       await fixture.time.runFor(10);
     }
-    expect(fixture.machine.log.segments).toHaveLength(8);
+    expect(fixture.stateMachine.log.segments).toHaveLength(8);
     expect(fixture.resources.files.openCount).toBeLessThanOrEqual(2);
   });
 
@@ -272,7 +272,7 @@ describe('SegmentedLog', () => {
     fixture.apply(batchesCommand([testBatch({ valueBytes: 300_000 })]));
     await fixture.time.runFor(10);
     expect(fixture.failures.map(({ message }) => message)).toEqual([expect.stringContaining('ENOSPC')]);
-    expect(fixture.machine.log.segments[0]!.writtenBytes).toBe(0);
+    expect(fixture.stateMachine.log.segments[0]!.writtenBytes).toBe(0);
     await expect(fixture.checkpoint()).rejects.toThrow('ENOSPC');
   });
 });

@@ -69,11 +69,14 @@ it('lets no batch overtake one rejected for lack of memory, and lets an evicted 
   evict(NOW_MS + 1);
   const comes = (sequence: number, hasRoom: boolean): boolean => {
     newProducers.arrived(batchOf(5, sequence));
-    return newProducers.letsIn(batchOf(5, sequence), hasRoom);
+    return newProducers.admits(batchOf(5, sequence), hasRoom);
   };
   nowMs = 350_000;
   expect([comes(1, false), comes(2, true), comes(1, true), comes(2, true)]).toEqual([false, false, true, true]);
-  expect(newProducers.beginningOf(batchOf(5, 1))).toBe('waits');
+  expect(newProducers.firstBatchDecision(batchOf(5, 1))).toBe('waits');
   nowMs = 360_000;
-  expect([1, 2].map((sequence) => newProducers.beginningOf(batchOf(5, sequence)))).toEqual(['resumes', 'proceeds']);
+  expect([1, 2].map((sequence) => newProducers.firstBatchDecision(batchOf(5, sequence)))).toEqual([
+    'resumes',
+    'proceeds',
+  ]);
 });

@@ -21,7 +21,7 @@ const batch = (baseSequence: number, producerEpoch = 0, producerId = 4) => ({
 });
 const judge = (...given: Parameters<typeof batch>) => {
   producers.arrived(batch(...given));
-  return producers.beginningOf(batch(...given));
+  return producers.firstBatchDecision(batch(...given));
 };
 
 describe('NewProducers', () => {
@@ -69,7 +69,7 @@ describe('NewProducers', () => {
 
     it('does not let a transaction wait until it times out', () => {
       producers.arrived(batch(5));
-      expect(producers.beginningOf(batch(5), true)).toBe('proceeds');
+      expect(producers.firstBatchDecision(batch(5), true)).toBe('proceeds');
     });
 
     it('proceeds at once under a leader that every client knows', () => {
@@ -89,7 +89,7 @@ describe('NewProducers', () => {
     producers.arrived(batch(7));
     producers.leadershipBegan(true);
     nowMs = 1_000;
-    expect(producers.beginningOf(batch(7))).toBe('waits');
+    expect(producers.firstBatchDecision(batch(7))).toBe('waits');
     expect(judge(7)).toBe('resumes');
   });
 

@@ -35,13 +35,13 @@ interface Newcomer {
   readonly sinceMs: number;
   seenMs: number;
   /** The earliest batch hit the producer limit, and must be retried before any later one. */
-  isTurnedAway?: boolean;
+  isOverLimit?: boolean;
   /** The earliest batch was admitted and has not failed since. */
   isAdmitted?: boolean;
 }
 
 /** `proceeds`: apply checks the sequence. `resumes`: apply accepts any sequence. `waits`: the client must retry. */
-export type Beginning = 'proceeds' | 'resumes' | 'waits';
+export type FirstBatchDecision = 'proceeds' | 'resumes' | 'waits';
 
 export class NewProducers {
   readonly #states: () => ProducerStates;
@@ -81,17 +81,17 @@ export class NewProducers {
   }
 
   /** Call after {@link arrived}. False if there is no room for the producer, or was none for its earlier batch. */
-  letsIn({ producerId, baseSequence }: SequencedBatch, hasRoom: boolean): boolean {
+  admits({ producerId, baseSequence }: SequencedBatch, hasRoom: boolean): boolean {
     const newcomer = this.#states().has(producerId) ? undefined : this.#newcomers.get(producerId);
-    if (newcomer?.sequence === baseSequence) newcomer.isTurnedAway = !hasRoom;
-    return hasRoom && newcomer?.isTurnedAway !== true;
+    if (newcomer?.sequence === baseSequence) newcomer.isOverLimit = !hasRoom;
+    return hasRoom && newcomer?.isOverLimit !== true;
   }
 
   /** Called by a ready leader just before it proposes the batch. */
-  beginningOf(
+  firstBatchDecision(
     { producerId, producerEpoch, baseSequence, content }: SequencedBatch,
     isTransactional = false,
-  ): Beginning {
+  ): FirstBatchDecision {
     const states = this.#states();
     if (states.has(producerId) || content !== undefined) return 'proceeds';
     // A minute's wait would time the transaction out. An overtaken batch fails and aborts the transaction instead.

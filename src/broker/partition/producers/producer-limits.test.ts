@@ -24,7 +24,7 @@ it.each([
   };
   const limits = new ProducerLimits({
     group: { isReady: true, propose } as unknown as ProducerLimitsOptions['group'],
-    machine: { producers, appliedIndex: logIndex(0) },
+    stateMachine: { producers, appliedIndex: logIndex(0) },
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     expirationMs: 86_400_000,
     featureLevel: () => LEVEL.producerEviction,

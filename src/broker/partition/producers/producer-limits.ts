@@ -27,7 +27,7 @@ const FULL_MS = 3_000;
 
 export interface ProducerLimitsOptions {
   readonly group: RaftGroup;
-  readonly machine: Pick<PartitionStateMachine, 'producers' | 'appliedIndex'>;
+  readonly stateMachine: Pick<PartitionStateMachine, 'producers' | 'appliedIndex'>;
   readonly clock: Clock;
   /** producer.id.expiration.ms */
   readonly expirationMs: number;
@@ -52,7 +52,7 @@ export class ProducerLimits {
 
   /** Call on the leader only. If `nowMs` is undefined, no producer expires. */
   maintain(nowMs: number | undefined): void {
-    const { group, machine, clock, expirationMs } = this.#options;
+    const { group, stateMachine, clock, expirationMs } = this.#options;
     const atMs = clock.monotonicMs();
     const { currentTerm } = group;
     if (this.#led.term !== currentTerm) this.#led = { term: currentTerm, sinceMs: atMs };
@@ -60,12 +60,12 @@ export class ProducerLimits {
     const isNew = atMs - this.#led.sinceMs < Math.min(PRODUCERS_RETURN_MS, expirationMs);
     if (nowMs === undefined || isNew) return;
     const beforeMs = nowMs - expirationMs;
-    if (machine.producers.hasIdle(beforeMs)) this.#forget(beforeMs, 0);
+    if (stateMachine.producers.hasIdle(beforeMs)) this.#forget(beforeMs, 0);
   }
 
   hasRoomFor(producerId: number): boolean {
-    const { machine, clock } = this.#options;
-    const { producers } = machine;
+    const { stateMachine, clock } = this.#options;
+    const { producers } = stateMachine;
     if (producerId === -1 || producers.has(producerId)) return true;
     this.makeRoom();
     return producers.count < PRODUCERS_MAX && clock.monotonicMs() >= this.#fullUntilMs;
@@ -73,25 +73,25 @@ export class ProducerLimits {
 
   /** Evicts the least recently used producers if there are too many. */
   makeRoom(): void {
-    const { group, machine, featureLevel } = this.#options;
-    const { count } = machine.producers;
+    const { group, stateMachine, featureLevel } = this.#options;
+    const { count } = stateMachine.producers;
     if (count < PREPARED_MIN || !group.isReady || this.#isForgetting) return;
     const isMany = count >= PRODUCERS_SOFT_MAX;
     if (featureLevel() >= LEVEL.producerEviction) this.#evict(isMany ? PRODUCERS_SOFT_MAX / 4 : 0);
-    else if (isMany) this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
+    else if (isMany) this.#forget(0, stateMachine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
   }
 
   /** Called for a replica's broker that is near its producer limit. While it `isFull`, unknown producers wait. */
   shrinkTo(count: number, isFull: boolean): void {
-    const { group, machine, clock, featureLevel } = this.#options;
+    const { group, stateMachine, clock, featureLevel } = this.#options;
     if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
     if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
-    if (!this.#isForgetting) this.#evict(machine.producers.count - count);
+    if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count);
   }
 
   #evict(count: number): void {
-    const { machine, clock, nextTimeMs, ledMs } = this.#options;
-    const { producers, appliedIndex } = machine;
+    const { stateMachine, clock, nextTimeMs, ledMs } = this.#options;
+    const { producers, appliedIndex } = stateMachine;
     if (producers.highestEvictedId === undefined) {
       // kafkajs producers that wrote before timestamps were tracked lack the grace period that protects retries.
       if (producers.hasDigests()) this.#searchesAtMs = clock.monotonicMs() + RESTAMPING_MS;
@@ -106,12 +106,12 @@ export class ProducerLimits {
 
   #forget(beforeMs: number, beforeOffset: number): void {
     if (this.#isForgetting) return;
-    const { machine, featureLevel, nextTimeMs } = this.#options;
+    const { stateMachine, featureLevel, nextTimeMs } = this.#options;
     const timeMs = nextTimeMs() ?? -1;
     const command =
       featureLevel() < LEVEL.transactions
         ? encodeExpireProducers(timeMs, beforeMs, beforeOffset)
-        : encodeForgetProducers(timeMs, { beforeMs, beforeOffset, appliedIndex: machine.appliedIndex });
+        : encodeForgetProducers(timeMs, { beforeMs, beforeOffset, appliedIndex: stateMachine.appliedIndex });
     this.#propose(command);
   }
 

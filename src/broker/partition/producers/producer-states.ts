@@ -1,6 +1,6 @@
 /**
  * A partition's idempotent producer state and duplicate check. It is a pure function of the applied commands, and holds
- * each producer's epoch, last five batches and last-seen time.
+ * each producer's epoch, last five batches and last-seen time. docs/internals/producers.md lists every decision.
  *
  * - Unlike in Kafka, an unknown producer must start at sequence 0. Otherwise a leader change could reorder two
  *   pipelined batches. The exceptions are ids that may have expired and batches that the leader marks as resuming. The

@@ -34,14 +34,14 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
     await fixture.start();
     for (let i = 0; i < 200; i++) fixture.apply(batchesCommand([testBatch({ records: 1 + (i % 3), valueBytes: 150 })]));
     const checkpoint = await fixture.checkpoint();
-    fixture.machine.checkpointDurable(checkpoint.index);
+    fixture.stateMachine.checkpointDurable(checkpoint.index);
     const id = brokerId(at + 1);
-    const { log } = fixture.machine;
+    const { log } = fixture.stateMachine;
     const target: ScrubTarget = {
       group: { groupId: groupId(5), replicaId: replicaId(at + 1), role: at === 0 ? 'leader' : 'follower', membership },
       name: 'orders-3',
       log,
-      stateFlaw: () => fixture.machine.stateFlaw(),
+      stateFlaw: () => fixture.stateMachine.stateFlaw(),
     };
     targets.push(target);
     const raft: ScrubberOptions['raft'] = {
@@ -99,10 +99,10 @@ describe('The scrubber', () => {
 
   it('ignores corruption in records that peers may have released', async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(3);
-    const { log } = fixtures[0]!.machine;
+    const { log } = fixtures[0]!.stateMachine;
     const middle = Math.floor(log.endOffset / 2);
-    for (const { machine } of fixtures) machine.log.release(middle);
-    expect(new Set(fixtures.map(({ machine }) => machine.log.localStartOffset)).size).toBe(3);
+    for (const { stateMachine } of fixtures) stateMachine.log.release(middle);
+    expect(new Set(fixtures.map(({ stateMachine }) => stateMachine.log.localStartOffset)).size).toBe(3);
     // The first batch of a segment that is needed in part.
     const path = log.segments[0]!.logPath;
     expect(logPaths(0)).toContain(path);
@@ -222,12 +222,12 @@ describe('The scrubber', () => {
 
   it.each(['corrupt', 'unreadable'])('requests a new checkpoint when the state file is %s', async (how) => {
     const { time, fixtures, scrubbers, again } = await replicas(1);
-    const { platter, machine } = fixtures[0]!;
+    const { platter, stateMachine } = fixtures[0]!;
     for (let id = 0; id < 100; id++) {
       const options = { producerId: id, producerEpoch: 0, baseSequence: 0 };
       fixtures[0]!.apply(batchesCommand([testBatch({ options })]));
     }
-    machine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
+    stateMachine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(again).toEqual([]);
     const file = platter.paths().find((path) => path.endsWith('.state'))!;
@@ -235,7 +235,7 @@ describe('The scrubber', () => {
     else platter.onOperation = ({ kind, path }) => (kind === 'read' && path === file ? { error: 'EIO' } : undefined);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(again).toEqual([1]);
-    machine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
+    stateMachine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(again).toEqual([1]);
   });

@@ -49,21 +49,21 @@ beforeEach(async () => {
     group.propose([batchesCommand([batch], 1_000 * (i + 1))], () => undefined);
   }
   group.commit();
-  expect(fixture.machine.log.segments).toHaveLength(10);
+  expect(fixture.stateMachine.log.segments).toHaveLength(10);
 });
 
 function open(backups?: BackupRecords): void {
-  group = new FakeRaftGroup(fixture.machine);
+  group = new FakeRaftGroup(fixture.stateMachine);
   const { clock } = fixture.resources;
   partition = new Partition({
     ...ORDERS,
     group,
-    machine: fixture.machine,
+    stateMachine: fixture.stateMachine,
     resources: fixture.resources,
     topic: 'orders',
     settings: () => resolveTopicSettings(new Map(Object.entries(configs)), new Map(), config),
     featureLevel: () => featureLevel,
-    records: new TieredLog(fixture.machine, { ...ORDERS, cold: bucket, backups }),
+    records: new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket, backups }),
     confirmTiered: async (_, extents) => Math.min(confirmedTo, extents.at(-1)!.next),
     isSpaceShort: () => isSpaceShort,
     hold: new RetentionHold({ clock, log: SILENT_LOG, bytesMax: 10_000, isSpaceShort: () => false }),
@@ -86,9 +86,9 @@ async function restore(): Promise<BackedUpLog> {
     yield* restoredPieces(captured, undefined, logs);
   }
   const checkpoint = await fixture.time.settle(
-    fixture.machine.installCatchUp({ index: logIndex(0), term: term(1), pieces }),
+    fixture.stateMachine.installCatchUp({ index: logIndex(0), term: term(1), pieces }),
   );
-  fixture.machine.checkpointDurable(checkpoint.index);
+  fixture.stateMachine.checkpointDurable(checkpoint.index);
   return { reader, extents };
 }
 
@@ -206,7 +206,7 @@ describe('PartitionTier', () => {
     await upload();
     await maintain(60_000);
     expect(partition.localStartOffset).toBeGreaterThan(BATCHES);
-    const records = new TieredLog(fixture.machine, { ...ORDERS, cold: bucket });
+    const records = new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket });
     expect((await fixture.time.settle(records.findMaxTimestamp()))?.offset).toBe(BATCHES);
   });
 
@@ -247,7 +247,7 @@ describe('PartitionTier', () => {
     const closed = tier.untiered()!;
     expect(tier.untiered(closed.sizeBytes * 2)).toEqual(closed);
     expect(tier.untiered(closed.sizeBytes + 1)).toMatchObject({ from: 0, to: 40, segments: 10 });
-    const { segmentMs } = fixture.machine.log.settings;
+    const { segmentMs } = fixture.stateMachine.log.settings;
     await maintain(36_000 + segmentMs);
     expect(tier.untiered()).toEqual(closed);
     await maintain(undefined);
@@ -295,18 +295,18 @@ describe('PartitionTier', () => {
     open({ of: () => backup, look: async () => undefined });
     const { tier } = partition;
     const sizeBytes = backup.extents.reduce((sum, extent) => sum + extent.sizeBytes, 0);
-    expect([partition.localStartOffset, fixture.machine.hasAllRecords]).toEqual([BATCHES, false]);
+    expect([partition.localStartOffset, fixture.stateMachine.hasAllRecords]).toEqual([BATCHES, false]);
     expect(tier.untiered()).toEqual({ from: 0, to: BATCHES, sizeBytes, segments: 2 });
     await upload(16);
     await maintain(40_000);
-    expect(fixture.machine.tier.releasedOffset).toBe(0);
+    expect(fixture.stateMachine.tier.releasedOffset).toBe(0);
     configs['local.retention.ms'] = '1000000';
     await upload(24);
     await commit();
-    expect([fixture.machine.tier.releasedOffset, fixture.machine.hasAllRecords]).toEqual([24, false]);
+    expect([fixture.stateMachine.tier.releasedOffset, fixture.stateMachine.hasAllRecords]).toEqual([24, false]);
     await upload();
     await commit();
-    expect(fixture.machine.hasAllRecords).toBe(true);
+    expect(fixture.stateMachine.hasAllRecords).toBe(true);
     backup = undefined;
     // New records follow normal local retention.
     for (let i = 0; i < 8; i++) group.propose([batchesCommand([testBatch()], 40_000)], () => undefined);

@@ -21,8 +21,8 @@ const released = (to: number): Uint8Array => encodeTierCommand({ kind: 'released
 
 /** All batches from the log start on, as consumers read them. */
 async function readAll(fixture: PartitionFixture, bucket: FakeBucket, maxBytes = 700): Promise<StoredBatch[]> {
-  const { log } = fixture.machine;
-  const whole = new TieredLog(fixture.machine, { ...ORDERS, cold: bucket });
+  const { log } = fixture.stateMachine;
+  const whole = new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket });
   const batches: StoredBatch[] = [];
   for (let offset = log.startOffset; offset < log.endOffset; ) {
     const result = whole.read(offset, maxBytes, true);
@@ -48,12 +48,12 @@ async function tieredFixture(tieredTo: number, releasedTo: number) {
   const written = await fixture.readAll();
   for (let to = 8; to <= tieredTo; to += 8) await tierUp(fixture, bucket, to, 1);
   fixture.apply(released(releasedTo));
-  return { fixture, bucket, written, whole: new TieredLog(fixture.machine, { ...ORDERS, cold: bucket }) };
+  return { fixture, bucket, written, whole: new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket }) };
 }
 
 async function catchUp(leader: PartitionFixture, follower: PartitionFixture): Promise<number> {
   let bytes = 0;
-  const source = (await leader.time.settle(leader.machine.openCatchUp(follower.machine.catchUpPosition())))!;
+  const source = (await leader.time.settle(leader.stateMachine.openCatchUp(follower.stateMachine.catchUpPosition())))!;
   const { index, term } = source;
   const pieces = async function* (): AsyncGenerator<Uint8Array> {
     for (let piece = await source.next(); piece !== undefined; piece = await source.next()) {
@@ -61,7 +61,7 @@ async function catchUp(leader: PartitionFixture, follower: PartitionFixture): Pr
       yield piece;
     }
   };
-  await leader.time.settle(follower.machine.installCatchUp({ index, term, pieces }));
+  await leader.time.settle(follower.stateMachine.installCatchUp({ index, term, pieces }));
   await source.close();
   return bytes;
 }
@@ -84,7 +84,7 @@ describe('TieredLog', () => {
       };
       for (let step = 0; step < 70; step++) {
         const term = 1 + Math.floor(step / 20);
-        const { log, tier } = fixture.machine;
+        const { log, tier } = fixture.stateMachine;
         const choice = random.below(10);
         if (choice < 5) {
           const from = log.endOffset;
@@ -93,11 +93,11 @@ describe('TieredLog', () => {
           written.push(...splitBatches((read instanceof Promise ? await time.settle(read) : read)!.pieces));
         } else if (choice === 5) {
           const start = tier.endOffset ?? log.startOffset;
-          const before = fixture.machine.appliedIndex;
+          const before = fixture.stateMachine.appliedIndex;
           await tierUp(fixture, bucket, start + 1 + random.below(9), term);
           // Record the command for later replay.
-          if (fixture.machine.appliedIndex > before) {
-            const extent = fixture.machine.tier.extents.at(-1)!;
+          if (fixture.stateMachine.appliedIndex > before) {
+            const extent = fixture.stateMachine.tier.extents.at(-1)!;
             entries.push({ payload: encodeTierCommand({ kind: 'tiered', timeMs: -1, extent }), term });
           }
         } else if (choice === 6) apply(released(random.between(0, log.endOffset)), term);
@@ -105,12 +105,13 @@ describe('TieredLog', () => {
           apply(moveLogStartCommand(random.between(log.startOffset, log.endOffset)), term);
         } else if (choice === 8) {
           checkpoint = await fixture.checkpoint();
-          if (random.chance(0.7)) fixture.machine.checkpointDurable(checkpoint.index);
+          if (random.chance(0.7)) fixture.stateMachine.checkpointDurable(checkpoint.index);
         } else if (choice === 9 && random.chance(0.5)) {
           if (random.chance(0.5)) fixture.platter.crash(random);
           else fixture.platter.kill(random);
           await fixture.start(checkpoint);
-          for (const entry of entries.slice(fixture.machine.appliedIndex)) fixture.apply(entry.payload, entry.term);
+          for (const entry of entries.slice(fixture.stateMachine.appliedIndex))
+            fixture.apply(entry.payload, entry.term);
         } else if (choice === 9) {
           // A follower that stopped somewhere takes over.
           const follower = new PartitionFixture({ ...options, time, seed: seed + 100 });
@@ -119,11 +120,11 @@ describe('TieredLog', () => {
           for (const entry of entries.slice(0, known)) follower.apply(entry.payload, entry.term);
           if (random.chance(0.5)) await follower.checkpoint();
           await catchUp(fixture, follower);
-          expect(follower.machine.tier).toEqual(fixture.machine.tier);
+          expect(follower.stateMachine.tier).toEqual(fixture.stateMachine.tier);
           fixture = follower;
           checkpoint = await fixture.checkpoint();
         }
-        const { log: now, tier: known } = fixture.machine;
+        const { log: now, tier: known } = fixture.stateMachine;
         expect(now.localStartOffset).toBeLessThanOrEqual(Math.max(now.startOffset, known.releasedOffset));
         expectWhole(await readAll(fixture, bucket, random.below(1_500)), written, now.startOffset);
       }
@@ -133,14 +134,14 @@ describe('TieredLog', () => {
 
   it('falls back to the bucket when a segment is released during a read', async () => {
     const { fixture, bucket, written, whole } = await tieredFixture(24, 0);
-    fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
-    fixture.machine.log.keepsTail = false;
-    await fixture.time.settle(fixture.machine.log.writeOutNow());
+    fixture.stateMachine.checkpointDurable((await fixture.checkpoint()).index);
+    fixture.stateMachine.log.keepsTail = false;
+    await fixture.time.settle(fixture.stateMachine.log.writeOutNow());
     const reading = whole.read(2, 300, true) as Promise<unknown>;
     fixture.apply(released(24));
-    for (let i = 0; i < 2; i++) fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
+    for (let i = 0; i < 2; i++) fixture.stateMachine.checkpointDurable((await fixture.checkpoint()).index);
     expect(await fixture.time.settle(reading)).toMatchObject({ sizeBytes: expect.any(Number) });
-    expect(fixture.machine.log.localStartOffset).toBe(24);
+    expect(fixture.stateMachine.log.localStartOffset).toBe(24);
     expectWhole(await readAll(fixture, bucket), written, 0);
   });
 
@@ -151,29 +152,29 @@ describe('TieredLog', () => {
     for (let i = 0; i < 10; i++) follower.apply(batchesCommand([testBatch({ timestampMs: 1_000 + i })]));
     const bytes = await catchUp(fixture, follower);
     expect(bytes).toBeLessThan(written.reduce((sum, batch) => sum + batch.bytes.length, 0) / 2);
-    expect(follower.machine.log.localStartOffset).toBe(32);
+    expect(follower.stateMachine.log.localStartOffset).toBe(32);
     expectWhole(await readAll(follower, bucket), written, 0);
   });
 
   it('reports an unreadable range instead of skipping it', async () => {
     const { fixture, bucket, whole } = await tieredFixture(24, 24);
-    expect(fixture.machine.log.localStartOffset).toBe(24);
+    expect(fixture.stateMachine.log.localStartOffset).toBe(24);
     expect([whole.prepare(3), whole.prepare(24), bucket.prepared]).toEqual([true, false, [3]]);
     bucket.isAway = true;
     await expect(whole.read(3, 100, true)).rejects.toThrow(ObjectStoreError);
     await expect(whole.findByTimestamp(1_003)).rejects.toThrow(ObjectStoreError);
     bucket.isAway = false;
     bucket.objects.delete([...bucket.objects.keys()][1]!);
-    const { base } = fixture.machine.tier.extents[1]!;
+    const { base } = fixture.stateMachine.tier.extents[1]!;
     await expect(whole.read(base + 1, 100, true)).rejects.toThrow(PartitionDamageError);
     await expect(whole.findByTimestamp(1_001 + base)).rejects.toThrow('the object is missing');
     expect(await whole.findByTimestamp(999 + base)).toMatchObject({ offset: base - 1 });
-    await expect(new TieredLog(fixture.machine, ORDERS).read(3, 100, true)).rejects.toThrow(
+    await expect(new TieredLog(fixture.stateMachine, ORDERS).read(3, 100, true)).rejects.toThrow(
       'remote.storage.url is not set',
     );
     // Deleted records are not corruption.
     bucket.onRead = () => {
-      if (fixture.machine.log.startOffset === 0) fixture.apply(moveLogStartCommand(20));
+      if (fixture.stateMachine.log.startOffset === 0) fixture.apply(moveLogStartCommand(20));
     };
     expect(await whole.read(base + 1, 100, true)).toBeUndefined();
   });
@@ -189,9 +190,9 @@ describe('TieredLog', () => {
         fixture.apply(batchesCommand([testBatch({ records: 1 + random.below(3), timestampMs })]));
       }
       const records = (await fixture.readAll()).flatMap(({ bytes }) => [...readRecords(RecordBatch.at(bytes)!)]);
-      while (await tierUp(fixture, bucket, (fixture.machine.tier.endOffset ?? 0) + 9, 1));
+      while (await tierUp(fixture, bucket, (fixture.stateMachine.tier.endOffset ?? 0) + 9, 1));
       fixture.apply(released(60));
-      const whole = new TieredLog(fixture.machine, { ...ORDERS, cold: bucket });
+      const whole = new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket });
       for (const start of [0, 5, 31, 59, 70]) {
         if (start > 0) fixture.apply(moveLogStartCommand(start));
         const kept = records.filter(({ offset }) => offset >= start);

@@ -22,8 +22,8 @@ async function open(tailBytesMax?: number): Promise<void> {
   fixture = new PartitionFixture({ settings: { segmentBytes: 2_000 }, ...(tailBytesMax && { tailBytesMax }) });
   await fixture.start();
   partition = new Partition({
-    group: new FakeRaftGroup(fixture.machine),
-    machine: fixture.machine,
+    group: new FakeRaftGroup(fixture.stateMachine),
+    stateMachine: fixture.stateMachine,
     resources: fixture.resources,
     topic: 'orders',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -38,7 +38,7 @@ const sequences = new Map<number, number>();
 
 /** Returns the offset of the first of `records`. */
 function write(producerId: number, number: number, records = 1): number {
-  const baseSequence = fixture.machine.producers.has(producerId) ? sequences.get(producerId)! : 0;
+  const baseSequence = fixture.stateMachine.producers.has(producerId) ? sequences.get(producerId)! : 0;
   sequences.set(producerId, baseSequence + records);
   const options = { producerId, producerEpoch: 0, baseSequence, isTransactional: true };
   const header = encodeTransactionalHeader(1, [number], false);
@@ -158,7 +158,7 @@ describe('a read_committed consumer', () => {
     await fixture.time.runFor(100);
     const pending = partition.read(0, 200, true, 'committed');
     expect(pending).toBeInstanceOf(Promise);
-    fixture.machine.transactions.aborted.forgetBelow(50);
+    fixture.stateMachine.transactions.aborted.forgetBelow(50);
     const { records } = await fixture.time.settle(pending as Promise<Awaited<typeof pending>>);
     expect(splitBatches(records).map(({ baseOffset }) => baseOffset)).toEqual([1]);
     expect(RecordBatch.at(records[0]!)!.isControl).toBe(true);

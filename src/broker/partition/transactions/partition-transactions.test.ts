@@ -53,12 +53,12 @@ function end(number: number, isCommitted = true, { producerId = 1, epoch = 0 } =
 }
 
 const state = (): { stable: number; end: number } => ({
-  stable: fixture.machine.lastStableOffset,
-  end: fixture.machine.log.endOffset,
+  stable: fixture.stateMachine.lastStableOffset,
+  end: fixture.stateMachine.log.endOffset,
 });
 
 const aborted = (): readonly (readonly number[])[] =>
-  [...fixture.machine.transactions.aborted.all()].map(({ producerId, firstOffset, lastOffset }) => [
+  [...fixture.stateMachine.transactions.aborted.all()].map(({ producerId, firstOffset, lastOffset }) => [
     producerId,
     firstOffset,
     lastOffset,
@@ -170,14 +170,14 @@ describe('producers', () => {
     };
     write({ number: 5 });
     forget(1);
-    expect(fixture.machine.producers.count).toBe(1);
+    expect(fixture.stateMachine.producers.count).toBe(1);
     end(5);
-    const endedIndex = fixture.machine.appliedIndex;
+    const endedIndex = fixture.stateMachine.appliedIndex;
     fixture.apply(encodeExpireProducers(9_000, 8_000, 100));
     forget(endedIndex - 1);
-    expect(fixture.machine.producers.count).toBe(1);
+    expect(fixture.stateMachine.producers.count).toBe(1);
     forget(endedIndex);
-    expect(fixture.machine.producers.count).toBe(0);
+    expect(fixture.stateMachine.producers.count).toBe(0);
   });
 });
 
@@ -201,13 +201,13 @@ it('a restore aborts open transactions, unless their coordinator had committed t
     };
     const pieces = restoredPieces({ state: captured, logStartOffset }, undefined, logs);
     const stream = {
-      index: fixture.machine.appliedIndex,
+      index: fixture.stateMachine.appliedIndex,
       term: 1 as never,
       async *pieces() {
         yield* pieces;
       },
     };
-    await restored.time.settle(restored.machine.installCatchUp(stream as never));
+    await restored.time.settle(restored.stateMachine.installCatchUp(stream as never));
     fixture = restored;
     expect(state()).toEqual({ stable: 4, end: 4 });
     expect(aborted()).toEqual([
@@ -279,13 +279,16 @@ describe('an extension', () => {
 describe("the coordinator's term", () => {
   const decided = { producerId: 1, producerEpoch: 0, isCommitted: true, coordinatorTerm: 9 };
   const reopened = () => {
-    const producers = decodeProducers(encodeProducers(fixture.machine.producers));
-    return { producers, transactions: PartitionTransactions.decode(fixture.machine.transactions.encode(), producers) };
+    const producers = decodeProducers(encodeProducers(fixture.stateMachine.producers));
+    return {
+      producers,
+      transactions: PartitionTransactions.decode(fixture.stateMachine.transactions.encode(), producers),
+    };
   };
 
   it('is stored only by the command of level 13, and a restore forgets it', () => {
     fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 5 }]));
-    const { length } = fixture.machine.transactions.encode();
+    const { length } = fixture.stateMachine.transactions.encode();
     expect(reopened().producers.transactionsOf(1).coordinatorTerm).toBe(-1);
     fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 6 }], true));
     const { producers, transactions } = reopened();

@@ -20,7 +20,7 @@ let questions: { question: TransactionLookup; answer: (answer: TransactionLookup
 beforeEach(async () => {
   fixture = new PartitionFixture();
   await fixture.start();
-  group = new FakeRaftGroup(fixture.machine);
+  group = new FakeRaftGroup(fixture.stateMachine);
   questions = [];
   featureLevel = LEVEL.transactions;
   const settings = {
@@ -33,7 +33,7 @@ beforeEach(async () => {
   } as TopicSettings;
   partition = new Partition({
     group,
-    machine: fixture.machine,
+    stateMachine: fixture.stateMachine,
     resources: fixture.resources,
     topic: 'orders',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -190,7 +190,7 @@ describe('a batch of a transaction', () => {
     await commit();
     await end(5);
     const late = send({ sequence: 1 });
-    fixture.machine.producers.expire(Number.MAX_SAFE_INTEGER, 0, 0, fixture.machine.appliedIndex);
+    fixture.stateMachine.producers.expire(Number.MAX_SAFE_INTEGER, 0, 0, fixture.stateMachine.appliedIndex);
     questions.pop()!.answer({ kind: 'open', number: 5 });
     await fixture.time.runFor(10);
     expect(questions[0]!.question.isConfirmed).toBe(true);

@@ -1,6 +1,6 @@
 /**
  * The backup leader, which runs on the controller. It starts a round at each interval. Between rounds it deletes
- * expired objects and has partition leaders "settle": upload records that predate the backup or are in old packs.
+ * expired objects and has partition leaders backfill: upload records that predate the backup or are in old packs.
  *
  * The newest recovery point is its only durable state. Two concurrent backup leaders do no harm: only one can create
  * the next point, and the other continues from it.
@@ -15,14 +15,14 @@ import { messageWithAdvice } from '../../../std/store-advice.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
 import {
+  type BackfilledRecords,
   BackupLeaderChangedError,
   BackupRound,
   completeUntil,
   type RoundResult,
-  type SettledRecords,
 } from './backup-round.ts';
 import { type BackupCounters, newCounters } from './backup-status.ts';
-import { oldPacks, unsettled, withSettled } from './choose-extent.ts';
+import { nextBackfill, oldPacks, withBackfilled } from './choose-extent.ts';
 import type { ClusterSource } from './cluster-source.ts';
 import { createPoint } from './create-point.ts';
 import { noteDeletedTopics } from './deleted-topics.ts';
@@ -52,7 +52,7 @@ export interface BackupLeaderOptions {
 const POLL_MS = 500;
 /** An idle cluster still gets a recovery point this often, so that old ones can expire. */
 const IDLE_MS = 3_600_000;
-const SETTLE_TIMEOUT_MS = 120_000;
+const BACKFILL_TIMEOUT_MS = 120_000;
 /** Backoff after a failed round. */
 const PAUSE_MS = 2_000;
 const REMINDER_MS = 600_000;
@@ -66,10 +66,10 @@ interface LeaderState {
   gaps: ReadonlyMap<string, Gap>;
   lost?: RoundResult['lost'];
   fingerprint: number | undefined;
-  /** Partitions with records to settle, by {@link nameOf}. */
-  unsettled: string[];
-  settled: Map<string, SettledRecords>;
-  settledObjects: Map<string, number>;
+  /** Partitions with records to backfill, by {@link nameOf}. */
+  toBackfill: string[];
+  backfilled: Map<string, BackfilledRecords>;
+  backfilledObjects: Map<string, number>;
 }
 
 export class BackupLeader {
@@ -77,17 +77,17 @@ export class BackupLeader {
   readonly oldBackups: OldBackups;
   readonly #options: BackupLeaderOptions;
   #timer: TimerHandle | undefined;
-  #kept: LeaderState | undefined;
-  /** `#kept` has the newest point: no other broker created one since, and none of ours is in flight. */
-  #isSure = false;
+  #state: LeaderState | undefined;
+  /** `#state` has the newest point: no other broker created one since, and none of ours is in flight. */
+  #hasNewestPoint = false;
   #isBusy = false;
   #isProbed = false;
   /** Sequence numbers of round requests: the latest, the latest served, and the latest that demands a new point. */
   #wanted = 0;
   #done = 0;
   #pointWanted = 0;
-  /** The sweep or settle that runs alongside the rounds. */
-  #aside: Promise<void> | undefined;
+  /** The sweep or backfill that runs alongside the rounds. */
+  #maintenance: Promise<void> | undefined;
   #interrupt: () => void = () => undefined;
   #nextRoundAtMs = Number.NEGATIVE_INFINITY;
   #failedAtMs = Number.NEGATIVE_INFINITY;
@@ -123,8 +123,8 @@ export class BackupLeader {
   }
 
   /** Undefined unless this broker is the backup leader and has loaded the newest point. */
-  get kept(): Readonly<Pick<LeaderState, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'unsettled'>> | undefined {
-    return this.#options.cluster.isBackupLeader() ? this.#kept : undefined;
+  get state(): Readonly<Pick<LeaderState, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'toBackfill'>> | undefined {
+    return this.#options.cluster.isBackupLeader() ? this.#state : undefined;
   }
 
   /** Everything acknowledged before this time is in the backup. Undefined if not known yet. */
@@ -149,16 +149,16 @@ export class BackupLeader {
   /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
   replace(keys: Iterable<string>): void {
     const { cluster, folder, log } = this.#options;
-    const kept = cluster.isBackupLeader() ? this.#kept : undefined;
-    if (kept === undefined) return;
-    const found = [...keys].filter((key) => kept.last.objects.has(key) && !this.#damaged.has(key));
+    const state = cluster.isBackupLeader() ? this.#state : undefined;
+    if (state === undefined) return;
+    const found = [...keys].filter((key) => state.last.objects.has(key) && !this.#damaged.has(key));
     if (found.length === 0) return;
     this.#damaged = new Set([...this.#damaged, ...found]);
     log.warn(
       { objects: found.length, one: folder.addressOf(found[0]!) },
       'Backup objects are missing or corrupt. Brokers are uploading the data that they still have. Find out what modifies the bucket, and check older recovery points with flotilla backup verify --point',
     );
-    kept.unsettled = this.#unsettledIn(kept.last);
+    state.toBackfill = this.#toBackfillIn(state.last);
   }
 
   /** Why the backup is failing or incomplete, and since when. */
@@ -170,7 +170,7 @@ export class BackupLeader {
    * Requests a round that covers everything acknowledged so far, and returns a ticket for {@link isDone}. With
    * `isPoint`, the round creates a recovery point even if nothing changed.
    */
-  want({ isPoint }: { readonly isPoint: boolean }): number {
+  requestRound({ isPoint }: { readonly isPoint: boolean }): number {
     this.#wanted++;
     if (isPoint) this.#pointWanted = this.#wanted;
     this.#interrupt();
@@ -179,16 +179,16 @@ export class BackupLeader {
   }
 
   /** Uploads the old records of these topics ahead of all others, until done or until `untilMs`. */
-  async settleFirst(topicIds: readonly string[], untilMs: number): Promise<void> {
+  async backfillFirst(topicIds: readonly string[], untilMs: number): Promise<void> {
     const isUrgent = (name: string): boolean => topicIds.some((topicId) => name.startsWith(topicId));
     const { clock, timers } = this.#options.environment;
-    await this.#aside;
-    while (this.#kept?.unsettled.some(isUrgent) === true && clock.monotonicMs() < untilMs) {
-      // A settle that started meanwhile may be working on other topics.
-      this.#aside ??= this.#settle(this.#kept, isUrgent).finally(() => {
-        this.#aside = undefined;
+    await this.#maintenance;
+    while (this.#state?.toBackfill.some(isUrgent) === true && clock.monotonicMs() < untilMs) {
+      // A backfill that started meanwhile may be working on other topics.
+      this.#maintenance ??= this.#backfill(this.#state, isUrgent).finally(() => {
+        this.#maintenance = undefined;
       });
-      await this.#aside;
+      await this.#maintenance;
       // Avoids a busy loop while a partition has no leader.
       await sleep(timers, URGENT_PAUSE_MS);
     }
@@ -208,8 +208,8 @@ export class BackupLeader {
   #poll(): void {
     if (this.#isBusy) return;
     if (!this.#options.cluster.isBackupLeader()) {
-      this.#kept = undefined;
-      this.#isSure = false;
+      this.#state = undefined;
+      this.#hasNewestPoint = false;
       this.#problem = undefined;
       this.#failingSinceMs = undefined;
       return;
@@ -239,22 +239,22 @@ export class BackupLeader {
     if (this.#isRoundWanted() || nowMs >= this.#nextRoundAtMs) {
       this.#nextRoundAtMs = nowMs + intervalMs;
       await this.#checkOwner();
-      if (!this.#isSure) this.#kept = await this.#find();
-      this.#isSure = true;
-      await this.#round(this.#kept!);
+      if (!this.#hasNewestPoint) this.#state = await this.#find();
+      this.#hasNewestPoint = true;
+      await this.#round(this.#state!);
     }
     // Maintenance must also start when rounds run back to back.
-    if (this.#kept === undefined || !this.#isSure) return;
-    this.#aside ??= this.#tidyUp(this.#kept)
+    if (this.#state === undefined || !this.#hasNewestPoint) return;
+    this.#maintenance ??= this.#tidyUp(this.#state)
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
-        this.#aside = undefined;
+        this.#maintenance = undefined;
       });
     // A requested round must not wait for maintenance, which can take minutes.
     const asked = new Promise<void>((resolve) => {
       this.#interrupt = resolve;
     });
-    await Promise.race([this.#aside, asked]);
+    await Promise.race([this.#maintenance, asked]);
   }
 
   /** Rejects if another cluster took over. */
@@ -266,14 +266,14 @@ export class BackupLeader {
     if (successor !== undefined) throw new TakenOverError(successor, refusal!);
   }
 
-  async #tidyUp(kept: LeaderState): Promise<void> {
+  async #tidyUp(state: LeaderState): Promise<void> {
     const { environment, sweepMs } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#settle(kept);
+    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#backfill(state);
     this.#sweptAtMs = nowMs;
     await this.#sweep();
-    await this.#sweepOldBackups(kept);
-    this.replace((await missingObjects(this.#options.folder, kept.last)).keys());
+    await this.#sweepOldBackups(state);
+    this.replace((await missingObjects(this.#options.folder, state.last)).keys());
   }
 
   /** Loads the newest point, or an empty one if this cluster has created none since it became the owner. */
@@ -284,14 +284,14 @@ export class BackupLeader {
     const newest = (await folder.pointNumbers()).at(-1) ?? (await this.#begin());
     if (newest < ownership.firstPoint) {
       const known = { gaps: new Map(), completeUntilMs: 0, fingerprint: undefined };
-      return this.#keep(await this.#emptyPoint(ownership.firstPoint - 1), known);
+      return this.#stateAt(await this.#emptyPoint(ownership.firstPoint - 1), known);
     }
     const last = await folder.readPoint(newest);
     if (last === undefined) throw new Error(`${folder.addressOf(pointKey(newest))} is missing`);
     const gaps = new Map(last.gaps.map((gap) => [nameOf(gap), gap]));
     const known = { gaps, completeUntilMs: last.startedMs, fingerprint: undefined };
     this.#completeUntilMs ??= completeUntil(known);
-    return this.#keep(last, known);
+    return this.#stateAt(last, known);
   }
 
   async #begin(): Promise<number> {
@@ -323,58 +323,58 @@ export class BackupLeader {
     };
   }
 
-  async #round(kept: LeaderState): Promise<void> {
+  async #round(state: LeaderState): Promise<void> {
     const { cluster, folder, environment, rules, retention, log } = this.#options;
     const { clock } = environment;
     const wanted = this.#wanted;
     const beganAtMs = clock.monotonicMs();
     const isWanted = this.#pointWanted > this.#done || beganAtMs >= this.#pointAtMs + IDLE_MS;
-    // Records that are settled from now on belong to the next round.
-    const settled = new Map(kept.settled);
-    const settledObjects = new Map(kept.settledObjects);
+    // Records that are backfilled from now on belong to the next round.
+    const backfilled = new Map(state.backfilled);
+    const backfilledObjects = new Map(state.backfilledObjects);
     const options = {
       cluster,
       folder,
       environment,
       rules,
-      ...kept,
-      settled,
-      settledObjects,
+      ...state,
+      backfilled,
+      backfilledObjects,
       isWanted,
       damaged: this.#damaged,
     };
     const result = await new BackupRound(options).run();
     if (result.point !== undefined) {
       await this.#checkSamples(result);
-      await this.#noteDeleted(kept.last, result.deletedTopicIds);
-      if (result.supersedesLast) await this.#noteSuperseded(kept.last);
+      await this.#noteDeleted(state.last, result.deletedTopicIds);
+      if (result.supersedesLast) await this.#noteSuperseded(state.last);
       const isCreated = await createPoint(folder, result.point, { environment, recentMs: retention.recentMs });
       if (!isCreated)
         throw new BackupLeaderChangedError(`Another broker created recovery point ${result.point.number}`);
       this.#pointAtMs = clock.monotonicMs();
       this.counters[isConsistent(result.point) ? 'evenPoints' : 'unevenPoints']++;
     }
-    const { startedMs: completeUntilMs, gaps, fingerprint, point = kept.last } = result;
+    const { startedMs: completeUntilMs, gaps, fingerprint, point = state.last } = result;
     if (this.#damaged.size > 0) {
       this.#damaged = new Set([...this.#damaged].filter((key) => point.objects.has(key)));
       if (this.#damaged.size === 0)
         log.info({}, 'The newest recovery point no longer refers to missing or corrupt objects');
     }
     const known = { completeUntilMs, gaps, lost: result.lost, fingerprint };
-    if (result.point === undefined) Object.assign(kept, known, { unsettled: this.#unsettledIn(kept.last) });
-    else this.#kept = this.#keep(result.point, known);
+    if (result.point === undefined) Object.assign(state, known, { toBackfill: this.#toBackfillIn(state.last) });
+    else this.#state = this.#stateAt(result.point, known);
     this.#completeUntilMs = completeUntil(known);
     this.counters.roundSeconds.observe((clock.monotonicMs() - beganAtMs) / 1000);
     this.#done = wanted;
     this.#failingSinceMs = undefined;
     const [gap] = gaps.values();
     if (gap === undefined) this.#succeeded();
-    else this.#say(`The backup of ${gaps.size} partitions is behind. First reason: ${gap.reason}`);
+    else this.#reportProblem(`The backup of ${gaps.size} partitions is behind. First reason: ${gap.reason}`);
   }
 
-  #keep(last: Point, known: Pick<LeaderState, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): LeaderState {
-    const unsettled = this.#unsettledIn(last);
-    return { ...known, last, unsettled, settled: new Map(), settledObjects: new Map() };
+  #stateAt(last: Point, known: Pick<LeaderState, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): LeaderState {
+    const toBackfill = this.#toBackfillIn(last);
+    return { ...known, last, toBackfill, backfilled: new Map(), backfilledObjects: new Map() };
   }
 
   /** Objects whose records must be uploaded again. */
@@ -383,9 +383,9 @@ export class BackupLeader {
     return new Set([...oldPacks(point, this.#options.rules), ...damaged]);
   }
 
-  #unsettledIn(point: Point): string[] {
+  #toBackfillIn(point: Point): string[] {
     const old = this.#outdated(point);
-    return point.rows.filter((row) => unsettled(row, old) !== undefined).map(nameOf);
+    return point.rows.filter((row) => nextBackfill(row, old) !== undefined).map(nameOf);
   }
 
   /** Prevents a point that refers to uploads in another location, or in a folder that is not shared. */
@@ -416,54 +416,54 @@ export class BackupLeader {
     await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
-  /** Requests one large object from each broker that has records to settle. */
-  async #settle(kept: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
-    if (kept.unsettled.length === 0) return;
+  /** Requests one large object from each broker that has records to backfill. */
+  async #backfill(state: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
+    if (state.toBackfill.length === 0) return;
     const { cluster } = this.#options;
-    const rows = new Map(kept.last.rows.map((row) => [nameOf(row), row]));
+    const rows = new Map(state.last.rows.map((row) => [nameOf(row), row]));
     const byBroker = new Map<number, PointRow>();
-    for (const name of kept.unsettled.filter(isChosen)) {
+    for (const name of state.toBackfill.filter(isChosen)) {
       const row = rows.get(name);
       const leader = row && cluster.leaderOf(row);
       if (leader !== undefined && !byBroker.has(leader)) byBroker.set(leader, row!);
     }
-    await Promise.all([...byBroker].map(([broker, row]) => this.#settleAt(kept, broker, row)));
+    await Promise.all([...byBroker].map(([broker, row]) => this.#backfillAt(state, broker, row)));
   }
 
-  async #settleAt(kept: LeaderState, broker: number, row: PointRow): Promise<void> {
+  async #backfillAt(state: LeaderState, broker: number, row: PointRow): Promise<void> {
     const { cluster } = this.#options;
     const name = nameOf(row);
     const { topicId, partition } = row;
-    const number = kept.last.number + 1;
-    const { extents: before, index = 0 } = kept.settled.get(name) ?? {};
-    const extents = before === undefined ? row.extents : withSettled(row, before)!;
-    const range = unsettled({ ...row, extents }, this.#outdated(kept.last));
+    const number = state.last.number + 1;
+    const { extents: before, index = 0 } = state.backfilled.get(name) ?? {};
+    const extents = before === undefined ? row.extents : withBackfilled(row, before)!;
+    const range = nextBackfill({ ...row, extents }, this.#outdated(state.last));
     const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
-    // A range that is not adjacent to the one already settled waits for the next round.
-    if (range === undefined || isOther) return this.#drop(kept, name);
+    // A range that is not adjacent to the one already backfilled waits for the next round.
+    if (range === undefined || isOther) return this.#drop(state, name);
     try {
       const isThere = ({ base, next }: Extent): boolean => next > (range.from ?? range.to) && base < range.to;
       const question = { topicId, partition, number, ...range, kept: extents.filter(isThere) };
-      const answer = await cluster.ask(broker, 'settle', question, SETTLE_TIMEOUT_MS);
+      const answer = await cluster.ask(broker, 'backfill', question, BACKFILL_TIMEOUT_MS);
       const { emptyFrom } = answer;
       const following = before ?? extents.slice(0, 1);
-      const settled =
+      const backfilled =
         emptyFrom === undefined
           ? [...answer.extents, ...(before ?? [])]
           : following.map((extent, at) => (at === 0 ? { ...extent, base: emptyFrom } : extent));
       const isNews = answer.extents.length > 0 || emptyFrom !== undefined;
-      if (!isNews || withSettled(row, settled) === undefined) return this.#drop(kept, name);
-      kept.settled.set(name, { extents: settled, index: Math.max(index, answer.index ?? 0) });
-      for (const [key, sizeBytes] of answer.objects) kept.settledObjects.set(key, sizeBytes);
+      if (!isNews || withBackfilled(row, backfilled) === undefined) return this.#drop(state, name);
+      state.backfilled.set(name, { extents: backfilled, index: Math.max(index, answer.index ?? 0) });
+      for (const [key, sizeBytes] of answer.objects) state.backfilledObjects.set(key, sizeBytes);
     } catch (error) {
-      this.#drop(kept, name);
+      this.#drop(state, name);
       this.#options.log.debug({ broker, error: (error as Error).message }, 'Failed to upload old records');
     }
   }
 
   /** Skips a partition until the next round. */
-  #drop(kept: LeaderState, name: string): void {
-    kept.unsettled = kept.unsettled.filter((other) => other !== name);
+  #drop(state: LeaderState, name: string): void {
+    state.toBackfill = state.toBackfill.filter((other) => other !== name);
   }
 
   async #sweep(): Promise<void> {
@@ -492,17 +492,17 @@ export class BackupLeader {
 
   #failed(error: unknown): void {
     // Reload the points next time: another broker may have created one, or our own request may have succeeded.
-    this.#isSure = false;
+    this.#hasNewestPoint = false;
     if (error instanceof BackupLeaderChangedError) return;
     this.#failedAtMs = this.#options.environment.clock.monotonicMs();
     this.#failingSinceMs ??= this.#failedAtMs;
     // OwnerWatch has already logged it.
     if (error instanceof TakenOverError) return;
     this.counters.failures++;
-    this.#say(messageWithAdvice(error));
+    this.#reportProblem(messageWithAdvice(error));
   }
 
-  #say(message: string): void {
+  #reportProblem(message: string): void {
     const { environment, cluster, log } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     const known = this.#problem;

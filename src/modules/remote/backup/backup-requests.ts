@@ -91,7 +91,7 @@ export interface TieredObjects {
 }
 
 /** Asks a broker to upload old records as large objects: those that predate the backup or are in old packs. */
-export interface SettleRequest extends PartitionId {
+export interface BackfillRequest extends PartitionId {
   readonly number: number;
   /** If undefined, one object's worth of records before `to`. */
   readonly from?: number | undefined;
@@ -101,7 +101,7 @@ export interface SettleRequest extends PartitionId {
   readonly kept?: readonly Extent[] | undefined;
 }
 
-export interface SettleResponse {
+export interface BackfillResponse {
   readonly objects: UploadResponse['objects'];
   /** Empty if the records were deleted. */
   readonly extents: readonly Extent[];
@@ -124,7 +124,7 @@ export interface CoverResponse {
 export interface BackupRequests {
   readonly capture: { readonly question: CaptureRequest; readonly answer: CaptureResponse };
   readonly upload: { readonly question: UploadRequest; readonly answer: UploadResponse };
-  readonly settle: { readonly question: SettleRequest; readonly answer: SettleResponse };
+  readonly backfill: { readonly question: BackfillRequest; readonly answer: BackfillResponse };
   readonly cover: { readonly question: CoverRequest; readonly answer: CoverResponse };
 }
 

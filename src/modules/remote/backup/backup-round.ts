@@ -15,7 +15,7 @@ import { eraOf } from '../../../std/term-era.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-requests.ts';
-import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
+import { nextExtent, oldPacks, withBackfilled, withUploaded } from './choose-extent.ts';
 import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import type { Extent, Gap, ObjectRange, Point, PointRow } from './point.ts';
@@ -46,8 +46,8 @@ export interface RoundOptions {
   /** When the last round began, whether or not it created a point. */
   readonly completeUntilMs: number;
   /** Old records uploaded since the last point, by {@link nameOf}. */
-  readonly settled: ReadonlyMap<string, SettledRecords>;
-  readonly settledObjects: ReadonlyMap<string, number>;
+  readonly backfilled: ReadonlyMap<string, BackfilledRecords>;
+  readonly backfilledObjects: ReadonlyMap<string, number>;
   /** Missing or corrupt objects of the last point. */
   readonly damaged: ReadonlySet<string>;
   /** The fingerprint of the last point's metadata, if known. */
@@ -56,7 +56,7 @@ export interface RoundOptions {
   readonly isWanted: boolean;
 }
 
-export interface SettledRecords {
+export interface BackfilledRecords {
   readonly extents: readonly Extent[];
   /** Rows with a lower Raft index cannot use these extents. */
   readonly index: number;
@@ -107,13 +107,13 @@ export class BackupRound {
     this.#options = options;
     this.#id = toHex(options.environment.random.bytes(8));
     this.#rows = new Map(options.last.rows.map((row) => [nameOf(row), row]));
-    this.#objects = new Map([...options.last.objects, ...options.settledObjects]);
+    this.#objects = new Map([...options.last.objects, ...options.backfilledObjects]);
     this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
   }
 
   /** Rejects with a {@link BackupLeaderChangedError} if this broker is no longer the controller. */
   async run(): Promise<RoundResult> {
-    const { cluster, last, fingerprint: previous, settled, isWanted } = this.#options;
+    const { cluster, last, fingerprint: previous, backfilled, isWanted } = this.#options;
     const startedMs = cluster.nowMs();
     const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
@@ -135,13 +135,13 @@ export class BackupRound {
     };
     const schemas = await uploadSchemas(this.#options, metadata.schemas);
     const isUnchanged =
-      uploaded.size === 0 && settled.size === 0 && fingerprint === previous && schemas === last.schemas;
+      uploaded.size === 0 && backfilled.size === 0 && fingerprint === previous && schemas === last.schemas;
     if (isUnchanged && !isWanted) {
       return { ...result, point: undefined };
     }
     const rows = [...new Map([...this.#rows, ...uploaded])]
       .filter(([name]) => existing.has(name))
-      .map(([, row]) => this.#withSettled(row));
+      .map(([, row]) => this.#withBackfilled(row));
     const point = {
       number: last.number + 1,
       clusterId: cluster.clusterId,
@@ -387,13 +387,13 @@ export class BackupRound {
     return { ...previous, extents: [...previous.extents, ...extents] };
   }
 
-  #withSettled(row: PointRow): PointRow {
-    const { extents: settled, index = 0 } = this.#options.settled.get(nameOf(row)) ?? {};
+  #withBackfilled(row: PointRow): PointRow {
+    const { extents: backfilled, index = 0 } = this.#options.backfilled.get(nameOf(row)) ?? {};
     if (row.index < index || this.#begun.has(nameOf(row))) return row;
     // Discard copies of records that have been tiered since.
     const isWanted =
-      settled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > settled[0]!.base);
-    const extents = isWanted && row.extents.length > 0 ? withSettled(row, settled) : undefined;
+      backfilled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > backfilled[0]!.base);
+    const extents = isWanted && row.extents.length > 0 ? withBackfilled(row, backfilled) : undefined;
     return extents?.some(({ next }) => next === row.logEndOffset) ? { ...row, extents } : row;
   }
 

@@ -104,7 +104,7 @@ export class Backup {
     const answers: Answers = {
       capture: (asked) => this.#uploads.capture(asked),
       upload: (asked) => this.#uploads.upload(asked),
-      settle: (asked) => this.#uploads.settle(asked),
+      backfill: (asked) => this.#uploads.backfill(asked),
       cover: (asked) => this.#cover(asked),
     };
     try {
@@ -133,18 +133,21 @@ export class Backup {
     const { clock } = this.#options.environment;
     const endMs = clock.monotonicMs() + limitMs;
     // Leaves time for a last round that includes the old records uploaded until then.
-    const settledMs = endMs - LAST_ROUND_SHARE * limitMs;
+    const backfillEndMs = endMs - LAST_ROUND_SHARE * limitMs;
     for (let attempt = 1; attempt <= COVER_ATTEMPTS; attempt++) {
       if (!this.#options.cluster.isBackupLeader() || this.#leader.isFailing) break;
-      const wanted = this.#leader.want({ isPoint: false });
+      const wanted = this.#leader.requestRound({ isPoint: false });
       if (!(await this.#until(() => this.#leader.isDone(wanted), endMs))) break;
-      const kept = this.#leader.kept;
+      const { state } = this.#leader;
       const isMeant = ({ topicId }: PartitionId): boolean => topicIds.includes(topicId);
       // A partition that was never reached has a gap and no row.
-      const partitions = [...(kept?.last.rows ?? []), ...(kept?.gaps.values() ?? [])].filter(isMeant);
-      if (kept !== undefined && this.hasWhole(partitions)) return { isCovered: true };
-      if (clock.monotonicMs() >= settledMs) break;
-      await Promise.race([this.#leader.settleFirst(topicIds, settledMs), this.#until(() => false, settledMs)]);
+      const partitions = [...(state?.last.rows ?? []), ...(state?.gaps.values() ?? [])].filter(isMeant);
+      if (state !== undefined && this.hasWhole(partitions)) return { isCovered: true };
+      if (clock.monotonicMs() >= backfillEndMs) break;
+      await Promise.race([
+        this.#leader.backfillFirst(topicIds, backfillEndMs),
+        this.#until(() => false, backfillEndMs),
+      ]);
     }
     return { isCovered: false };
   }
@@ -159,11 +162,11 @@ export class Backup {
 
   /** Whether the newest point has all records of these partitions. Only the backup leader can tell. */
   hasWhole(partitions: readonly PartitionId[]): boolean {
-    const kept = this.#leader.kept;
-    const rows = new Map(kept?.last.rows.map((row) => [nameOf(row), row]));
+    const { state } = this.#leader;
+    const rows = new Map(state?.last.rows.map((row) => [nameOf(row), row]));
     return partitions.every((partition) => {
       const row = rows.get(nameOf(partition));
-      return row !== undefined && !isIncomplete(row) && !kept!.gaps.has(nameOf(partition));
+      return row !== undefined && !isIncomplete(row) && !state!.gaps.has(nameOf(partition));
     });
   }
 
@@ -173,8 +176,8 @@ export class Backup {
 
   /** Counts partitions with records missing from the newest point. */
   uncoveredPartitions(): number {
-    const kept = this.#leader.kept;
-    return kept === undefined ? 0 : kept.gaps.size + incomplete(kept.last).length;
+    const { state } = this.#leader;
+    return state === undefined ? 0 : state.gaps.size + incomplete(state.last).length;
   }
 
   get damagedObjects(): number {
@@ -197,9 +200,9 @@ export class Backup {
     const { refusal } = this.#options.ownership;
     if (refusal !== undefined) throw new CommandRefusal(refusal);
     const { brokerId } = this.#options.cluster;
-    const number = broker === brokerId && wanted !== undefined ? wanted : this.#leader.want({ isPoint: true });
+    const number = broker === brokerId && wanted !== undefined ? wanted : this.#leader.requestRound({ isPoint: true });
     // A former backup leader does not know the newest point, so the client must retry at the new one.
-    const isDone = (await this.#until(() => this.#leader.isDone(number))) && this.#leader.kept !== undefined;
+    const isDone = (await this.#until(() => this.#leader.isDone(number))) && this.#leader.state !== undefined;
     return { broker: brokerId, wanted: number, isDone, ...this.#status() };
   }
 
@@ -226,7 +229,7 @@ export class Backup {
 
   #status(): BackupStatus {
     const { cluster } = this.#options;
-    const { kept, oldest } = this.#leader;
+    const { state, oldest } = this.#leader;
     const { successor, refusal } = this.#options.ownership;
     const problem = successor === undefined ? this.#leader.problem : { message: refusal!, sinceMs: successor.sinceMs };
     const named = <T extends { readonly topicId: string }>({ topicId, ...rest }: T) => ({
@@ -237,12 +240,12 @@ export class Backup {
     return {
       address: this.#folder.addressOf('').replace(/\/$/, ''),
       recoveryPointAgeMs: ageMs === Number.POSITIVE_INFINITY ? undefined : ageMs,
-      point: kept === undefined || kept.last.number === 0 ? undefined : describe(kept.last),
+      point: state === undefined || state.last.number === 0 ? undefined : describe(state.last),
       oldest: oldest && { number: oldest.number, startedMs: oldest.modifiedMs },
-      behind: [...(kept?.gaps.values() ?? [])].map(named),
-      incomplete: kept === undefined ? [] : incomplete(kept.last).map(named),
-      lost: (kept?.lost ?? []).map(named),
-      uploading: kept?.unsettled.length,
+      behind: [...(state?.gaps.values() ?? [])].map(named),
+      incomplete: state === undefined ? [] : incomplete(state.last).map(named),
+      lost: (state?.lost ?? []).map(named),
+      uploading: state?.toBackfill.length,
       problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
       takenOverBy: successor,
       takenOver: this.#leader.oldBackups.describe(),
@@ -282,7 +285,7 @@ export class Backup {
   async #deletedTopics(after: string | undefined): Promise<DeletedTopicsPage> {
     const { cluster } = this.#options;
     // A recent deletion is recorded only by the next round.
-    const wanted = after === undefined ? this.#leader.want({ isPoint: false }) : 0;
+    const wanted = after === undefined ? this.#leader.requestRound({ isPoint: false }) : 0;
     await this.#until(() => this.#leader.isDone(wanted));
     const topics: RestorableTopic[] = [];
     for await (const note of lastNotes(this.#folder)) {
@@ -295,7 +298,7 @@ export class Backup {
   }
 
   async #pointOf(number: number | undefined): Promise<Point> {
-    const newest = this.#leader.kept?.last;
+    const newest = this.#leader.state?.last;
     const wanted = number ?? newest?.number;
     if (wanted === undefined || wanted === 0) throw new Error('There is no recovery point yet');
     const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);

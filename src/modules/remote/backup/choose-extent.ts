@@ -3,7 +3,7 @@
  * they are merged level by level, by uploading their records again.
  */
 import { dataNumberOf, isPack } from './backup-keys.ts';
-import type { NextExtent, SettleRequest } from './backup-requests.ts';
+import type { BackfillRequest, NextExtent } from './backup-requests.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { type Extent, isIncomplete, type Point, type PointRow } from './point.ts';
 
@@ -24,10 +24,10 @@ export function oldPacks({ objects, number }: Point, { packPoints }: ExtentRules
 }
 
 /** The next range to upload as large objects: records that predate the backup or are in old packs. */
-export function unsettled(
+export function nextBackfill(
   row: PointRow,
   old: ReadonlySet<string>,
-): Pick<SettleRequest, 'from' | 'to' | 'level'> | undefined {
+): Pick<BackfillRequest, 'from' | 'to' | 'level'> | undefined {
   const { extents } = row;
   if (extents.length > 0 && isIncomplete(row)) return { to: extents[0]!.base, level: 0 };
   const first = old.size === 0 ? -1 : extents.findIndex(({ key }) => old.has(key));
@@ -46,14 +46,18 @@ export function withUploaded(extents: readonly Extent[], uploaded: readonly Exte
   return uploaded.length === 0 || before.at(-1)?.next === base ? [...before, ...uploaded] : uploaded;
 }
 
-/** Replaces or prepends extents with settled ones. Undefined if they no longer fit the row. */
-export function withSettled(
+/** Replaces or prepends extents with backfilled ones. Undefined if they no longer fit the row. */
+export function withBackfilled(
   { extents, logStartOffset }: PointRow,
-  settled: readonly Extent[],
+  backfilled: readonly Extent[],
 ): readonly Extent[] | undefined {
-  const from = settled[0]!.base;
-  const to = settled.at(-1)!.next;
-  const all = [...extents.filter(({ next }) => next <= from), ...settled, ...extents.filter(({ base }) => base >= to)];
+  const from = backfilled[0]!.base;
+  const to = backfilled.at(-1)!.next;
+  const all = [
+    ...extents.filter(({ next }) => next <= from),
+    ...backfilled,
+    ...extents.filter(({ base }) => base >= to),
+  ];
   const isWhole = all.every(({ base }, i) => i === 0 || base === all[i - 1]!.next);
   // The first extent may begin with deleted records, which cannot be uploaded again.
   const isAll = all[0]!.base <= Math.max(extents[0]!.base, logStartOffset) && all.at(-1)!.next === extents.at(-1)!.next;

@@ -6,12 +6,12 @@ import { ObjectStoreError } from '../../../std/object-store.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import {
+  type BackfillRequest,
+  type BackfillResponse,
   type CapturedLog,
   type CaptureRequest,
   type CaptureResponse,
   ROLLED_BACK,
-  type SettleRequest,
-  type SettleResponse,
   type TieredObjects,
   type UploadedPartition,
   type UploadRequest,
@@ -134,7 +134,8 @@ export class PartitionUploads {
     return { objects: await round.uploads.finish(), partitions: answers };
   }
 
-  async settle({ number, topicId, partition, from, to, level, kept = [] }: SettleRequest): Promise<SettleResponse> {
+  async backfill(request: BackfillRequest): Promise<BackfillResponse> {
+    const { number, topicId, partition, from, to, level, kept = [] } = request;
     const source = this.#options.find({ topicId, partition });
     if (source === undefined) throw new Error('This broker has no replica of the partition');
     const uploads = new DataUploads(this.#options, number);

@@ -21,7 +21,7 @@ const TURN_MS = 300;
 const TURNS = 4;
 const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
-export class LossPrompts {
+export class MetadataRefreshTrigger {
   readonly #clock: Clock;
   readonly #promptedMs = new WeakMap<ConnectionFacts, number>();
   /** Since when each of the {@link strandedKeys} has been reported. */

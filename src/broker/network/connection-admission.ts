@@ -21,7 +21,7 @@ const HANDSHAKES_AT_ONCE = 0.05;
 /** How often to check for a free slot while the limit on unauthenticated connections is reached. */
 const FULL_RETRY_MS = 20;
 
-export interface ArrivalLimits {
+export interface AdmissionLimits {
   readonly connectionsMax: number;
   readonly connectionsPerAddressMax: number;
   /** By address. */
@@ -44,7 +44,7 @@ export interface Served extends SocketHandlers {
 }
 
 export interface ArrivalOptions {
-  readonly limits: ArrivalLimits;
+  readonly limits: AdmissionLimits;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: RateLimitedLog;
@@ -108,7 +108,7 @@ export class IncomingConnection implements Waiting, SocketHandlers {
   }
 }
 
-export class Arrivals {
+export class ConnectionAdmission {
   readonly #options: ArrivalOptions;
   readonly #addressLimits: ReadonlyMap<string, number>;
   readonly #creations: RateLimit;

@@ -2,10 +2,15 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { SILENT_LOG } from '../../std/log.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
-import { type AdmissionOptions, type ArrivalLimits, Arrivals, ListenerAdmission } from './arrivals.ts';
+import {
+  type AdmissionLimits,
+  type AdmissionOptions,
+  ConnectionAdmission,
+  ListenerAdmission,
+} from './connection-admission.ts';
 import { RateLimitedLog } from './rate-limited-log.ts';
 
-const LIMITS: ArrivalLimits = {
+const LIMITS: AdmissionLimits = {
   connectionsMax: 1_000,
   connectionsPerAddressMax: 1_000,
   addressLimits: new Map(),
@@ -48,7 +53,7 @@ class FakeSocket implements Socket {
 }
 
 let time: SimulatedTime;
-let arrivals: Arrivals;
+let admission: ConnectionAdmission;
 let door: ListenerAdmission;
 /** The logged reasons. */
 let reasons: object[];
@@ -62,10 +67,10 @@ beforeEach(() => {
 });
 
 function open(
-  limits: Partial<ArrivalLimits> = {},
+  limits: Partial<AdmissionLimits> = {},
   options: Partial<AdmissionOptions> & { quotaWaitMs?: (host: string) => number } = {},
 ): void {
-  arrivals = new Arrivals({
+  admission = new ConnectionAdmission({
     limits: { ...LIMITS, ...limits },
     clock: time,
     timers: time,
@@ -80,10 +85,10 @@ function open(
       data: (chunk: Uint8Array) => {
         connection.received += chunk.length;
       },
-      closed: () => arrivals.leave(visitor),
+      closed: () => admission.leave(visitor),
       close: () => {
         visitor.socket.destroy();
-        arrivals.leave(visitor);
+        admission.leave(visitor);
       },
     };
     served.set(visitor.socket, connection);
@@ -93,14 +98,14 @@ function open(
 
 function arrive(address: string, isTls = true): FakeSocket {
   const socket = new FakeSocket(address, isTls);
-  arrivals.arrive(socket, door);
+  admission.arrive(socket, door);
   return socket;
 }
 
 const count = (sockets: readonly FakeSocket[], state: string) =>
   sockets.filter((socket) => socket.state === state).length;
 
-describe('Arrivals', () => {
+describe('ConnectionAdmission', () => {
   test('limits the handshake rate, round-robin by address and newest first', async () => {
     open();
     const crowd = Array.from({ length: 40 }, () => arrive('10.0.0.1'));
@@ -123,10 +128,10 @@ describe('Arrivals', () => {
     done.finish();
     served.get(done)!.isAuthenticated = true;
     await time.runFor(1_900);
-    arrivals.sweep(time.monotonicMs());
+    admission.sweep(time.monotonicMs());
     expect([slow.state, late.state, done.state]).toEqual(['securing', 'securing', 'securing']);
     await time.runFor(200);
-    arrivals.sweep(time.monotonicMs());
+    admission.sweep(time.monotonicMs());
     expect([slow.state, late.state, done.state]).toEqual(['closed', 'closed', 'securing']);
   });
 
@@ -166,7 +171,7 @@ describe('Arrivals', () => {
       'connected',
       'connected',
     ]);
-    expect(arrivals.waitingCount).toBe(2);
+    expect(admission.waitingCount).toBe(2);
   });
 
   test('pauses plaintext connections above the rate, and keeps bytes that arrive anyway', async () => {
@@ -186,8 +191,8 @@ describe('Arrivals', () => {
     failed.handlers.closed();
     failed.finish('It does not speak TLS');
     expect(arrive('c').state).toBe('securing');
-    expect(arrivals.handshakesFailed).toBe(1);
-    arrivals.close();
+    expect(admission.handshakesFailed).toBe(1);
+    admission.close();
     securing.finish('It left');
     expect(securing.state).toBe('closed');
     expect(reasons).toEqual([{ client: 'a:1', reason: 'It does not speak TLS' }]);

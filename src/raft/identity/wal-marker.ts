@@ -35,7 +35,7 @@ interface PeerPosition {
   readonly flushedLsn: number;
 }
 
-export class WalWitness {
+export class WalMarker {
   /** Where this broker's WAL ended when it was opened. */
   openedLsn = 0;
   readonly #disk: Disk;
@@ -50,17 +50,17 @@ export class WalWitness {
   }
 
   /** `disk` must not wait for space. */
-  static async open(disk: Disk, store: Pick<Store, 'cluster'>): Promise<WalWitness> {
+  static async open(disk: Disk, store: Pick<Store, 'cluster'>): Promise<WalMarker> {
     // A store has neither voted nor acknowledged before it joins a cluster, and it flushes its WAL before it does.
-    if (store.cluster === undefined) return new WalWitness(disk, 0);
+    if (store.cluster === undefined) return new WalMarker(disk, 0);
     const properties = await readProperties(disk, WAL_POSITION_FILE, REMEDY);
-    const witness = new WalWitness(disk, Number(properties?.get(FLUSHED_LSN) ?? 1));
+    const walMarker = new WalMarker(disk, Number(properties?.get(FLUSHED_LSN) ?? 1));
     for (const [key, value] of properties ?? []) {
       if (!key.startsWith(PEER_PREFIX)) continue;
       const [session = 0, flushedLsn = 0] = value.split(' ').map(Number);
-      witness.#peers.set(key.slice(PEER_PREFIX.length), { session, flushedLsn });
+      walMarker.#peers.set(key.slice(PEER_PREFIX.length), { session, flushedLsn });
     }
-    return witness;
+    return walMarker;
   }
 
   /** The position that is durable in the data directory. */

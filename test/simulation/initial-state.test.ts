@@ -5,7 +5,7 @@ import { encodeCommand, encodeItems } from './list-state-machine.ts';
 import { smallCluster } from './small-cluster.ts';
 
 const GROUP = groupId(1);
-const SEED = { index: logIndex(50), term: term(7) };
+const INITIAL_STATE = { index: logIndex(50), term: term(7) };
 const ITEMS = [
   { index: 20, term: 3, id: -1 },
   { index: 50, term: 4, id: -2 },
@@ -14,7 +14,7 @@ const ITEMS = [
 it('elects a leader once a majority has the state, and sends it to replicas that cannot read it', async () => {
   let answers = 0;
   const { time, oracle, brokers } = await smallCluster(1, 0, {}, 'list', undefined, {
-    async *readSeed() {
+    async *readInitialState() {
       if (answers <= 0) throw new Error('The store does not answer');
       answers--;
       for (const item of ITEMS) yield encodeItems([item]);
@@ -32,22 +32,22 @@ it('elects a leader once a majority has the state, and sends it to replicas that
       replicaId: voters[at]!.replicaId,
       membership: { voters, votersOutgoing: [], learners: [] },
       descriptor: new Uint8Array(0),
-      seed: SEED,
+      initialState: INITIAL_STATE,
     }),
   );
   const leader = () => replicas.find(({ isReady }) => isReady);
-  const waiting = () => brokers.map(({ driver }) => driver!.unseededReplicas().length);
+  const waiting = () => brokers.map(({ driver }) => driver!.replicasAwaitingState().length);
   await time.runFor(10_000);
   expect([leader(), waiting()]).toEqual([undefined, [1, 1, 1]]);
-  expect(brokers[0]!.driver!.unseededReplicas()[0]?.problem).toContain('The store does not answer');
+  expect(brokers[0]!.driver!.replicasAwaitingState()[0]?.problem).toContain('The store does not answer');
   answers = 1;
   await time.runFor(60_000);
   expect([leader(), waiting().toSorted()]).toEqual([undefined, [0, 1, 1]]);
 
   answers = 1;
   await time.runUntilTrue(() => leader() !== undefined, 60_000);
-  expect(leader()!.currentTerm).toBeGreaterThan(SEED.term);
-  expect(leader()!.lastIndex).toBe(SEED.index + 1);
+  expect(leader()!.currentTerm).toBeGreaterThan(INITIAL_STATE.term);
+  expect(leader()!.lastIndex).toBe(INITIAL_STATE.index + 1);
   let isApplied = false;
   leader()!.propose([encodeCommand(1, 100)], ({ kind }) => {
     isApplied = kind === 'applied';

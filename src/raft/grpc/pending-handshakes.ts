@@ -6,19 +6,19 @@ import type { Socket } from 'node:net';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 
 const HANDSHAKE_MS = 10_000;
-const STRANGERS_MAX = 64;
+const HANDSHAKES_MAX = 64;
 
-interface Stranger {
+interface Handshake {
   readonly socket: Socket;
   readonly host: string | undefined;
   readonly ends: string;
   readonly timer: TimerHandle;
 }
 
-export class Strangers {
+export class PendingHandshakes {
   readonly #timers: Timers;
   /** The oldest first. */
-  readonly #all = new Set<Stranger>();
+  readonly #all = new Set<Handshake>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -26,16 +26,16 @@ export class Strangers {
 
   add(socket: Socket): void {
     const timer = this.#timers.after(HANDSHAKE_MS, () => socket.destroy());
-    const stranger = { socket, host: socket.remoteAddress, ends: endsOf(socket), timer };
-    this.#all.add(stranger);
-    socket.once('close', () => this.#remove(stranger));
-    if (this.#all.size > STRANGERS_MAX) this.#closeOldestOfBusiestHost();
+    const handshake = { socket, host: socket.remoteAddress, ends: endsOf(socket), timer };
+    this.#all.add(handshake);
+    socket.once('close', () => this.#remove(handshake));
+    if (this.#all.size > HANDSHAKES_MAX) this.#closeOldestOfBusiestHost();
   }
 
   /** `socket`: the one that was added, or the TLS socket on top of it. */
   forget(socket: Socket): void {
     const ends = endsOf(socket);
-    for (const stranger of this.#all) if (stranger.ends === ends) this.#remove(stranger);
+    for (const handshake of this.#all) if (handshake.ends === ends) this.#remove(handshake);
   }
 
   #closeOldestOfBusiestHost(): void {
@@ -47,9 +47,9 @@ export class Strangers {
     oldest.socket.destroy();
   }
 
-  #remove(stranger: Stranger): void {
-    stranger.timer.cancel();
-    this.#all.delete(stranger);
+  #remove(handshake: Handshake): void {
+    handshake.timer.cancel();
+    this.#all.delete(handshake);
   }
 }
 

@@ -31,7 +31,7 @@ interface SeenBatch {
   isAcknowledged: boolean;
 }
 
-export class SequenceWitness {
+export class SequenceTracker {
   readonly #producerId: number;
   readonly #producerEpoch: number;
   #last: SeenBatch | undefined;

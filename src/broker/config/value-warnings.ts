@@ -4,7 +4,7 @@ const PATH_PROPERTY = /\.(dirs?|file|location|path|url|warehouse)$/;
 const INTENDED_ESCAPE = /\\([\\ :=#!\r\n]|u[\da-fA-F]{4})/g;
 
 /** Warnings for a value that is valid, but is not read as it looks. They never quote it, because it may be a secret. */
-export function likelySlips(name: string, written: string): string[] {
+export function valueWarnings(name: string, written: string): string[] {
   const warnings: string[] = [];
   if (/[ \t]#/.test(written)) {
     warnings.push(

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import { brokerId } from '../../std/brands.ts';
-import { LossPrompts, strandedKeys } from './loss-prompts.ts';
+import { MetadataRefreshTrigger, strandedKeys } from './metadata-refresh-trigger.ts';
 
 const FETCH = { topics: [{ topic: 'orders', partitions: [{ partition: 3 }] }] } as unknown as FetchRequest;
 const produceOf = (transactionalId: string | null): ProduceRequest => ({
@@ -15,7 +15,7 @@ const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefine
 
 function brokerLostAt(lostMs: number) {
   let nowMs = lostMs;
-  const prompts = new LossPrompts({ monotonicMs: () => nowMs, wallMs: () => 0 });
+  const prompts = new MetadataRefreshTrigger({ monotonicMs: () => nowMs, wallMs: () => 0 });
   const lose = (broker = 1) => {
     prompts.brokerLost(brokerId(broker));
   };

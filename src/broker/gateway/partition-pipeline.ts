@@ -1,5 +1,5 @@
 import { assert } from '../../std/assert.ts';
-import { SequenceWitness } from './sequence-witness.ts';
+import { SequenceTracker } from './sequence-tracker.ts';
 
 export interface SentBatch {
   /** Set while its result waits for those of earlier batches. */
@@ -10,10 +10,10 @@ export interface SentBatch {
  * Keeps one connection's batches for one partition in order. Several may be in flight, but only to one leader. After a
  * failure nothing is sent until all of them have completed, so that retries start with the oldest.
  */
-export class PartitionLane {
+export class PartitionPipeline {
   /** Since when the leader has rejected every batch for lack of replicas or space. */
   rejectedSinceMs: number | undefined;
-  #witness: SequenceWitness | undefined;
+  #tracker: SequenceTracker | undefined;
   /** Oldest first. */
   readonly #inFlight: SentBatch[] = [];
   #term = -1;
@@ -29,9 +29,9 @@ export class PartitionLane {
     return this.#hasFailure;
   }
 
-  witnessOf(batch: Uint8Array): SequenceWitness {
-    if (this.#witness?.isProducerOf(batch) !== true) this.#witness = new SequenceWitness(batch);
-    return this.#witness;
+  trackerOf(batch: Uint8Array): SequenceTracker {
+    if (this.#tracker?.isProducerOf(batch) !== true) this.#tracker = new SequenceTracker(batch);
+    return this.#tracker;
   }
 
   /** Counts a batch as sent to the leader of `term`, unless it would overtake an earlier one. */

@@ -3,23 +3,23 @@ import { describe, expect, it } from 'vitest';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { digestOf } from '../partition/producers/batch-content.ts';
-import { SequenceWitness } from './sequence-witness.ts';
+import { SequenceTracker } from './sequence-tracker.ts';
 
 const batchAt = (baseSequence: number, value: string, timestamp = 0, producerEpoch = 0) =>
   encodeRecordBatch([{ timestamp, value: Buffer.from(value) }], { producerId: 1, producerEpoch, baseSequence });
 const plain = (value: string) => ({ digest: digestOf(batchAt(0, value)), mayRewind: false });
 
 function newConnection() {
-  const witness = new SequenceWitness(batchAt(0, ''));
+  const tracker = new SequenceTracker(batchAt(0, ''));
   const random = new SeededRandom(1);
   const fail = (sequence: number, value: string, nowMs = 0) =>
-    witness.contentOf(batchAt(sequence, value, nowMs), nowMs, false, random);
+    tracker.contentOf(batchAt(sequence, value, nowMs), nowMs, false, random);
   const store: typeof fail = (...batch) => {
     const content = fail(...batch);
-    witness.acknowledged(content);
+    tracker.acknowledged(content);
     return content;
   };
-  return { witness, fail, store };
+  return { tracker, fail, store };
 }
 
 it('a producer that has used only one connection is deduplicated, whenever it retries and whatever it sends', () => {
@@ -80,14 +80,14 @@ it('a rewind on one connection is confirmed, and no batch after it matches an ea
 });
 
 it('the late success of a request that timed out does not count for its retry', () => {
-  const { witness, fail } = newConnection();
+  const { tracker, fail } = newConnection();
   const [first, second] = [fail(5, 'tick'), fail(5, 'tick')];
-  expect([witness.isAwaited(first), witness.isAwaited(second)]).toEqual([false, true]);
-  witness.acknowledged(first);
+  expect([tracker.isAwaited(first), tracker.isAwaited(second)]).toEqual([false, true]);
+  tracker.acknowledged(first);
   expect(fail(5, 'tick')).toEqual(plain('tick'));
 });
 
 it('a new epoch is another producer', () => {
-  const { witness } = newConnection();
-  expect([0, 1].map((epoch) => witness.isProducerOf(batchAt(2, '', 0, epoch)))).toEqual([true, false]);
+  const { tracker } = newConnection();
+  expect([0, 1].map((epoch) => tracker.isProducerOf(batchAt(2, '', 0, epoch)))).toEqual([true, false]);
 });
