@@ -160,7 +160,7 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   const range = `${first}..${first + seeds - 1}`;
   const programOptions = ['--repeat-every', '0', ...HARNESSES[canary.harness].split(' ')];
   if (canary.story !== undefined) programOptions.push(canary.story);
-  if (canary.requires !== undefined) programOptions.push('--require', canary.requires.join());
+  if (canary.requires !== undefined) programOptions.push(`--require=${canary.requires.join()}`);
   const child = spawn(process.execPath, [...V8_OPTIONS, program, ...programOptions, '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
