@@ -11,8 +11,8 @@ import { ClusterFiles } from '../src/local/cluster-files.ts';
 import { findFreePort } from '../src/local/free-port.ts';
 import { builtProgram } from '../src/node/built-program.ts';
 import { bytecodePath, CompiledProgram } from '../src/node/tuning/compiled-program.ts';
+import { parseEndpoints } from '../test/support/clients/raw-client.ts';
 import { untilFirstRecord } from './bench/first-record.ts';
-import { parseEndpoints } from './bench/raw-client.ts';
 
 const NODES = 3;
 const LIMIT_MS = 30_000;

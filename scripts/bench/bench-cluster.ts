@@ -4,8 +4,8 @@ import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, statSync, wr
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
+import type { Endpoint } from '../../test/support/clients/raw-client.ts';
 import { childrenOf, cpuSecondsOf } from './machine.ts';
-import type { Endpoint } from './raw-client.ts';
 
 const HOST = '127.0.0.1';
 const POLL_MS = 10;

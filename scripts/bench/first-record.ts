@@ -2,7 +2,7 @@
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { createTopic, type Endpoint, openConnection } from './raw-client.ts';
+import { createTopic, type Endpoint, openConnection } from '../../test/support/clients/raw-client.ts';
 
 const PRODUCE_VERSION = 7;
 const METADATA_VERSION = 8;

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Endpoint } from './raw-client.ts';
+import type { Endpoint } from '../../test/support/clients/raw-client.ts';
 import type { System, SystemKind } from './system.ts';
 
 const run = promisify(execFile);

@@ -1,5 +1,5 @@
 /** An existing cluster, which the benchmark never starts or stops. */
-import { type Endpoint, parseEndpoints } from './raw-client.ts';
+import { type Endpoint, parseEndpoints } from '../../test/support/clients/raw-client.ts';
 import type { System, SystemKind } from './system.ts';
 
 export class GivenKind implements SystemKind {

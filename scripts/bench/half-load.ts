@@ -1,12 +1,12 @@
 /** A load of half the maximum throughput. The maximum is measured first, with the same requests. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { shareOut } from '../../test/support/clients/leader-lanes.ts';
+import { openConnection } from '../../test/support/clients/raw-client.ts';
 import { Histogram, type Quantiles } from './histogram.ts';
-import { shareOut } from './leader-lanes.ts';
 import { type CpuUsage, usageBetween } from './machine.ts';
 import { openLoop } from './open-loop.ts';
 import { produceThroughput, type ThroughputResult } from './produce-throughput.ts';
-import { openConnection } from './raw-client.ts';
 import { type Context, sleep, syncDisks } from './workload.ts';
 
 const HALF = { partitions: 12, recordBytes: 1024, batchBytes: 16 * 1024, inFlight: 5 };

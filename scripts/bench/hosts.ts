@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import { createTopic, leadersOf } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
 import { loadCluster } from './load-cluster.ts';
-import { createTopic, leadersOf } from './raw-client.ts';
 import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 
 const TOPIC = 'hosts';

@@ -8,9 +8,9 @@ import { expectNone } from '../../src/client/request-error.ts';
 import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
 import { consumerGroupHeartbeatApi } from '../../src/kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
+import { createTopic, type Endpoint, openConnection } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
-import { createTopic, type Endpoint, openConnection } from './raw-client.ts';
 import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const SETTLE_MS = 15_000;

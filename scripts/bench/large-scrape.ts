@@ -3,9 +3,9 @@
  * event loop takes more than 50 ms of CPU during the scrapes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createTopic } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
-import { createTopic } from './raw-client.ts';
 import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const TURN_MS_MAX = 50;

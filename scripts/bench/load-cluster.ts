@@ -1,8 +1,8 @@
+import type { TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import type { Figures } from './in-turns.ts';
 import { takeSnapshot, usageBetween } from './machine.ts';
 import { produceThroughput, type ThroughputOptions } from './produce-throughput.ts';
-import type { TopicLeaders } from './raw-client.ts';
 
 const RECORD_BYTES = 1024;
 const IN_FLIGHT = 5;

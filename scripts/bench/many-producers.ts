@@ -9,8 +9,8 @@ import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-produc
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { groupBy } from '../../src/std/group-by.ts';
+import { createTopic, leadersOf, openConnection, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
-import { createTopic, leadersOf, openConnection, type TopicLeaders } from './raw-client.ts';
 import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const TOPIC = 'many';

@@ -10,11 +10,11 @@ import type { KafkaClient } from '../../src/client/kafka-client.ts';
 import { movePartitions } from '../../src/client/move-partitions.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { fill } from './fill.ts';
+import { fill } from '../../test/support/clients/fill.ts';
+import { type Lane, LeaderLanes } from '../../test/support/clients/leader-lanes.ts';
+import { createTopic, leadersOf, RETRY_BACKOFF_MS } from '../../test/support/clients/raw-client.ts';
 import { Histogram } from './histogram.ts';
-import { type Lane, LeaderLanes } from './leader-lanes.ts';
 import { openLoop } from './open-loop.ts';
-import { createTopic, leadersOf, RETRY_BACKOFF_MS } from './raw-client.ts';
 
 const TOPIC = 'bench-moves';
 const PARTITIONS = 8;

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../src/client/connection.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { type Endpoint, openConnection } from './raw-client.ts';
+import { type Endpoint, openConnection } from '../../test/support/clients/raw-client.ts';
 
 const PRODUCE_VERSION = 7;
 /** Partitions per request. A slow partition delays the response for all of them. */

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import type { Endpoint } from './raw-client.ts';
+import type { Endpoint } from '../../test/support/clients/raw-client.ts';
 import type { System, SystemKind } from './system.ts';
 
 const run = promisify(execFile);

@@ -4,10 +4,10 @@
  */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { openConnection, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import { Histogram, type Quantiles } from './histogram.ts';
 import type { CpuSnapshot } from './machine.ts';
 import { openLoop } from './open-loop.ts';
-import { openConnection, type TopicLeaders } from './raw-client.ts';
 import { tailPartitions } from './tail-reader.ts';
 
 export interface LatencyOptions {

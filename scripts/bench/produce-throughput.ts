@@ -1,10 +1,10 @@
 /** Closed-loop throughput with `inFlight` requests on each connection. Batches are encoded once and reused. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { type Lane, LeaderLanes } from '../../test/support/clients/leader-lanes.ts';
+import { RETRY_BACKOFF_MS, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import { Histogram } from './histogram.ts';
-import { type Lane, LeaderLanes } from './leader-lanes.ts';
 import type { CpuSnapshot } from './machine.ts';
-import { RETRY_BACKOFF_MS, type TopicLeaders } from './raw-client.ts';
 
 export interface ThroughputOptions {
   readonly topic: string;

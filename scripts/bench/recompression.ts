@@ -7,11 +7,11 @@ import { compress } from '../../src/kafka-protocol/compress.ts';
 import { Codec } from '../../src/kafka-protocol/compression.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
+import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { takeSnapshot } from './machine.ts';
 import { produceThroughput, type ThroughputResult } from './produce-throughput.ts';
-import { createTopic, deleteTopic } from './raw-client.ts';
 import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const RECORD_BYTES = 200;

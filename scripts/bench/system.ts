@@ -1,5 +1,5 @@
 /** A cluster to measure: Flotilla or another system. */
-import type { Endpoint } from './raw-client.ts';
+import type { Endpoint } from '../../test/support/clients/raw-client.ts';
 
 export interface System {
   readonly name: string;

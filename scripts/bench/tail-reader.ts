@@ -1,8 +1,8 @@
 /** Consumers that follow the end of partitions with long polls. Batches are walked by their headers only. */
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
-import { isMoved, type Lane, LeaderLanes } from './leader-lanes.ts';
-import { RETRY_BACKOFF_MS, type TopicLeaders } from './raw-client.ts';
+import { isMoved, type Lane, LeaderLanes } from '../../test/support/clients/leader-lanes.ts';
+import { RETRY_BACKOFF_MS, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 
 const FETCH_VERSION = 11;
 const FETCH_WAIT_MS = 500;

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { builtProgram, PACKAGE_ROOT } from '../../src/node/built-program.ts';
+import { parseEndpoints } from '../../test/support/clients/raw-client.ts';
 import { untilFirstRecord } from './first-record.ts';
-import { parseEndpoints } from './raw-client.ts';
 
 const BUNDLE = JSON.stringify(builtProgram('testing.cjs'));
 const PROCESSES = 15;

@@ -7,10 +7,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { basename, join } from 'node:path';
 import { Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
 import { loadCluster } from './load-cluster.ts';
-import { createTopic, deleteTopic } from './raw-client.ts';
 import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 
 const BLKIO = '/sys/fs/cgroup/blkio';

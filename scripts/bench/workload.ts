@@ -1,9 +1,9 @@
 /** A workload consists of cells. Each cell runs on every system in turn and yields figures. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { createTopic, deleteTopic, leadersOf, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import type { CpuSnapshot, CpuUsage } from './machine.ts';
 import { PartitionProbe } from './partition-probe.ts';
-import { createTopic, deleteTopic, leadersOf, type TopicLeaders } from './raw-client.ts';
 import type { System } from './system.ts';
 
 /** `short` takes a few minutes. `full` is for published figures. */

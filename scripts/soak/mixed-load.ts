@@ -8,7 +8,13 @@ import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
-import { createTopic, deleteTopic, type Endpoint, leadersOf, openConnection } from '../bench/raw-client.ts';
+import {
+  createTopic,
+  deleteTopic,
+  type Endpoint,
+  leadersOf,
+  openConnection,
+} from '../../test/support/clients/raw-client.ts';
 
 const PRODUCE_VERSION = 7;
 const FETCH_VERSION = 11;

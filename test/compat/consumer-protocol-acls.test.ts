@@ -1,11 +1,11 @@
 /** What a member of a KIP-848 group is assigned, and who may describe it, while ACLs change. */
 import { expect, onTestFinished, test } from 'vitest';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { consumerGroupDescribeApi } from '../../src/kafka-protocol/messages/consumer-group-describe.ts';
 import { consumerGroupHeartbeatApi } from '../../src/kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
 import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
+import { openConnection } from '../support/clients/raw-client.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 

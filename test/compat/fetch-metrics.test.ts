@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
 import { RACK_AWARE_SELECTOR } from '../../src/broker/config/fetch-properties.ts';
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { openConnection } from '../support/clients/raw-client.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 

@@ -1,7 +1,6 @@
 /** kafkajs through its gateway on five brokers, where a gateway has no replica of some partitions. */
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openBareConnection } from '../../scripts/bench/raw-client.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
@@ -9,6 +8,7 @@ import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-produc
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { openBareConnection } from '../support/clients/raw-client.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
 import { backupApi, placementApi, recoveryApi, restoreApi } from '../../src/kafka-protocol/command-api.ts';
+import { openConnection } from '../support/clients/raw-client.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 

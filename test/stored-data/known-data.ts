@@ -1,12 +1,12 @@
 /** Writes the data that later versions must open, and reads back a broker's contents. */
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
-import { openBareConnection } from '../../scripts/bench/raw-client.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../src/kafka-protocol/api.ts';
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
 import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { openBareConnection } from '../support/clients/raw-client.ts';
 import '../support/kafkajs-codecs.ts';
 
 const { CompressionTypes, ConfigResourceTypes, Partitioners } = kafkajs;

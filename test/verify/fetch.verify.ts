@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { BenchCluster } from '../../scripts/bench/bench-cluster.ts';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
-import { Router } from '../../scripts/bench/router.ts';
-import { TransactionalProducer } from '../../scripts/bench/transactional-producer.ts';
 import { BUILT_BROKER } from '../../scripts/bench/with-cluster.ts';
 import { RACK_AWARE_SELECTOR } from '../../src/broker/config/fetch-properties.ts';
 import type { Connection } from '../../src/client/connection.ts';
 import { alterPartitionReassignmentsApi } from '../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
+import { openConnection } from '../support/clients/raw-client.ts';
+import { Router } from '../support/clients/router.ts';
+import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 import { PATIENTLY } from './killable-cluster.ts';
 import { RunningProgram } from './running-program.ts';
 

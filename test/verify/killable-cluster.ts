@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { readCommitted, type TextRecord } from '../../scripts/bench/committed-records.ts';
-import { Router } from '../../scripts/bench/router.ts';
-import { TransactionalProducer } from '../../scripts/bench/transactional-producer.ts';
 import { ClientNetwork } from '../chaos/clients/network.ts';
 import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
+import { readCommitted, type TextRecord } from '../support/clients/committed-records.ts';
+import { Router } from '../support/clients/router.ts';
+import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 
 const TIMEOUT_MS = 120_000;
 /** For `expect.poll` and `vi.waitFor`. */

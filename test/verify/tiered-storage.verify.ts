@@ -3,11 +3,11 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readAll } from '../../scripts/bench/consume-throughput.ts';
-import { fill } from '../../scripts/bench/fill.ts';
-import { createTopic, type TopicLeaders } from '../../scripts/bench/raw-client.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { readAll } from '../support/clients/consume-throughput.ts';
+import { fill } from '../support/clients/fill.ts';
+import { createTopic, type TopicLeaders } from '../support/clients/raw-client.ts';
 import { until } from '../support/until.ts';
 import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';
 

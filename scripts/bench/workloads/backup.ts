@@ -8,8 +8,8 @@ import { partitionOf } from '../../../src/broker/coordinator/partition-of.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
 import { groupBy } from '../../../src/std/group-by.ts';
+import { type Addressee, Router } from '../../../test/support/clients/router.ts';
 import { type CpuSnapshot, rssMegabytesOf } from '../machine.ts';
-import { type Addressee, Router } from '../router.ts';
 import { type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 
 const COMMAND = fileURLToPath(new URL('../../../dist/src/flotilla.cjs', import.meta.url));

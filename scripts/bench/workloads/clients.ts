@@ -3,12 +3,12 @@
 import type { Connection } from '../../../src/client/connection.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
+import { shareOut } from '../../../test/support/clients/leader-lanes.ts';
+import { openConnection } from '../../../test/support/clients/raw-client.ts';
 import { Histogram } from '../histogram.ts';
-import { shareOut } from '../leader-lanes.ts';
 import { usageBetween } from '../machine.ts';
 import { openLoop } from '../open-loop.ts';
 import { produceThroughput } from '../produce-throughput.ts';
-import { openConnection } from '../raw-client.ts';
 import { tailPartitions } from '../tail-reader.ts';
 import { type Cell, type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import {

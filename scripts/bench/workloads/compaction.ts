@@ -6,11 +6,11 @@ import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
-import { committedRecords } from '../committed-records.ts';
+import { committedRecords } from '../../../test/support/clients/committed-records.ts';
+import { Router } from '../../../test/support/clients/router.ts';
 import { Histogram } from '../histogram.ts';
 import { rssMegabytesOf, usageBetween } from '../machine.ts';
 import { produceLatency } from '../produce-latency.ts';
-import { Router } from '../router.ts';
 import { type Context, type Figure, type Outcome, sleep, syncDisks, type Workload } from '../workload.ts';
 import { quantiles } from './figures.ts';
 import { metricOf } from './lifecycle.ts';

@@ -1,6 +1,6 @@
 /** Consumer throughput from the brokers' memory, from the page cache and from disk. */
-import { readAll } from '../consume-throughput.ts';
-import { fill } from '../fill.ts';
+import { readAll } from '../../../test/support/clients/consume-throughput.ts';
+import { fill } from '../../../test/support/clients/fill.ts';
 import { usageBetween } from '../machine.ts';
 import { evictFiles } from '../page-cache.ts';
 import type { Cell, Context, Outcome, Workload } from '../workload.ts';

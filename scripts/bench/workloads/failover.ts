@@ -8,10 +8,10 @@ import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../src/kafka-protocol/records.ts';
+import { openConnection } from '../../../test/support/clients/raw-client.ts';
 import { untilFirstRecord } from '../first-record.ts';
 import { impatientSockets } from '../impatient-sockets.ts';
 import { type CpuUsage, rssMegabytesOf, usageBetween } from '../machine.ts';
-import { openConnection } from '../raw-client.ts';
 import { type Cell, type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 import { milliseconds } from './figures.ts';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Connection } from '../../../src/client/connection.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import { openConnection } from '../raw-client.ts';
+import { openConnection } from '../../../test/support/clients/raw-client.ts';
 import { type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 
 const PRODUCE_VERSION = 7;

@@ -1,9 +1,9 @@
 /** Starts, restarts after a kill of everything, and clusters with many partitions. */
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
-import { fill } from '../fill.ts';
+import { fill } from '../../../test/support/clients/fill.ts';
+import { type Endpoint, openConnection } from '../../../test/support/clients/raw-client.ts';
 import { untilFirstRecord } from '../first-record.ts';
 import { cpuSecondsOf, rssMegabytesOf, usageBetween } from '../machine.ts';
-import { type Endpoint, openConnection } from '../raw-client.ts';
 import { type Cell, type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 import { residentMemory } from './figures.ts';
 

@@ -1,10 +1,10 @@
 /** Reads at the start, the middle and the end of a large partition: from the disk, and again from memory. */
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
-import { fill } from '../fill.ts';
+import { fill } from '../../../test/support/clients/fill.ts';
+import { openConnection } from '../../../test/support/clients/raw-client.ts';
 import { Histogram } from '../histogram.ts';
 import { usageBetween } from '../machine.ts';
 import { evictFiles } from '../page-cache.ts';
-import { openConnection } from '../raw-client.ts';
 import type { Context, Figure, Outcome, Workload } from '../workload.ts';
 import { milliseconds, residentMemory } from './figures.ts';
 

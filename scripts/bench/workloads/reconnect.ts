@@ -2,8 +2,8 @@
 import type { Connection } from '../../../src/client/connection.ts';
 import { apiVersionsApi } from '../../../src/kafka-protocol/messages/api-versions.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
+import { openBareConnection, RETRY_BACKOFF_MS } from '../../../test/support/clients/raw-client.ts';
 import { usageBetween } from '../machine.ts';
-import { openBareConnection, RETRY_BACKOFF_MS } from '../raw-client.ts';
 import { type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import { milliseconds, residentMemory } from './figures.ts';
 

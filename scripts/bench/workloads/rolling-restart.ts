@@ -1,7 +1,7 @@
 /** How long partitions have no owner while the consumers of a KIP-848 group restart one after the other. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { DrivenMembers, type MemberEvent } from '../driven-members.ts';
+import { DrivenMembers, type MemberEvent } from '../../../test/support/clients/driven-members.ts';
 import { type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import { milliseconds } from './figures.ts';
 

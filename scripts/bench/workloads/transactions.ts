@@ -1,8 +1,9 @@
 /** Repeats begin, one send and commit. Each producer has its own transactional id and connections. */
+
+import { Router } from '../../../test/support/clients/router.ts';
+import { TransactionalProducer } from '../../../test/support/clients/transactional-producer.ts';
 import { Histogram } from '../histogram.ts';
 import { usageBetween } from '../machine.ts';
-import { Router } from '../router.ts';
-import { TransactionalProducer } from '../transactional-producer.ts';
 import type { Context, Outcome, Workload } from '../workload.ts';
 import { milliseconds } from './figures.ts';
 

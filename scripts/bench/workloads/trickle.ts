@@ -10,9 +10,9 @@ import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { groupBy } from '../../../src/std/group-by.ts';
-import { ClientSession, type Position } from '../client-session.ts';
+import { ClientSession, type Position } from '../../../test/support/clients/client-session.ts';
+import { createTopic, deleteTopic, type Endpoint, openConnection } from '../../../test/support/clients/raw-client.ts';
 import { usageBetween } from '../machine.ts';
-import { createTopic, deleteTopic, type Endpoint, openConnection } from '../raw-client.ts';
 import { type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
 
 const PARTITIONS = 1_000;

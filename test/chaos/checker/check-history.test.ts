@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
+import type { TextRecord } from '../../support/clients/committed-records.ts';
 import {
   type Attributes,
   type EventType,

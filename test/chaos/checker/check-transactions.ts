@@ -2,7 +2,7 @@
  * A transaction is committed if its producer was told so or if anybody read one of its records. That fixes what each
  * partition holds, and every committed read must agree: record by record, or in a compacted topic key by key.
  */
-import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
+import type { TextRecord } from '../../support/clients/committed-records.ts';
 import { type ClientEvent, type HistoryEvent, Mark } from '../history/history.ts';
 import type { Operation } from '../history/operation.ts';
 import type { Findings } from './violation.ts';

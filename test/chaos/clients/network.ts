@@ -1,12 +1,12 @@
 /** Broker and leader discovery for the test clients. Addresses go through `route`, so that proxies can intercept. */
 
-import { type Endpoint, openConnection } from '../../../scripts/bench/raw-client.ts';
 import type { Connection } from '../../../src/client/connection.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { findCoordinatorApi } from '../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { InvariantError } from '../../../src/std/assert.ts';
+import { type Endpoint, openConnection } from '../../support/clients/raw-client.ts';
 import { nameOfCode } from './outcome.ts';
 
 const METADATA_VERSION = 8;

@@ -1,6 +1,5 @@
 /** Protocol-level clients: a partition consumer, an end offset reader, and the final read after healing. */
 
-import { ClientSession, type PartitionAnswer, SessionError } from '../../../scripts/bench/client-session.ts';
 import type { Connection } from '../../../src/client/connection.ts';
 import { ZERO_UUID } from '../../../src/kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -8,6 +7,7 @@ import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { listOffsetsApi } from '../../../src/kafka-protocol/messages/list-offsets.ts';
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../src/kafka-protocol/records.ts';
+import { ClientSession, type PartitionAnswer, SessionError } from '../../support/clients/client-session.ts';
 import { CheckedError } from '../checker/check-answers.ts';
 import { Mark } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';

@@ -5,8 +5,8 @@
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Endpoint } from '../../../scripts/bench/raw-client.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import type { Endpoint } from '../../support/clients/raw-client.ts';
 import { pause } from '../clients/network.ts';
 import { Cable } from '../faults/cable.ts';
 import { shimEnvironment } from '../faults/compile.ts';

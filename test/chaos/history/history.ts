@@ -5,7 +5,7 @@
  * followed by one `ok` (it happened), `fail` (it did not) or `info` (unknown). After `info` the process is retired,
  * because its operation may take effect at any later time.
  */
-import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
+import type { TextRecord } from '../../support/clients/committed-records.ts';
 import type { Operation } from './operation.ts';
 
 /** [offset, value]; the offset is null where the client was not told. */

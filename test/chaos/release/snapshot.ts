@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 /** The paths that affect a run. */
-const TESTED = ['src', 'scripts', 'test/chaos', 'cluster.sh', 'package-lock.json'];
+const TESTED = ['src', 'scripts', 'test/chaos', 'test/support', 'cluster.sh', 'package-lock.json'];
 
 export interface Snapshot {
   /** cluster.sh of the copy. */

@@ -1,6 +1,5 @@
 /** kafkajs producers of every style, with default settings, recording what they were told. */
-import { readCommitted } from '../../../scripts/bench/committed-records.ts';
-import { Router } from '../../../scripts/bench/router.ts';
+
 import { partitionForKey } from '../../../src/client/partition-for-key.ts';
 import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
 import { ApplicationProducer, type SendOutcome } from '../../../src/local/demo/application-producer.ts';
@@ -11,6 +10,8 @@ import {
   recordsInSend,
 } from '../../../src/local/demo/producer-styles.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { readCommitted } from '../../support/clients/committed-records.ts';
+import { Router } from '../../support/clients/router.ts';
 import { createKafka } from '../clients/kafkajs-clients.ts';
 import { decodeValue, encodeValue, type Keys } from '../clients/keys.ts';
 import { type ClientNetwork, pause } from '../clients/network.ts';

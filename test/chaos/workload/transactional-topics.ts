@@ -3,13 +3,13 @@
  * Producers use both protocol versions, and commit, abort, are fenced or vanish.
  */
 import { EventEmitter } from 'node:events';
-import { readCommitted } from '../../../scripts/bench/committed-records.ts';
-import type { Endpoint } from '../../../scripts/bench/raw-client.ts';
-import { isRefusal, Router } from '../../../scripts/bench/router.ts';
-import { TransactionalProducer } from '../../../scripts/bench/transactional-producer.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { offsetFetchApi } from '../../../src/kafka-protocol/messages/offset-fetch.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { readCommitted } from '../../support/clients/committed-records.ts';
+import type { Endpoint } from '../../support/clients/raw-client.ts';
+import { isRefusal, Router } from '../../support/clients/router.ts';
+import { TransactionalProducer } from '../../support/clients/transactional-producer.ts';
 import { type ClientNetwork, pause } from '../clients/network.ts';
 import { type CommittedRead, Mark, type Transaction } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';

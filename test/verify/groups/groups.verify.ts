@@ -4,7 +4,7 @@
  */
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { DrivenMembers } from '../../../scripts/bench/driven-members.ts';
+import { DrivenMembers } from '../../support/clients/driven-members.ts';
 import { KillableCluster, PATIENTLY } from '../killable-cluster.ts';
 import { KillableKafka } from './killable-kafka.ts';
 

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
-import { createTopic, openConnection, parseEndpoints } from '../../../scripts/bench/raw-client.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
+import { createTopic, openConnection, parseEndpoints } from '../../support/clients/raw-client.ts';
 import { PATIENTLY } from '../killable-cluster.ts';
 
 const IDS = [1, 2, 3];

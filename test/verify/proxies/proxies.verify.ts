@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { readCommitted } from '../../../scripts/bench/committed-records.ts';
-import { createTopic, openConnection, requestLeaders } from '../../../scripts/bench/raw-client.ts';
-import { Router } from '../../../scripts/bench/router.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
+import { readCommitted } from '../../support/clients/committed-records.ts';
+import { createTopic, openConnection, requestLeaders } from '../../support/clients/raw-client.ts';
+import { Router } from '../../support/clients/router.ts';
 import { IDS, ProxiedCluster } from './proxied-cluster.ts';
 import { PROXY_KINDS } from './proxy-kinds.ts';
 

@@ -2,18 +2,19 @@
  * A consumer of several partitions with a fetch session on each broker, which follows preferred read replicas. It
  * checks what every response must satisfy, and leaves the records to its owner.
  */
-import {
-  ClientSession,
-  type PartitionAnswer,
-  type Position,
-  SessionError,
-} from '../../../../scripts/bench/client-session.ts';
+
 import type { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { iterateBatches, type RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { groupBy } from '../../../../src/std/group-by.ts';
 import { nameOfCode } from '../../../chaos/clients/outcome.ts';
+import {
+  ClientSession,
+  type PartitionAnswer,
+  type Position,
+  SessionError,
+} from '../../../support/clients/client-session.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { CLIENT_PORT_FIRST } from '../simulated-node.ts';
 import type { VirtualClient } from '../virtual-client.ts';

@@ -2,9 +2,10 @@
  * A session's requests name nothing, so the broker alone must notice what happens to its partitions: a backlog that
  * does not fit into one response, an error that ends, and a topic that is deleted and created again.
  */
-import { ClientSession, type PartitionAnswer } from '../../../../scripts/bench/client-session.ts';
+
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
+import { ClientSession, type PartitionAnswer } from '../../../support/clients/client-session.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { RackStage, STEP_MS } from './rack-stage.ts';
 

@@ -2,9 +2,10 @@
  * Consumers read from the follower in their rack, which then stops being of use: it is cut off from the other brokers,
  * its disk is full, or clients cannot reach it. They must get every record from the leader, and return afterwards.
  */
-import { ClientSession } from '../../../../scripts/bench/client-session.ts';
+
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
+import { ClientSession } from '../../../support/clients/client-session.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { RackStage, STEP_MS } from './rack-stage.ts';
 

@@ -1,5 +1,5 @@
 /** Connections to the leaders of a topic's partitions. Like a client, it refreshes metadata when a leader moves. */
-import type { Connection } from '../../src/client/connection.ts';
+import type { Connection } from '../../../src/client/connection.ts';
 import { type Endpoint, openConnection, RETRY_BACKOFF_MS, requestLeaders, type TopicLeaders } from './raw-client.ts';
 
 export interface Lane {

@@ -1,8 +1,8 @@
 /** A client's side of a fetch session (KIP-227) on one broker, for benchmarks, chaos tests and the simulation. */
-import type { DecodedResponseOf } from '../../src/kafka-protocol/api.ts';
-import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
-import type { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
-import { groupBy } from '../../src/std/group-by.ts';
+import type { DecodedResponseOf } from '../../../src/kafka-protocol/api.ts';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import type { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { groupBy } from '../../../src/std/group-by.ts';
 
 const TOPIC_IDS_FROM_VERSION = 13;
 

@@ -1,11 +1,11 @@
 /** Routes one client's requests to leaders and coordinators, and caches each route until a request fails. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Connection } from '../../src/client/connection.ts';
-import { expectNone, RequestError } from '../../src/client/request-error.ts';
-import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../src/kafka-protocol/api.ts';
-import { ErrorCode, isRetriable } from '../../src/kafka-protocol/error-codes.ts';
-import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
+import type { Connection } from '../../../src/client/connection.ts';
+import { expectNone, RequestError } from '../../../src/client/request-error.ts';
+import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
+import { ErrorCode, isRetriable } from '../../../src/kafka-protocol/error-codes.ts';
+import { findCoordinatorApi } from '../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { type Endpoint, openConnection, RETRY_BACKOFF_MS, requestLeaders } from './raw-client.ts';
 
 /** The leader of a partition, or the coordinator of a group (key type 0) or of a transactional id (1). */

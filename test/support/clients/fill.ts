@@ -1,6 +1,6 @@
 /** Fills partitions with a given number of bytes, as fast as the brokers accept them. */
-import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
-import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
+import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { type Lane, LeaderLanes } from './leader-lanes.ts';
 import { RETRY_BACKOFF_MS, type TopicLeaders } from './raw-client.ts';
 

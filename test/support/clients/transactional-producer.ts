@@ -1,11 +1,11 @@
 /** A transactional producer on the bare protocol. After a step rejects, only `init` may follow. */
-import { addOffsetsToTxnApi } from '../../src/kafka-protocol/messages/add-offsets-to-txn.ts';
-import { addPartitionsToTxnApi } from '../../src/kafka-protocol/messages/add-partitions-to-txn.ts';
-import { endTxnApi } from '../../src/kafka-protocol/messages/end-txn.ts';
-import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
-import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
-import { txnOffsetCommitApi } from '../../src/kafka-protocol/messages/txn-offset-commit.ts';
-import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { addOffsetsToTxnApi } from '../../../src/kafka-protocol/messages/add-offsets-to-txn.ts';
+import { addPartitionsToTxnApi } from '../../../src/kafka-protocol/messages/add-partitions-to-txn.ts';
+import { endTxnApi } from '../../../src/kafka-protocol/messages/end-txn.ts';
+import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
+import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
+import { txnOffsetCommitApi } from '../../../src/kafka-protocol/messages/txn-offset-commit.ts';
+import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import type { Addressee, Router } from './router.ts';
 
 export interface TransactionalProducerOptions {

@@ -1,6 +1,6 @@
 /** Reads a topic from the start to its high watermarks. Only batch headers are parsed. */
-import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
-import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
+import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { isMoved, type Lane, LeaderLanes } from './leader-lanes.ts';
 import { RETRY_BACKOFF_MS, type TopicLeaders } from './raw-client.ts';
 

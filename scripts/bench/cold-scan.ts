@@ -1,5 +1,5 @@
 /**
- * `npx tsx test/verify/cold-scan.ts [BUILD…]`: how fast one consumer reads a topic that is only in the bucket, and what
+ * `npx tsx scripts/bench/cold-scan.ts [BUILD…]`: how fast one consumer reads a topic that is only in the bucket, and what
  * that does to a producer and its consumer. BUILD is a built work tree, by default this one; several take turns. Needs
  * Linux with two cores, and versitygw on the PATH.
  *
@@ -11,15 +11,15 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { fill } from '../../scripts/bench/fill.ts';
-import { takeSnapshot, usageBetween } from '../../scripts/bench/machine.ts';
-import { produceLatency } from '../../scripts/bench/produce-latency.ts';
-import { createTopic } from '../../scripts/bench/raw-client.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
-import { claimPorts } from '../support/claim-ports.ts';
-import { until } from '../support/until.ts';
+import { claimPorts } from '../../test/support/claim-ports.ts';
+import { fill } from '../../test/support/clients/fill.ts';
+import { createTopic } from '../../test/support/clients/raw-client.ts';
+import { until } from '../../test/support/until.ts';
+import { startVersitygw, VERSITYGW_KEYS } from '../../test/verify/versitygw.ts';
 import type { ScanOrder } from './cold-scanner.ts';
-import { startVersitygw, VERSITYGW_KEYS } from './versitygw.ts';
+import { takeSnapshot, usageBetween } from './machine.ts';
+import { produceLatency } from './produce-latency.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 7);
 const TOPIC_BYTES = 400e6;

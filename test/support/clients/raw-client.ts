@@ -1,12 +1,12 @@
 /** A minimal Kafka client for benchmarks and chaos tests, in which a library could be the bottleneck. */
 import { createSecureContext } from 'node:tls';
-import { Connection } from '../../src/client/connection.ts';
-import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
-import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
-import { deleteTopicsApi } from '../../src/kafka-protocol/messages/delete-topics.ts';
-import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
-import { type ClientTls, connectSocket } from '../../src/node/net/node-network.ts';
-import { nodeTimers } from '../../src/node/node-time.ts';
+import { Connection } from '../../../src/client/connection.ts';
+import { apiVersionsApi } from '../../../src/kafka-protocol/messages/api-versions.ts';
+import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
+import { deleteTopicsApi } from '../../../src/kafka-protocol/messages/delete-topics.ts';
+import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
+import { type ClientTls, connectSocket } from '../../../src/node/net/node-network.ts';
+import { nodeTimers } from '../../../src/node/node-time.ts';
 
 const CLIENT_ID = 'flotilla-bench';
 const METADATA_VERSION = 8;

@@ -1,7 +1,7 @@
 /** Reads as a `read_committed` consumer. It relies on Flotilla's brokers to filter out aborted records. */
-import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
-import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
-import { readRecords } from '../../src/kafka-protocol/records.ts';
+import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
+import { readRecords } from '../../../src/kafka-protocol/records.ts';
 import type { Router } from './router.ts';
 
 export type TextRecord = readonly [offset: number, key: string | null, value: string | null];

@@ -1,10 +1,11 @@
 /** The reader process of cold-scan.ts. Reads a source in a loop and reports MB/s. */
-import { readAll } from '../../scripts/bench/consume-throughput.ts';
-import type { TopicLeaders } from '../../scripts/bench/raw-client.ts';
+
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
 import { tuneGarbageCollector } from '../../src/node/tuning/garbage-collector.ts';
-import { VERSITYGW_KEYS } from './versitygw.ts';
+import { readAll } from '../../test/support/clients/consume-throughput.ts';
+import type { TopicLeaders } from '../../test/support/clients/raw-client.ts';
+import { VERSITYGW_KEYS } from '../../test/verify/versitygw.ts';
 
 export interface ScanOrder {
   /** A topic through its broker, or its objects over one connection to the bucket. */
