@@ -20,7 +20,8 @@ import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { buildCommit } from '../scripts/build-commit.ts';
-import { ROOT, ScriptCluster } from './support/script-cluster.ts';
+import { ROOT } from './support/build.ts';
+import { ScriptCluster } from './support/script-cluster.ts';
 
 const run = promisify(execFile);
 const { scripts, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));

@@ -7,9 +7,10 @@ import { loadavg, tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import { build } from '../../test/support/build.ts';
 import { speakTls } from '../../test/support/clients/raw-client.ts';
 import { CpuGroup } from './cpu-group.ts';
-import { buildFlotilla, FlotillaKind } from './flotilla-system.ts';
+import { FlotillaKind } from './flotilla-system.ts';
 import { GivenKind } from './given-system.ts';
 import { describeEnvironment, takeSnapshot, usageBetween } from './machine.ts';
 import { PeerKind, runPeerTool } from './peer-system.ts';
@@ -250,13 +251,13 @@ async function kindsOf(directory: string, peerScript: string | undefined): Promi
     });
   }
   console.error('Building');
-  await buildFlotilla();
+  build();
   const kinds: SystemKind[] = [
     new FlotillaKind({ name: 'Flotilla', directory, port: options.port, properties: options.property }),
   ];
   if (options.earlier !== undefined) {
     const repository = resolve(options.earlier);
-    await buildFlotilla(repository);
+    build(repository);
     const port = options.port + EARLIER_PORT_OFFSET;
     kinds.push(new FlotillaKind({ name: 'Earlier', directory, port, properties: options.property, repository }));
   }

@@ -5,18 +5,19 @@
  *
  * The bucket and the scanning consumer would be on other machines, so they get only CPU time that nobody else wants.
  */
-import { execFileSync, fork, spawn } from 'node:child_process';
+import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
-import { claimPorts } from '../../test/support/claim-ports.ts';
+import { builtFile } from '../../test/support/build.ts';
 import { fill } from '../../test/support/clients/fill.ts';
 import { createTopic } from '../../test/support/clients/raw-client.ts';
+import type { ProcessCluster } from '../../test/support/process-cluster.ts';
 import { until } from '../../test/support/until.ts';
-import { startVersitygw, VERSITYGW_KEYS } from '../../test/verify/versitygw.ts';
+import { tieredBroker } from '../../test/verify/tiered-broker.ts';
+import { startVersitygw } from '../../test/verify/versitygw.ts';
 import type { ScanOrder } from './cold-scanner.ts';
 import { takeSnapshot, usageBetween } from './machine.ts';
 import { produceLatency } from './produce-latency.ts';
@@ -27,49 +28,32 @@ const SEGMENT_BYTES = 2 ** 24;
 const SCAN_MS = 1_000;
 const LOAD = { recordBytes: 1024, recordsPerSecond: 500, warmupMs: 200, durationMs: 2_000, consume: true };
 
-const directory = mkdtempSync(join(tmpdir(), 'flotilla-scan-'));
 const server = await startVersitygw();
 const scanner = fork(fileURLToPath(new URL('cold-scanner.ts', import.meta.url)), { serialization: 'advanced' });
-const children = [server.process, scanner];
+const clusters: ProcessCluster[] = [];
 process.once('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
-  rmSync(directory, { recursive: true, maxRetries: 5 });
+  for (const child of [server.process, scanner]) child.kill('SIGKILL');
+  for (const cluster of clusters) {
+    cluster.broker(1).signal('SIGKILL');
+    rmSync(cluster.directory, { recursive: true, maxRetries: 5 });
+  }
 });
 
 /** Starts a broker with a topic that is only in the bucket. */
 async function prepare(build: string, bucket: string) {
   server.makeBucket(bucket);
-  const [port = 0, raft, http] = (await claimPorts(3)).ports;
-  const data = join(directory, bucket);
-  writeFileSync(
-    `${data}.properties`,
-    `node.id=1
-listeners=PLAINTEXT://127.0.0.1:${port}
-raft.listener=127.0.0.1:${raft}
-http.listener=127.0.0.1:${http}
-controller.quorum.voters=1@127.0.0.1:${raft}
-log.dirs=${data}
-remote.storage.url=s3://${bucket}
-s3.endpoint=${server.endpoint}
-s3.access-key-id=${VERSITYGW_KEYS.accessKeyId}
-s3.secret-access-key=${VERSITYGW_KEYS.secretAccessKey}
-remote.log.manager.task.interval.ms=500
-log.retention.check.interval.ms=500
-backup.interval.ms=3600000`,
-  );
-  const broker = spawn(process.execPath, [join(build, 'dist/src/flotilla-broker.cjs'), `${data}.properties`], {
-    stdio: 'ignore',
-    env: { ...ALLOCATOR_ENVIRONMENT, ...process.env },
-  });
-  children.push(broker);
-  await until(async () => (await fetch(`http://127.0.0.1:${http}/readyz`).catch(() => undefined))?.ok === true);
+  const command = [process.execPath, builtFile('flotilla-broker.cjs', build)];
+  const env = { ...ALLOCATOR_ENVIRONMENT, ...process.env };
+  const cluster = await tieredBroker({ command, env }, server.endpoint, bucket, { 'backup.interval.ms': 3_600_000 });
+  clusters.push(cluster);
+  await cluster.start();
   const create = (name: string, configs = {}) =>
-    createTopic({ host: '127.0.0.1', port }, { name, partitions: 1, replicationFactor: 1, configs });
+    createTopic(cluster.endpoints[0]!, { name, partitions: 1, replicationFactor: 1, configs });
   const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'segment.bytes': `${SEGMENT_BYTES}` };
   const topic = { ...(await create('events', tiered)), topic: 'events' };
   await fill(topic, TOPIC_BYTES);
-  await until(() => bytesIn(join(data, 'topics')) < 2 * SEGMENT_BYTES);
-  return { build, bucket, pid: broker.pid!, topic, create, rounds: [] as Record<string, number>[] };
+  await until(() => bytesIn(join(cluster.dataDirectory(1), 'topics')) < 2 * SEGMENT_BYTES);
+  return { build, bucket, pid: cluster.broker(1).pid, topic, create, rounds: [] as Record<string, number>[] };
 }
 
 function bytesIn(folder: string): number {

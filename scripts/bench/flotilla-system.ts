@@ -1,22 +1,12 @@
-/** Flotilla with default settings, run through cluster.sh in a separate directory. */
-import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+/** Flotilla with default settings, run through cluster.sh in a separate directory. It must have been built. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { ROOT } from '../../test/support/build.ts';
 import type { Endpoint } from '../../test/support/clients/raw-client.ts';
+import { ScriptCluster } from '../../test/support/script-cluster.ts';
 import type { System, SystemKind } from './system.ts';
 
-const run = promisify(execFile);
-const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
-const HTTP_PORT_OFFSET = 200;
 const PORTS_PER_SLOT = 10;
-const SCRIPT_TIMEOUT_MS = 150_000;
-
-/** Builds in advance, so that no timed start includes a build. */
-export async function buildFlotilla(repository = REPOSITORY): Promise<void> {
-  await run(join(repository, 'cluster.sh'), ['help']);
-}
 
 interface FlotillaOptions {
   readonly name: string;
@@ -48,68 +38,48 @@ class FlotillaSystem implements System {
   readonly managed = true;
   readonly dataDirectory: string;
   readonly endpoints: readonly Endpoint[];
-  readonly #port: number;
-  readonly #nodes: number;
+  readonly #cluster: ScriptCluster;
   readonly #properties: readonly string[];
-  readonly #repository: string;
 
-  constructor({ name, directory, port, properties, repository = REPOSITORY }: FlotillaOptions, nodes: number) {
-    this.#repository = repository;
+  constructor({ name, directory, port, properties, repository = ROOT }: FlotillaOptions, nodes: number) {
     this.name = name;
     this.dataDirectory = directory;
-    this.#port = port;
-    this.#nodes = nodes;
+    this.#cluster = new ScriptCluster({ directory, port, nodes, root: repository, isBuilt: true });
     this.#properties = properties;
-    this.endpoints = Array.from({ length: nodes }, (_, i) => ({ host: '127.0.0.1', port: port + i }));
+    this.endpoints = this.#cluster.endpoints;
   }
 
   pids(): ReadonlyMap<number, number> {
     const pids = new Map<number, number>();
-    for (let id = 1; id <= this.#nodes; id++) {
-      const file = join(this.dataDirectory, `broker-${id}`, 'broker.pid');
-      if (existsSync(file)) pids.set(id, Number(readFileSync(file, 'utf8').split(' ')[0]));
+    for (const id of this.#cluster.ids) {
+      const pid = this.#cluster.lastPid(id);
+      if (pid !== undefined) pids.set(id, pid);
     }
     return pids;
   }
 
-  async metrics(broker: number): Promise<string> {
-    const response = await fetch(`http://127.0.0.1:${this.#port + broker - 1 + HTTP_PORT_OFFSET}/metrics`);
-    return response.text();
+  metrics(broker: number): Promise<string> {
+    return this.#cluster.metrics(broker);
   }
 
   async start(more: readonly string[] = []): Promise<number> {
     const begin = performance.now();
-    const properties = existsSync(join(this.dataDirectory, 'cluster.json')) ? [] : [...this.#properties, ...more];
-    const flags = existsSync(join(this.#repository, 'src', 'console')) ? ['--no-console'] : [];
-    await this.#cluster('start', ...flags, '--nodes', `${this.#nodes}`, ...properties);
+    const { exists, root, ids } = this.#cluster;
+    const properties = exists ? [] : [...this.#properties, ...more];
+    const flags = existsSync(join(root, 'src', 'console')) ? ['--no-console'] : [];
+    await this.#cluster.command('start', ...flags, '--nodes', `${ids.length}`, ...properties);
     return performance.now() - begin;
   }
 
   async revive(broker: number): Promise<void> {
-    await this.#cluster('restart', `${broker}`);
+    await this.#cluster.command('restart', `${broker}`);
   }
 
   async stop(): Promise<void> {
-    await this.#cluster('stop');
+    await this.#cluster.command('stop');
   }
 
   async wipe(): Promise<void> {
-    if (!existsSync(join(this.dataDirectory, 'cluster.json'))) return;
-    await this.#cluster('wipe');
-    rmSync(this.dataDirectory, { recursive: true, force: true });
-  }
-
-  async #cluster(...args: string[]): Promise<void> {
-    const env = { ...process.env, FLOTILLA_DIR: this.dataDirectory, FLOTILLA_PORT: `${this.#port}` };
-    try {
-      await run(process.execPath, [join(this.#repository, 'dist', 'scripts', 'cluster.js'), ...args], {
-        env,
-        timeout: SCRIPT_TIMEOUT_MS,
-        killSignal: 'SIGKILL',
-      });
-    } catch (error) {
-      const { stderr } = error as { stderr?: string };
-      throw new Error(`cluster.sh ${args.join(' ')} failed: ${stderr || String(error)}`);
-    }
+    if (this.#cluster.exists) await this.#cluster.close();
   }
 }

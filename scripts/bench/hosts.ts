@@ -3,10 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
 import { createTopic, leadersOf } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, BUILT_BROKER, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
 import { loadCluster } from './load-cluster.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 
 const TOPIC = 'hosts';
 const PARTITIONS = 96;
@@ -24,7 +23,7 @@ const options = new Command('hosts')
   .opts<{ brokersPerHost: number; rounds: number; heatSeconds: number; seconds: number; port: number; main: string }>();
 
 function withHosts(brokersPerHost: number, port: number, work: (hosts: BenchCluster) => Promise<void>): Promise<void> {
-  return withCluster({ main: options.main, nodeArguments: [], port, brokersPerHost }, async (cluster) => {
+  return withCluster({ main: options.main, port, brokersPerHost }, async (cluster) => {
     await createTopic(cluster.endpoints[0]!, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
     await work(cluster);
   });

@@ -9,9 +9,8 @@ import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.t
 import { consumerGroupHeartbeatApi } from '../../src/kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
 import { createTopic, type Endpoint, openConnection } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
-import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const SETTLE_MS = 15_000;
 const POLL_MS = 20;
@@ -64,7 +63,7 @@ async function coordinatorOf(bootstrap: Endpoint, key: string): Promise<Endpoint
   return found.errorCode === 0 ? found : sleep(POLL_MS).then(() => coordinatorOf(bootstrap, key));
 }
 
-async function measure(cluster: BenchCluster, directory: string): Promise<void> {
+async function measure(cluster: BenchCluster): Promise<void> {
   const bootstrap = cluster.endpoints[0]!;
   const partitions = options.partitions / options.topics;
   for (const name of TOPICS) await createTopic(bootstrap, { name, partitions, replicationFactor: 3 });
@@ -84,7 +83,7 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
     const isEven = (): boolean =>
       ownedCount() === options.partitions && members.every((each) => each.partitionCount >= share);
     let [assignedMs, ended] = [0, Promise.all<void>([])];
-    const turnMs = await longestTurnMs(cluster, directory, coordinator.nodeId, async () => {
+    const turnMs = await longestTurnMs(cluster, coordinator.nodeId, async () => {
       const startedMs = performance.now();
       ended = Promise.all(members.map((member) => member.run(startedMs)));
       while (!isEven()) await Promise.race([ended, sleep(POLL_MS)]);
@@ -92,7 +91,7 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
     });
     for (const member of members) member.isRunning = false;
     await ended;
-    const idleTurnMs = await longestTurnMs(cluster, directory, coordinator.nodeId, () => sleep(assignedMs));
+    const idleTurnMs = await longestTurnMs(cluster, coordinator.nodeId, () => sleep(assignedMs));
     const firstMs = Math.max(...members.map(({ firstAnswerMs }) => firstAnswerMs));
     console.log(
       `round ${round} at broker ${coordinator.nodeId}: last first answer ${firstMs.toFixed(0)} ms; evenly assigned after ${assignedMs.toFixed(0)} ms; longest turn ${turnMs.toFixed(0)} ms of CPU (${idleTurnMs.toFixed(0)} when idle)`,

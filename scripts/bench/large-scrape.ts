@@ -4,9 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createTopic } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
-import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const TURN_MS_MAX = 50;
 const TOPIC_PARTITIONS = 500;
@@ -18,7 +17,7 @@ const options = clusterCommand('large-scrape')
   .parse()
   .opts<{ partitions: number; scrapes: number; port: number; main: string }>();
 
-async function measure(cluster: BenchCluster, directory: string): Promise<void> {
+async function measure(cluster: BenchCluster): Promise<void> {
   for (let made = 0; made < options.partitions; made += TOPIC_PARTITIONS) {
     const partitions = Math.min(TOPIC_PARTITIONS, options.partitions - made);
     await createTopic(cluster.endpoints[0]!, { name: `many-${made}`, partitions, replicationFactor: 3 });
@@ -30,9 +29,9 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
       for (let round = 0; round < options.scrapes; round++) text = await cluster.metrics(id);
     };
     const startedMs = performance.now();
-    const turnMs = await longestTurnMs(cluster, directory, id, scrapeAll);
+    const turnMs = await longestTurnMs(cluster, id, scrapeAll);
     const tookMs = performance.now() - startedMs;
-    const idleTurnMs = await longestTurnMs(cluster, directory, id, () => sleep(tookMs));
+    const idleTurnMs = await longestTurnMs(cluster, id, () => sleep(tookMs));
     const cpuBefore = cluster.cpuSeconds([id]);
     await scrapeAll();
     const cpuMs = (1000 * (cluster.cpuSeconds([id]) - cpuBefore)) / options.scrapes;

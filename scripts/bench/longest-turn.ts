@@ -1,5 +1,4 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { BenchCluster } from './bench-cluster.ts';
@@ -8,17 +7,12 @@ export const TURN_PROBE = fileURLToPath(new URL('turn-probe.cjs', import.meta.ur
 const POLL_MS = 200;
 
 /** The longest turn of a broker's event loop during `work`, in CPU time. The broker must preload {@link TURN_PROBE}. */
-export async function longestTurnMs(
-  cluster: BenchCluster,
-  directory: string,
-  id: number,
-  work: () => Promise<unknown>,
-): Promise<number> {
-  const file = join(directory, `broker-${id}`, 'longest-turn');
+export async function longestTurnMs(cluster: BenchCluster, id: number, work: () => Promise<unknown>): Promise<number> {
+  const file = cluster.fileOf(id, 'longest-turn');
   rmSync(file, { force: true });
-  cluster.signal(id, 'SIGUSR2');
+  cluster.broker(id).signal('SIGUSR2');
   await sleep(POLL_MS).then(work);
-  cluster.signal(id, 'SIGUSR2');
+  cluster.broker(id).signal('SIGUSR2');
   while (!existsSync(file)) await sleep(POLL_MS);
   return Number(readFileSync(file, 'utf8'));
 }

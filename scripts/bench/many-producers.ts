@@ -10,8 +10,7 @@ import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { groupBy } from '../../src/std/group-by.ts';
 import { createTopic, leadersOf, openConnection, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
-import { clusterCommand, withCluster } from './with-cluster.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 
 const TOPIC = 'many';
 const AT_ONCE = 500;
@@ -148,7 +147,4 @@ async function measure(cluster: BenchCluster): Promise<void> {
   if (statesMax > options.limit || stored !== options.producers * options.each) process.exitCode = 1;
 }
 
-await withCluster(
-  { ...options, nodeArguments: [], properties: () => ({ 'max.producer.states': options.limit }) },
-  measure,
-);
+await withCluster({ ...options, properties: () => ({ 'max.producer.states': options.limit }) }, measure);

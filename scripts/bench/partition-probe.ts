@@ -1,5 +1,5 @@
 /**
- * Measures when each partition first acknowledges a record. It sends to all brokers, because non-leaders reject at
+ * Waits until each partition has acknowledged a record. It sends to all brokers, because non-leaders reject at
  * once, while fetching metadata for thousands of partitions would add load.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,40 +16,23 @@ const ASK_AGAIN_MS = 20;
 const TIMEOUT_MS = 120_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 
-export interface ProbeResult {
-  /** Milliseconds from the beginning until the first and the last partition acknowledged. */
-  readonly firstMs: number;
-  readonly lastMs: number;
-  quantileMs(quantile: number): number;
-}
-
 export class PartitionProbe {
   readonly #endpoints: readonly Endpoint[];
   readonly #topic: string;
-  readonly #startedMs: number;
   readonly #pending: Set<number>;
-  readonly #acknowledgedMs: number[] = [];
   readonly #batch = encodeRecordBatch([{ timestamp: Date.now(), value: Buffer.alloc(100, 'x') }]);
 
-  /** Times count from `startedMs` (as of performance.now()). */
-  constructor(endpoints: readonly Endpoint[], topic: string, partitions: readonly number[], startedMs: number) {
+  constructor(endpoints: readonly Endpoint[], topic: string, partitions: readonly number[]) {
     this.#endpoints = endpoints;
     this.#topic = topic;
-    this.#startedMs = startedMs;
     this.#pending = new Set(partitions);
   }
 
   /** Resolves when every partition acknowledged a record. */
-  async run(): Promise<ProbeResult> {
-    const limitMs = this.#startedMs + TIMEOUT_MS;
+  async run(): Promise<void> {
+    const limitMs = performance.now() + TIMEOUT_MS;
     await Promise.all(this.#endpoints.map((endpoint) => this.#ask(endpoint, limitMs)));
     if (this.#pending.size > 0) throw new Error(`${this.#pending.size} partitions acknowledged nothing`);
-    const times = this.#acknowledgedMs;
-    return {
-      firstMs: times[0] ?? 0,
-      lastMs: times.at(-1) ?? 0,
-      quantileMs: (quantile) => times[Math.min(times.length - 1, Math.floor(times.length * quantile))] ?? 0,
-    };
   }
 
   async #ask(endpoint: Endpoint, limitMs: number): Promise<void> {
@@ -81,10 +64,9 @@ export class PartitionProbe {
       timeoutMs: REQUEST_TIMEOUT_MS,
       topicData: [{ name: this.#topic, partitionData }],
     });
-    const nowMs = performance.now() - this.#startedMs;
     for (const { partitionResponses } of responses) {
       for (const { index, errorCode } of partitionResponses) {
-        if (errorCode === 0 && this.#pending.delete(index)) this.#acknowledgedMs.push(nowMs);
+        if (errorCode === 0) this.#pending.delete(index);
       }
     }
   }

@@ -8,11 +8,10 @@ import { Codec } from '../../src/kafka-protocol/compression.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { takeSnapshot } from './machine.ts';
 import { produceThroughput, type ThroughputResult } from './produce-throughput.ts';
-import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const RECORD_BYTES = 200;
 const CASES = 'none:producer,none:snappy,none:lz4,none:zstd,none:gzip,lz4:producer,lz4:zstd,zstd:uncompressed';
@@ -37,7 +36,7 @@ function batchOf(codec: Codec): Uint8Array {
   return encodeRecordBatch(records, { compression: { codec, compress: (bytes) => compress(codec, bytes, 3) } });
 }
 
-async function measure(cluster: BenchCluster, directory: string): Promise<void> {
+async function measure(cluster: BenchCluster): Promise<void> {
   const bootstrap = cluster.endpoints[0]!;
   for (const [from = '', to = ''] of options.cases.split(',').map((pair) => pair.split(':'))) {
     if (!Object.hasOwn(Codec, from)) throw new Error(`Codec ${from} is not one of ${Object.keys(Codec).join(', ')}`);
@@ -59,7 +58,7 @@ async function measure(cluster: BenchCluster, directory: string): Promise<void> 
       });
     const { megabytesPerSecond, requestP99Ms, errors } = await produce();
     // The probe costs CPU, so it gets a run of its own.
-    const turnMs = await longestTurnMs(cluster, directory, leader, produce);
+    const turnMs = await longestTurnMs(cluster, leader, produce);
     const rejected = errors.size === 0 ? '' : `; rejected batches by error code: ${JSON.stringify([...errors])}`;
     console.log(
       `${from} → ${to}: ${megabytesPerSecond.toFixed(1)} MB/s, p99 ${requestP99Ms.toFixed(0)} ms, longest turn ${turnMs.toFixed(0)} ms of CPU, highest RSS ${cluster.peakRssMb(leader).toFixed(0)} MB${rejected}`,

@@ -2,10 +2,9 @@
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { orderSchema } from './order-schema.ts';
-import { clusterCommand, withCluster } from './with-cluster.ts';
 
 const REGISTRY_PORT_OFFSET = 250;
 const LOOKUPS = 20_000;
@@ -45,10 +44,10 @@ async function restarts(cluster: BenchCluster, what: string): Promise<void> {
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
     const [times, cpu]: [number[], number[]] = [[], []];
     for (let round = 0; round < options.rounds; round++) {
-      await cluster.end([3], signal);
+      await cluster.broker(3).end(signal);
       const startMs = performance.now();
-      cluster.start(3);
-      times.push(await cluster.readyMs(3, startMs));
+      await cluster.start([3]);
+      times.push(performance.now() - startMs);
       cpu.push(1000 * cluster.cpuSeconds([3]));
     }
     const figures = `${percentile(times, 0.5).toFixed(0)} ms until ready (first: ${times[0]!.toFixed(0)}), ${percentile(cpu, 0.5).toFixed(0)} ms of CPU`;
@@ -56,7 +55,7 @@ async function restarts(cluster: BenchCluster, what: string): Promise<void> {
   }
 }
 
-async function measureRegistry(cluster: BenchCluster, directory: string): Promise<void> {
+async function measureRegistry(cluster: BenchCluster): Promise<void> {
   await restarts(cluster, 'no schemas');
   const startMs = performance.now();
   let next = 0;
@@ -84,7 +83,7 @@ async function measureRegistry(cluster: BenchCluster, directory: string): Promis
     { schema: nested('message M {', '', '}'), schemaType: 'PROTOBUF' },
   ];
   const refusals: number[] = [];
-  const turnMs = await longestTurnMs(cluster, directory, 1, async () => {
+  const turnMs = await longestTurnMs(cluster, 1, async () => {
     for (const body of bad) refusals.push(await timeMs('/subjects/bad/versions', 422, body));
   });
   console.log(

@@ -8,10 +8,9 @@ import { basename, join } from 'node:path';
 import { Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
 import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
-import type { BenchCluster } from './bench-cluster.ts';
+import { type BenchCluster, BUILT_BROKER, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
 import { loadCluster } from './load-cluster.ts';
-import { BUILT_BROKER, withCluster } from './with-cluster.ts';
 
 const BLKIO = '/sys/fs/cgroup/blkio';
 const IOPS = 3000;
@@ -70,7 +69,7 @@ function withVolumes(
 ): Promise<void> {
   const properties = (id: number): Record<string, string> =>
     Object.fromEntries(names.map((name) => [name, createVolume(`${port}-${id}-${name}`)]));
-  return withCluster({ main: BUILT_BROKER, nodeArguments: [], port, properties }, async (cluster) => {
+  return withCluster({ main: BUILT_BROKER, port, properties }, async (cluster) => {
     for (let warmUp = 0; warmUp < 3; warmUp++) await load(cluster);
     await work(cluster);
   });

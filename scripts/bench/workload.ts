@@ -130,7 +130,7 @@ export class Context {
     const created = await createTopic(bootstrap!, { name: topic, partitions, replicationFactor, configs });
     if (ready === 'led') return { ...created, topic };
     if (ready === 'serving') {
-      await new PartitionProbe(endpoints, topic, [...created.leaders.keys()], performance.now()).run();
+      await new PartitionProbe(endpoints, topic, [...created.leaders.keys()]).run();
     }
     await sleep(SERVE_MS);
     return { ...(await leadersOf(bootstrap!, topic)), topic };

@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
-import { buildFlotilla, FlotillaKind } from '../bench/flotilla-system.ts';
+import { build } from '../../test/support/build.ts';
+import { FlotillaKind } from '../bench/flotilla-system.ts';
 import { MemoryMinute, sampleMemory } from './memory-sample.ts';
 import { MixedLoad } from './mixed-load.ts';
 
@@ -48,7 +49,7 @@ const options = new Command()
 
 const directory =
   options.directory === undefined ? mkdtempSync(join(tmpdir(), 'flotilla-soak-')) : resolve(options.directory);
-await buildFlotilla();
+build();
 const system = new FlotillaKind({ name: 'soak', directory, port: options.port, properties: PROPERTIES }).create({
   nodes: NODES,
   slot: 0,

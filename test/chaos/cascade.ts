@@ -56,17 +56,13 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
   mkdirSync(options.outDirectory, { recursive: true });
   const rows: CascadeRow[] = [];
   for (const brokers of options.sizes) {
-    const cluster = await ChaosCluster.create({
+    const cluster = await ChaosCluster.open({
       directory: join(options.outDirectory, `work-${options.port}`),
       chaosDirectory: join(options.outDirectory, `chaos-${options.port}`),
       port: options.port,
       nodes: brokers,
       properties: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
       seed: 1,
-      shim: undefined,
-      journal: false,
-      brokerLinks: false,
-      clientLinks: false,
       program: options.program,
     });
     await cluster.wipe().catch(() => undefined);
@@ -157,7 +153,7 @@ async function runCase(
   topic: string,
 ): Promise<CascadeRow> {
   const recorder = new Recorder(join(options.outDirectory, `${topic}.jsonl`));
-  const network = new ClientNetwork(cluster.bootstrap);
+  const network = new ClientNetwork(cluster.endpoints);
   const keys = new Keys();
   const problems: string[] = [];
   const replicationFactor = cluster.ids.length;

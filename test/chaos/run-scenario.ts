@@ -140,7 +140,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     await cluster.start();
     phases.ended('start');
     const workload = new Workload({
-      network: new ClientNetwork(cluster.bootstrap, (endpoint) => cluster.route(endpoint)),
+      network: new ClientNetwork(cluster.endpoints, (endpoint) => cluster.route(endpoint)),
       recorder,
       seed: random.uint32(),
       replicationFactor: 3,
@@ -157,7 +157,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       ...(tier === undefined ? {} : { topicConfigs: TIERED }),
     });
     await workload.start();
-    const network = new ClientNetwork(cluster.bootstrap);
+    const network = new ClientNetwork(cluster.endpoints);
     const transactional =
       scenario.transactional && new TransactionalTopics({ network, recorder, random: random.fork() });
     await transactional?.start();
@@ -300,7 +300,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
 }
 
 async function createCluster({ brokersPerHost }: Scenario, options: ChaosClusterOptions): Promise<ChaosCluster> {
-  return brokersPerHost === undefined ? ChaosCluster.create(options) : new HostCluster(options, brokersPerHost);
+  return brokersPerHost === undefined ? ChaosCluster.open(options) : new HostCluster(options, brokersPerHost);
 }
 
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' } as const;

@@ -7,7 +7,8 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import type { Metadata } from '../../src/client/kafka-client.ts';
-import { ROOT, ScriptCluster } from '../support/script-cluster.ts';
+import { ROOT } from '../support/build.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 import { until } from '../support/until.ts';
 
 let cluster: ScriptCluster;

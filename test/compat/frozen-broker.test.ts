@@ -53,7 +53,7 @@ describe.concurrent.each([
     await consumer.subscribe({ topic: 'empty' });
     await Promise.all([consumer.run({ eachMessage: async () => {} }), bothWaited]);
     expect(errors).toEqual([]);
-    const logs = [1, 2, 3].map((id) => readFileSync(join(cluster.directory, `broker-${id}`, 'broker.log'), 'utf8'));
+    const logs = cluster.ids.map((id) => readFileSync(cluster.logFile(id), 'utf8'));
     expect(logs.join('').match(/.*"event":"client-dropped".*/g)).toBeNull();
     await consumer.disconnect();
   });

@@ -1,47 +1,30 @@
 /** Transactions stay atomic while each broker, including their coordinator, is killed with SIGKILL. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BrokerProcess } from '../support/broker-process.ts';
-import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { afterAll, describe, expect, test } from 'vitest';
+import { FROM_SOURCES, withFewThreads } from '../support/broker-process.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { until } from '../support/until.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
-const IDS = [1, 2, 3];
 const PARTITIONS = [0, 1, 2];
 const WRITERS = ['a', 'b', 'c', 'd'];
 const TOPIC = 'outcomes';
 
-let directory: string;
-let claimed: ClaimedPorts;
-const brokers = new Map<number, BrokerProcess>();
-
-const portOf = (id: number, kind: 0 | 1 | 2) => claimed.ports[3 * (id - 1) + kind]!;
-
-async function start(id: number): Promise<void> {
-  const broker = BrokerProcess.start(join(directory, `${id}.properties`), {
-    'node.id': id,
-    listeners: `PLAINTEXT://127.0.0.1:${portOf(id, 0)}`,
-    'raft.listener': `127.0.0.1:${portOf(id, 1)}`,
-    'http.listener': `127.0.0.1:${portOf(id, 2)}`,
-    'controller.quorum.voters': IDS.map((each) => `${each}@127.0.0.1:${portOf(each, 1)}`).join(','),
-    'log.dirs': join(directory, `${id}`),
+const cluster = await ProcessCluster.create({
+  program: withFewThreads(FROM_SOURCES),
+  properties: () => ({
     'raft.election.timeout.ms': 500,
     'raft.heartbeat.interval.ms': 100,
     'disk.reserve.bytes': 0,
     'wal.segment.bytes': 2 ** 22,
     'wal.max.bytes': 2 ** 25,
-  });
-  brokers.set(id, broker);
-  await broker.serves();
-  await until(async () => (await fetch(`http://127.0.0.1:${portOf(id, 2)}/readyz`)).status === 200);
-}
+  }),
+});
+afterAll(() => cluster.close());
 
 const kafka = () =>
   new Kafka({
-    brokers: IDS.map((id) => `127.0.0.1:${portOf(id, 0)}`),
+    brokers: cluster.bootstrap,
     logLevel: logLevel.NOTHING,
     retry: { retries: 10, initialRetryTime: 50, maxRetryTime: 500 },
   });
@@ -99,20 +82,9 @@ class Writer {
   }
 }
 
-beforeAll(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'flotilla-killed-'));
-  claimed = await claimPorts(3 * IDS.length);
-});
-afterAll(async () => {
-  for (const broker of brokers.values()) broker.signal('SIGKILL');
-  await Promise.all([...brokers.values()].map((broker) => broker.ended()));
-  claimed.release();
-  rmSync(directory, { recursive: true, force: true });
-});
-
 describe('transactions', () => {
   test('are atomic, whichever broker is killed', { timeout: 240_000 }, async () => {
-    await Promise.all(IDS.map(start));
+    await cluster.start();
     const admin = kafka().admin();
     await admin.connect();
     await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: PARTITIONS.length }] });
@@ -121,14 +93,13 @@ describe('transactions', () => {
     const writers = WRITERS.map((name) => new Writer(name));
     const running = writers.map((writer) => writer.run());
     const count = () => writers.reduce((sum, { committed }) => sum + committed.size, 0);
-    for (const id of IDS) {
+    for (const id of cluster.ids) {
       const before = count();
       await until(() => count() > before + 20);
-      brokers.get(id)!.signal('SIGKILL');
-      await brokers.get(id)!.ended();
+      await cluster.broker(id).end('SIGKILL');
       const after = count();
       await until(() => count() > after + 20);
-      await start(id);
+      await cluster.start([id]);
     }
     for (const writer of writers) writer.isStopped = true;
     await Promise.all(running);

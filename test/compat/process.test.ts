@@ -4,64 +4,37 @@ import {
   chmodSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import { makePrivate } from '../../src/node/disk/private-files.ts';
-import { BrokerProcess } from '../support/broker-process.ts';
+import { FROM_SOURCES, MAIN, withFewThreads } from '../support/broker-process.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { until } from '../support/until.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/bin/main.ts', import.meta.url));
-
-let directory: string;
-let ports: number[];
-const processes: BrokerProcess[] = [];
-
-beforeAll(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'flotilla-process-'));
-  ports = await Promise.all([freePort(), freePort(), freePort()]);
-});
-afterAll(async () => {
-  for (const broker of processes) broker.signal('SIGKILL');
-  await Promise.all(processes.map((broker) => broker.ended()));
-  rmSync(directory, { recursive: true, force: true });
-});
-
-function start(changes: Record<string, string | number> = {}, environment: NodeJS.ProcessEnv = {}): BrokerProcess {
-  const properties = {
-    'node.id': 1,
-    listeners: `PLAINTEXT://127.0.0.1:${ports[0]}`,
-    'raft.listener': `127.0.0.1:${ports[1]}`,
-    'http.listener': `127.0.0.1:${ports[2]}`,
-    'controller.quorum.voters': `1@127.0.0.1:${ports[1]}`,
-    'log.dirs': join(directory, 'data'),
+const cluster = await ProcessCluster.create({
+  nodes: 1,
+  program: withFewThreads(FROM_SOURCES),
+  properties: () => ({
     'default.replication.factor': 1,
     'offsets.topic.replication.factor': 1,
     'group.initial.rebalance.delay.ms': 0,
     'disk.reserve.bytes': 0,
     'wal.segment.bytes': 2 ** 22,
     'wal.max.bytes': 2 ** 25,
-    ...changes,
-  };
-  const file = join(directory, `broker-${processes.length}.properties`);
-  const broker = BrokerProcess.start(file, properties, environment);
-  processes.push(broker);
-  return broker;
-}
+  }),
+});
+const { directory, bootstrap: brokers } = cluster;
+afterAll(() => cluster.close());
 
 function client() {
-  return new kafkajs.Kafka({ brokers: [`127.0.0.1:${ports[0]}`], logLevel: kafkajs.logLevel.NOTHING });
+  return new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING });
 }
 
 describe('flotilla-broker', () => {
@@ -70,19 +43,19 @@ describe('flotilla-broker', () => {
     [{ 'log.dirs': MAIN }, {}, /main.ts/],
     [{}, { UV_THREADPOOL_SIZE: '2' }, /^UV_THREADPOOL_SIZE=2 is too small/],
   ])('refuses to start with %j %j and says why in one line', async (changes, environment, line) => {
-    const broker = start(changes, environment);
+    const broker = cluster.spawn(1, changes, withFewThreads(FROM_SOURCES, environment));
     expect(await broker.ended()).toBeGreaterThan(0);
     expect(broker.output.trim().split('\n').length).toBe(1);
     expect(broker.lastLine).toMatch(line);
   });
 
   test('keeps acknowledged records through kill -9, locks its data directory, and stops gracefully', async () => {
-    const first = start({ 'log.retension.ms': 1 });
+    const first = cluster.spawn(1, { 'log.retension.ms': 1 });
     await first.serves();
     expect(first.output).toContain('"msg":"Starting Flotilla development"');
     expect(first.output).toMatch(/Unknown property log.retension.ms is ignored; did you mean log.retention.ms\?/);
 
-    const second = start({ 'http.listener': '127.0.0.1:0', 'raft.listener': `127.0.0.1:${ports[1]}` });
+    const second = cluster.spawn(1, { 'http.listener': '127.0.0.1:0' });
     expect(await second.ended()).toBe(2);
     expect(second.lastLine).toMatch(/in use by another process/);
 
@@ -98,14 +71,13 @@ describe('flotilla-broker', () => {
       await producer.send({ topic: 'kept', messages: [{ value: `${index}` }] });
     }
     await producer.disconnect();
-    first.signal('SIGKILL');
-    await first.ended();
+    await first.end('SIGKILL');
 
-    const other = start({ 'node.id': 2, 'controller.quorum.voters': `2@127.0.0.1:${ports[1]}` });
+    const other = cluster.spawn(1, { 'node.id': 2, 'controller.quorum.voters': `2@${cluster.address(1, 'raft')}` });
     expect(await other.ended()).toBe(2);
     expect(other.lastLine).toMatch(/node.id=2, but the data directory \(log.dirs\) belongs to node.id=1/);
 
-    const again = start();
+    const again = cluster.spawn(1);
     await again.serves();
     const values: string[] = [];
     const consumer = client().consumer({ groupId: 'reader', maxWaitTimeInMs: 100 });
@@ -120,24 +92,21 @@ describe('flotilla-broker', () => {
     expect(values).toEqual(Array.from({ length: 20 }, (_, index) => `${index}`));
     await consumer.disconnect();
 
-    again.signal('SIGTERM');
-    expect(await again.ended()).toBe(0);
+    expect(await again.end('SIGTERM')).toBe(0);
     expect(again.lastLine).toMatch(/"Stopped"/);
   });
 
   test('reloads its users and reopens the audit log on SIGHUP', async () => {
     const auditFile = join(directory, 'audit.log');
-    const propertiesFile = join(directory, `broker-${processes.length}.properties`);
-    const broker = start({
+    const broker = cluster.spawn(1, {
       'log.dirs': join(directory, 'with-users'),
-      listeners: `SASL_PLAINTEXT://127.0.0.1:${ports[0]}`,
+      listeners: `SASL_PLAINTEXT://${brokers[0]}`,
       'sasl.enabled.mechanisms': 'PLAIN',
       'sasl.jaas.config': 'PlainLoginModule required user_alice="a";',
       'audit.log.file': auditFile,
     });
     await broker.serves();
     const logIn = async (username: string): Promise<void> => {
-      const brokers = [`127.0.0.1:${ports[0]}`];
       const sasl = { mechanism: 'plain', username, password: username[0]! } as const;
       const admin = new kafkajs.Kafka({
         brokers,
@@ -150,13 +119,15 @@ describe('flotilla-broker', () => {
     await logIn('alice');
     await expect(logIn('bob')).rejects.toThrow('Authentication failed');
     renameSync(auditFile, `${auditFile}.1`);
-    writeFileSync(propertiesFile, readFileSync(propertiesFile, 'utf8').replace('user_alice="a"', 'user_bob="b"'));
+    writeFileSync(
+      broker.propertiesFile,
+      readFileSync(broker.propertiesFile, 'utf8').replace('user_alice="a"', 'user_bob="b"'),
+    );
     broker.signal('SIGHUP');
     await until(() => existsSync(auditFile));
     await logIn('bob');
     await expect(logIn('alice')).rejects.toThrow('Authentication failed');
-    broker.signal('SIGTERM');
-    await broker.ended();
+    await broker.end('SIGTERM');
     const eventsIn = (path: string) =>
       readFileSync(path, 'utf8')
         .trim()
@@ -168,17 +139,6 @@ describe('flotilla-broker', () => {
     expect(broker.output).not.toContain('"audit"');
   });
 });
-
-function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
-}
 
 describe('a data directory with unrelated files', () => {
   function project(name: string, file: string): { path: string; modes(): string[] } {
@@ -196,9 +156,9 @@ describe('a data directory with unrelated files', () => {
   test('is rejected at startup and by --check, and left unchanged', async () => {
     const { path, modes } = project('project', 'deploy.sh');
     const before = modes();
-    const broker = start({ 'log.dirs': path });
+    const broker = cluster.spawn(1, { 'log.dirs': path });
     expect(await broker.ended()).toBe(2);
-    const file = join(directory, `broker-${processes.length - 1}.properties`);
+    const file = broker.propertiesFile;
     const checked = spawnSync(process.execPath, ['--import', 'tsx', MAIN, '--check', file], { encoding: 'utf8' });
     for (const said of [broker.lastLine, checked.stderr]) expect(said).toContain('but holds deploy.sh');
     expect([checked.status, modes()]).toEqual([2, before]);

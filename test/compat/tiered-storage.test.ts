@@ -1,50 +1,24 @@
 /** A client reads records that exist only in the bucket, while brokers are restarted and killed. */
 
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { BrokerProcess, builtProgram } from '../support/broker-process.ts';
-import { type ClaimedPorts, claimPorts } from '../support/claim-ports.ts';
+import { BUILT, withFewThreads } from '../support/broker-process.ts';
+import { build } from '../support/build.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { truePartitions } from '../support/true-partitions.ts';
 import { until } from '../support/until.ts';
 
 const TOPIC = 'orders';
-const IDS = [1, 2, 3];
 const VALUE_PADDING = 'x'.repeat(500);
 
-const directory = mkdtempSync(join(tmpdir(), 'flotilla-tiered-'));
-const bucket = join(directory, 'bucket');
-const brokers = new Map<number, BrokerProcess>();
-const program = builtProgram();
-let claimed: ClaimedPorts;
-
-beforeAll(async () => {
-  claimed = await claimPorts(3 * IDS.length);
-  for (const id of IDS) start(id);
-  await Promise.all(IDS.map(untilReady));
-});
-afterAll(async () => {
-  for (const broker of brokers.values()) broker.signal('SIGKILL');
-  await Promise.all([...brokers.values()].map((broker) => broker.ended()));
-  claimed.release();
-  rmSync(directory, { recursive: true, force: true });
-});
-
-/** `listener` is 0 for Kafka, 1 for Raft and 2 for HTTP. */
-const port = (id: number, listener: number): number => claimed.ports[3 * (id - 1) + listener]!;
-
-function start(id: number): void {
-  const properties = {
-    'node.id': id,
-    listeners: `PLAINTEXT://127.0.0.1:${port(id, 0)}`,
-    'raft.listener': `127.0.0.1:${port(id, 1)}`,
-    'http.listener': `127.0.0.1:${port(id, 2)}`,
-    'controller.quorum.voters': IDS.map((voter) => `${voter}@127.0.0.1:${port(voter, 1)}`).join(','),
-    'log.dirs': join(directory, `${id}`),
-    'remote.storage.url': `file://${bucket}`,
+build();
+const cluster = await ProcessCluster.create({
+  program: withFewThreads(BUILT),
+  properties: (_, { directory }) => ({
+    'remote.storage.url': `file://${directory}/bucket`,
     'remote.log.manager.task.interval.ms': 200,
     'log.retention.check.interval.ms': 300,
     'group.initial.rebalance.delay.ms': 0,
@@ -53,26 +27,16 @@ function start(id: number): void {
     'disk.free.min.bytes': 0,
     'wal.segment.bytes': 2 ** 22,
     'wal.max.bytes': 2 ** 25,
-  };
-  brokers.set(id, BrokerProcess.start(join(directory, `${id}.properties`), properties, {}, program));
-}
+  }),
+});
+const bucket = join(cluster.directory, 'bucket');
 
-async function untilReady(id: number): Promise<void> {
-  await brokers.get(id)!.serves();
-  await until(async () => (await fetch(`http://127.0.0.1:${port(id, 2)}/readyz`)).status === 200);
-}
-
-async function restart(id: number, signal: NodeJS.Signals): Promise<void> {
-  const broker = brokers.get(id)!;
-  broker.signal(signal);
-  await broker.ended();
-  start(id);
-  await untilReady(id);
-}
+beforeAll(() => cluster.start());
+afterAll(() => cluster.close());
 
 const client = (): kafkajs.Kafka =>
   new kafkajs.Kafka({
-    brokers: IDS.map((id) => `127.0.0.1:${port(id, 0)}`),
+    brokers: cluster.bootstrap,
     logLevel: kafkajs.logLevel.NOTHING,
     retry: { initialRetryTime: 100, retries: 30, maxRetryTime: 1_000 },
   });
@@ -113,7 +77,7 @@ const everything = (count: number): string[] => Array.from({ length: count }, (_
 
 /** Base offset of the oldest segment that a broker has; infinite once all of them are in the bucket instead. */
 function localStart(id: number): number {
-  const topics = join(directory, `${id}`, 'topics');
+  const topics = join(cluster.dataDirectory(id), 'topics');
   if (!existsSync(topics) || !existsSync(bucket)) return 0;
   const replica = readdirSync(topics).find((name) => name.startsWith(`${TOPIC}-0.`));
   if (replica === undefined) return 0;
@@ -133,20 +97,21 @@ test('every record is read once and in order, from disk or bucket, across leader
   await withAdmin((admin) => admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 1, configEntries }] }));
   await produce(0, 500);
   // Local segments are deleted once their tiering is durable on every replica.
-  await until(() => IDS.every((id) => localStart(id) >= 400));
+  await until(() => cluster.ids.every((id) => localStart(id) >= 400));
   expect(existsSync(bucket)).toBe(true);
   expect(await consume('first', 500)).toEqual(everything(500));
 
-  for (const id of IDS) await restart(id, 'SIGTERM');
+  for (const id of cluster.ids) {
+    await cluster.broker(id).end('SIGTERM');
+    await cluster.start([id]);
+  }
   expect(await consume('after-restart', 500)).toEqual(everything(500));
 
-  const { leader } = (await truePartitions([`127.0.0.1:${port(1, 0)}`], TOPIC))[0]!;
-  brokers.get(leader)!.signal('SIGKILL');
-  await brokers.get(leader)!.ended();
+  const { leader } = (await truePartitions([cluster.address(1, 'kafka')], TOPIC))[0]!;
+  await cluster.broker(leader).end('SIGKILL');
   await produce(500, 200);
   expect(await consume('without-leader', 700)).toEqual(everything(700));
-  start(leader);
-  await untilReady(leader);
-  await until(() => IDS.every((id) => localStart(id) >= 600));
+  await cluster.start([leader]);
+  await until(() => cluster.ids.every((id) => localStart(id) >= 600));
   expect(await consume('whole-again', 700)).toEqual(everything(700));
 });

@@ -5,21 +5,19 @@
  * at the end. Ports start at FLOTILLA_PORT. `--tls` enables mutual TLS between brokers.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import kafkajs, { type Kafka } from 'kafkajs';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel, readFeatureLevel } from '../../src/client/feature-level.ts';
 import { TestAuthority } from '../../src/local/test-authority.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { build, builtFile, ROOT } from '../support/build.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
-const BROKERS = [1, 2, 3];
-const ADDRESSES = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
 const CONNECTION = { bootstrapServer: [{ host: '127.0.0.1', port: PORT }], timeout: 30 };
 const TOPIC = 'written-all-the-time';
 const PARTITIONS = 3;
@@ -28,18 +26,16 @@ const RECORDS_PER_SEND = 20;
 const { values, positionals } = parseArgs({ options: { tls: { type: 'boolean' } }, allowPositionals: true });
 const [given] = positionals;
 if (given === undefined) throw new Error('Usage: npm run side-by-side -- DIRECTORY [--tls]');
-const older = resolve(given);
-const newer = fileURLToPath(new URL('../..', import.meta.url));
-const environment = {
-  ...process.env,
-  FLOTILLA_DIR: mkdtempSync(join(tmpdir(), 'flotilla-side-by-side-')),
-  FLOTILLA_PORT: `${PORT}`,
-};
+for (const root of [resolve(given), ROOT]) build(root);
+// Both versions manage the same brokers.
+const newer = new ScriptCluster({ port: PORT });
+const { ids, bootstrap, directory, environment } = newer;
+const older = new ScriptCluster({ port: PORT, directory, root: resolve(given) });
 
 function tlsProperties(): string[] {
   const authority = new TestAuthority();
-  const keyStore = join(environment.FLOTILLA_DIR, 'broker.pem');
-  const trustStore = join(environment.FLOTILLA_DIR, 'ca.pem');
+  const keyStore = join(directory, 'broker.pem');
+  const trustStore = join(directory, 'ca.pem');
   writeFileSync(keyStore, authority.keyStoreOf('broker', ['127.0.0.1']), { mode: 0o600 });
   writeFileSync(trustStore, authority.certificate);
   return [
@@ -49,21 +45,21 @@ function tlsProperties(): string[] {
   ];
 }
 
-async function run(tree: string, ...words: string[]): Promise<void> {
-  const { stdout } = await promisify(execFile)(join(tree, 'cluster.sh'), words, { env: environment });
+async function run(tree: ScriptCluster, ...words: string[]): Promise<void> {
+  const stdout = await tree.command(...words);
   console.log(`${tree === older ? 'older' : 'newer'} version, ${words.join(' ')}: ${stdout.trim().split('\n')[0]}`);
 }
 
 async function upgrade(restarts: number, ...options: string[]): Promise<void> {
-  const words = ['upgrade', ...options, '--bootstrap-server', ADDRESSES.join()];
-  const { stdout } = await promisify(execFile)(join(newer, 'dist/src/flotilla.cjs'), words, { env: environment });
+  const words = ['upgrade', ...options, '--bootstrap-server', bootstrap.join()];
+  const { stdout } = await promisify(execFile)(builtFile('flotilla.cjs'), words, { env: environment });
   console.log(`flotilla upgrade ${options.join(' ')}\n${stdout}`);
   const restarted = stdout.match(/^Restarting broker \d+$/gm)?.length ?? 0;
   if (restarted !== restarts) throw new Error(`${restarted} brokers were restarted instead of ${restarts}`);
 }
 
 function rollBack(): Promise<void> {
-  return upgrade(BROKERS.length, '--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
+  return upgrade(ids.length, '--all', '--restart-command', `'${join(older.root, 'cluster.sh')}' restart {id}`);
 }
 
 /** The first broker must fail to start with the older version, and the rollback must stop there. */
@@ -120,7 +116,7 @@ try {
   await run(older, 'start', ...(values.tls ? tlsProperties() : []));
   const addsLevel = (await withClient(CONNECTION, readFeatureLevel)).highest < HIGHEST_FEATURE_LEVEL;
   const kafka = new kafkajs.Kafka({
-    brokers: ADDRESSES,
+    brokers: bootstrap,
     logLevel: kafkajs.logLevel.NOTHING,
     retry: { retries: 50, maxRetryTime: 1000 },
   });
@@ -129,18 +125,18 @@ try {
   await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: PARTITIONS }], waitForLeaders: true });
   await admin.disconnect();
   const writers = Promise.all(Array.from({ length: PARTITIONS }, (_, index) => write(kafka, index, () => isWriting)));
-  for (const id of BROKERS) {
+  for (const id of ids) {
     await run(newer, 'restart', `${id}`);
-    if (addsLevel && id < BROKERS.length) await expectLevel(false);
+    if (addsLevel && id < ids.length) await expectLevel(false);
   }
-  for (const id of BROKERS) {
+  for (const id of ids) {
     // A rollback does not always follow a graceful stop.
     await run(newer, 'kill', `${id}`);
     await run(older, 'restart', `${id}`);
   }
-  await upgrade(BROKERS.length);
+  await upgrade(ids.length);
   await rollBack();
-  await upgrade(BROKERS.length, '--raise');
+  await upgrade(ids.length, '--raise');
   await expectLevel(true);
   if (addsLevel) await expectRollbackFails();
   await upgrade(addsLevel ? 1 : 0);
@@ -151,7 +147,6 @@ try {
   await run(newer, 'scrub');
   console.log(`${counts.reduce((sum, count) => sum + count, 0)} records, each there once and in order`);
 } finally {
-  for (const id of BROKERS) await run(newer, 'kill', `${id}`).catch(() => undefined);
-  rmSync(environment.FLOTILLA_DIR, { recursive: true });
+  await newer.close();
 }
 process.exit();

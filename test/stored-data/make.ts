@@ -3,14 +3,14 @@
  * directory BUILD, whose highest feature level is LEVEL. version-LEVEL.br is its data directory after kill -9, .bucket
  * is its backup and tiered records, and .json is what clients read from it.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
+import { builtFile } from '../support/build.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
@@ -26,7 +26,6 @@ if (build === undefined || !(level >= 1)) throw new Error('Usage: make.ts BUILD 
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
 const properties = {
-  'controller.quorum.voters': `1@127.0.0.1:${PORT + 100}`,
   'default.replication.factor': 1,
   'offsets.topic.replication.factor': 1,
   'offsets.topic.num.partitions': 1,
@@ -44,73 +43,49 @@ const properties = {
     'sasl.bootstrap.credentials': `SCRAM-SHA-512=[name=${USER.username},password=${USER.password}]`,
   }),
 };
+const cluster = new ProcessCluster({
+  directory,
+  port: PORT,
+  nodes: 1,
+  root: build,
+  program: {
+    command: [process.execPath, builtFile('flotilla-broker.js', build)],
+    env: { ...process.env, UV_THREADPOOL_SIZE: '8' },
+  },
+  properties: (id) => ({
+    ...(level >= SINCE.hosts && { 'broker.host': `host-${id}` }),
+    ...(level >= SINCE.schemas && { 'schema.registry.listener': `127.0.0.1:${PORT + 250 + id - 1}` }),
+    ...properties,
+  }),
+});
+process.once('exit', () => void cluster.endAll('SIGKILL'));
 const kafka = new kafkajs.Kafka({
-  brokers: [`127.0.0.1:${PORT}`],
+  brokers: cluster.bootstrap,
   logLevel: kafkajs.logLevel.NOTHING,
   retry: { retries: 20 },
 });
 
-async function start(id = 1): Promise<ChildProcess> {
-  const port = PORT + id - 1;
-  const file = join(directory, `broker-${id}.properties`);
-  const own = {
-    'node.id': id,
-    ...(level >= SINCE.hosts && { 'broker.host': `host-${id}` }),
-    listeners: `PLAINTEXT://127.0.0.1:${port}`,
-    'raft.listener': `127.0.0.1:${port + 100}`,
-    'http.listener': `127.0.0.1:${port + 200}`,
-    ...(level >= SINCE.schemas && { 'schema.registry.listener': `127.0.0.1:${port + 250}` }),
-    'log.dirs': join(directory, id === 1 ? 'data' : `data-${id}`),
-  };
-  const lines = Object.entries({ ...own, ...properties }).map(([key, value]) => `${key}=${value}`);
-  writeFileSync(file, lines.join('\n'));
-  const program = join(build!, 'dist', 'src', 'flotilla-broker.js');
-  const broker = spawn(process.execPath, [program, file], {
-    env: { ...process.env, UV_THREADPOOL_SIZE: '8' },
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  process.once('exit', () => broker.kill('SIGKILL'));
-  const isReady = (): Promise<boolean> =>
-    fetch(`http://127.0.0.1:${port + 200}/readyz`).then(
-      ({ status }) => status === 200,
-      () => false,
-    );
-  while (!(await isReady())) await setTimeout(50);
-  return broker;
-}
-
-async function end(broker: ChildProcess, signal: NodeJS.Signals): Promise<void> {
-  const ended = once(broker, 'exit');
-  broker.kill(signal);
-  await ended;
-}
-
-function flotilla(...words: string[]): void {
-  const program = join(build!, 'dist', 'src', 'flotilla.cjs');
-  execFileSync(process.execPath, [program, ...words, '--bootstrap-server', `127.0.0.1:${PORT}`]);
-}
-
 /** A broker joins and is lost for good, with one of the two replicas of a topic. */
 async function loseBroker(id: number): Promise<void> {
   if (level < SINCE.recovery) return;
-  const broker = await start(id);
+  await cluster.start([id]);
   const topic = `recovered-${id}`;
-  flotilla('topics', 'create', topic, '--replication-factor', '2', '--config', 'retention.ms=-1');
+  await cluster.cli('topics', 'create', topic, '--replication-factor', '2', '--config', 'retention.ms=-1');
   await fill(kafka, topic, {});
-  await end(broker, 'SIGKILL');
+  await cluster.broker(id).end('SIGKILL');
   await setTimeout(HOUSEKEEPING_MS);
-  flotilla('recover', '--lost', `${id}`, '--execute');
+  await cluster.cli('recover', '--lost', `${id}`, '--execute');
   await fill(kafka, topic, {});
 }
 
-function declareTable(topic: string): void {
+async function declareTable(topic: string): Promise<void> {
   if (level < SINCE.typedTables) return;
   const configs = [
     `table=shop.${topic}`,
     'columns=price decimal(18,8), "a b" timestamptz seconds',
     'partition.spec=day(at)',
   ];
-  flotilla('topics', 'alter', topic, ...configs.map((config) => `iceberg.${config}`));
+  await cluster.cli('topics', 'alter', topic, ...configs.map((config) => `iceberg.${config}`));
 }
 
 /** Once for the checkpoint and once for the WAL. */
@@ -119,38 +94,38 @@ async function sendDigested(): Promise<void> {
   if (level >= SINCE.digests) digested.push(await sendIdempotent(PORT, 'zstd', 0));
 }
 
-const first = await start();
+await cluster.start();
 const sent = await writeFirst(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'first' });
 await loseBroker(2);
-declareTable('recovered-2');
+await declareTable('recovered-2');
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
-await end(first, 'SIGTERM');
-const second = await start();
+await cluster.broker(1).end('SIGTERM');
+await cluster.start();
 await writeLast(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'last' });
 await loseBroker(3);
-declareTable('recovered-3');
+await declareTable('recovered-3');
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
-if (level >= SINCE.bucket) flotilla('backup', 'now');
-await end(second, 'SIGKILL');
+if (level >= SINCE.bucket) await cluster.cli('backup', 'now');
+await cluster.broker(1).end('SIGKILL');
 
 const name = fileURLToPath(new URL(`version-${level}`, import.meta.url));
-writeFileSync(`${name}.br`, packDirectory(join(directory, 'data')));
+writeFileSync(`${name}.br`, packDirectory(cluster.dataDirectory(1)));
 if (level >= SINCE.bucket) writeFileSync(`${name}.bucket`, packDirectory(join(directory, 'bucket')));
 
-const third = await start();
+await cluster.start();
 if (level >= SINCE.transactions) await endTransactions(kafka);
 const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
-await end(third, 'SIGKILL');
+await cluster.broker(1).end('SIGKILL');
 // One record per line.
 writeFileSync(
   `${name}.json`,
   `${JSON.stringify({ sent, digested, data, security, consumers, schemas }).replaceAll('],["', '],\n["')}\n`,
 );
-rmSync(directory, { recursive: true });
+await cluster.close();

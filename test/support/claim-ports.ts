@@ -21,14 +21,14 @@ export async function claimPorts(count: number): Promise<ClaimedPorts> {
   for (let tried = 0; tried < BLOCKS; tried++) {
     next = (next + 1) % BLOCKS;
     const first = FIRST + next * BLOCK;
-    const claim = await listen(first);
+    const claim = await claimPort(first);
     if (claim !== undefined)
       return { ports: Array.from({ length: count }, (_, index) => first + 1 + index), release: () => claim.close() };
   }
   throw new Error(`All ports from ${FIRST} to ${FIRST + BLOCKS * BLOCK - 1} are claimed by other tests`);
 }
 
-function listen(port: number): Promise<Server | undefined> {
+export function claimPort(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());
     server.once('error', () => resolve(undefined));

@@ -1,21 +1,19 @@
 import { execFile } from 'node:child_process';
-import { dirname, join } from 'node:path';
-import type { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
+import { builtFile } from './build.ts';
+import type { ClusterLayout } from './cluster-layout.ts';
 
 const TIMEOUT_MS = 120_000;
 
 /** Runs the built `flotilla` against a cluster of real processes. `output` includes its error messages. */
 export function flotillaProcess(
-  { options, bootstrap }: Pick<ChaosCluster, 'options' | 'bootstrap'>,
+  { root, bootstrap }: ClusterLayout,
   args: readonly string[],
   onOutput: (text: string) => void = () => {},
 ): Promise<{ readonly output: string; readonly code: number | null }> {
-  const program = join(dirname(options.program), 'dist/src/flotilla.cjs');
-  const servers = bootstrap.map(({ host, port }) => `${host}:${port}`).join();
   return new Promise((resolve) => {
     const child = execFile(
-      program,
-      [...args, '--bootstrap-server', servers],
+      builtFile('flotilla.cjs', root),
+      [...args, '--bootstrap-server', bootstrap.join()],
       { timeout: TIMEOUT_MS },
       (_, stdout, stderr) => resolve({ output: stdout + stderr, code: child.exitCode }),
     );

@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { ROOT, type ScriptCluster } from './script-cluster.ts';
+import { ROOT } from './build.ts';
+import type { ScriptCluster } from './script-cluster.ts';
 
 export const PATIENTLY = { timeout: 150_000, interval: 500 };
 

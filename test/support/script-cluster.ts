@@ -1,17 +1,17 @@
-/** A cluster that a test runs through cluster.sh, as a user does. The script builds what is out of date. */
+/** A cluster that runs through cluster.sh, as a user's does. The script builds what is out of date. */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import type { Server } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-
-export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+import { builtFile } from './build.ts';
+import { claimPort } from './claim-ports.ts';
+import { ClusterLayout, type LayoutOptions } from './cluster-layout.ts';
 
 /** Raft and HTTP ports lie 100 and 200 above, so ten blocks fit. The last port of a block marks it as taken. */
 const FIRST_PORT = 24_700;
 const BLOCK = 10;
+const LIMITS = { timeout: 180_000, killSignal: 'SIGKILL', maxBuffer: 2 ** 24 } as const;
 
 export interface Output {
   readonly stdout: string;
@@ -19,51 +19,85 @@ export interface Output {
   readonly code: number | null;
 }
 
-export class ScriptCluster {
-  readonly directory = mkdtempSync(join(tmpdir(), 'flotilla-script-'));
-  readonly port: number;
-  readonly #claim: Server;
+export interface ScriptClusterOptions extends LayoutOptions {
+  /** Environment variables for the commands, and so for the brokers. */
+  readonly variables?: NodeJS.ProcessEnv;
+  /** Runs the script's program without its check of the build, so `build()` must come first. */
+  readonly isBuilt?: boolean;
+}
 
-  private constructor(port: number, claim: Server) {
-    this.port = port;
-    this.#claim = claim;
+export class ScriptCluster extends ClusterLayout {
+  readonly #options: ScriptClusterOptions;
+  #claim: Server | undefined;
+
+  constructor(options: ScriptClusterOptions) {
+    super(options);
+    this.#options = options;
   }
 
   /** Reserves ports; `command('start')` starts the brokers. */
   static async create(): Promise<ScriptCluster> {
     for (let port = FIRST_PORT; port < FIRST_PORT + 100; port += BLOCK) {
-      const claim = createServer((socket) => socket.destroy()).unref();
-      const isFree = await new Promise<boolean>((resolve) => {
-        claim.once('error', () => resolve(false)).listen(port + BLOCK - 1, '127.0.0.1', () => resolve(true));
-      });
-      if (isFree) return new ScriptCluster(port, claim);
+      const claim = await claimPort(port + BLOCK - 1);
+      if (claim === undefined) continue;
+      const cluster = new ScriptCluster({ port });
+      cluster.#claim = claim;
+      return cluster;
     }
     throw new Error(`All ports from ${FIRST_PORT} on are claimed by other tests`);
   }
 
-  /** The addresses of the default three brokers. */
-  get bootstrap(): string[] {
-    return [0, 1, 2].map((index) => `127.0.0.1:${this.port + index}`);
-  }
-
   get environment(): NodeJS.ProcessEnv {
-    const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
+    const inherited = Object.entries(process.env).filter(([name]) => !/^FLOTILLA_(?!PROFILE$)/.test(name));
     return {
       ...Object.fromEntries(inherited),
       FLOTILLA_DIR: this.directory,
       FLOTILLA_PORT: `${this.port}`,
       FLOTILLA_NO_INSTALL: '1',
+      ...this.#options.variables,
     };
   }
 
-  async command(...args: readonly string[]): Promise<void> {
-    await promisify(execFile)(join(ROOT, 'cluster.sh'), args, { env: this.environment });
+  get exists(): boolean {
+    return existsSync(join(this.directory, 'cluster.json'));
+  }
+
+  logFile(id: number): string {
+    return this.fileOf(id, 'broker.log');
+  }
+
+  /** The process of the broker's last start, which may have died since. */
+  lastPid(id: number): number | undefined {
+    try {
+      return Number.parseInt(readFileSync(this.fileOf(id, 'broker.pid'), 'utf8'), 10);
+    } catch {
+      // It was never started, or has been stopped.
+      return undefined;
+    }
+  }
+
+  /** Resolves to the script's output. A failure has the fields of {@link Output}. */
+  command(...words: readonly string[]): Promise<string> {
+    return this.commandThrough([], ...words);
+  }
+
+  /** `wrapper` is a command that runs the rest of its arguments, for example in a cgroup. */
+  async commandThrough(wrapper: readonly string[], ...words: readonly string[]): Promise<string> {
+    const script = this.#options.isBuilt
+      ? [process.execPath, join(this.root, 'dist/scripts/cluster.js')]
+      : [join(this.root, 'cluster.sh')];
+    const [file, ...args] = [...wrapper, ...script, ...words];
+    const { stdout } = await promisify(execFile)(file!, args, { ...LIMITS, env: this.environment }).catch((error) => {
+      error.message = `cluster.sh ${words.join(' ')} failed: ${error.stderr || error.stdout || error.message}`;
+      throw error;
+    });
+    return stdout;
   }
 
   /** Runs the built `flotilla` without `--bootstrap-server`. */
   flotilla(args: readonly string[], input = ''): Promise<Output> {
     return new Promise((resolve) => {
-      const program = join(ROOT, 'dist/src/flotilla.cjs');
+      const program = builtFile('flotilla.cjs', this.root);
       const child = execFile(process.execPath, [program, ...args], { env: this.environment }, (_, stdout, stderr) =>
         resolve({ stdout, stderr, code: child.exitCode }),
       );
@@ -72,8 +106,8 @@ export class ScriptCluster {
   }
 
   async close(): Promise<void> {
-    if (existsSync(join(this.directory, 'cluster.json'))) await this.command('wipe');
-    this.#claim.close();
+    if (this.exists) await this.command('wipe');
+    this.#claim?.close();
     rmSync(this.directory, { recursive: true, force: true });
   }
 }

@@ -1,20 +1,15 @@
 /** `flotilla/testing` as it is built, and kafkajs clients that disconnect when their test ends. */
-import { execFileSync } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { onTestFinished } from 'vitest';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { commitOffsets } from '../../src/client/group-positions.ts';
 import type * as Testing from '../../src/testing/testing.d.cts';
+import { build, builtFile } from './build.ts';
 
-// The script builds what is out of date.
-execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help'], {
-  env: { ...process.env, FLOTILLA_NO_INSTALL: '1' },
-  stdio: 'pipe',
-});
+build();
 
-export const TESTING_BUNDLE = fileURLToPath(new URL('../../dist/src/testing.cjs', import.meta.url));
+export const TESTING_BUNDLE = builtFile('testing.cjs');
 export const { startBroker, startCluster } = createRequire(import.meta.url)(TESTING_BUNDLE) as typeof Testing;
 
 export async function clusterForTest(options: Testing.ClusterOptions = {}) {

@@ -1,10 +1,10 @@
 /** A versitygw bucket on a small private disk. It can go down, change its credentials or fill up. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { accepts } from '../support/accepts.ts';
 import { PrivateDisk } from './private-disk.ts';
+import { type ServerProcess, startServer } from './server-process.ts';
 import { VERSITYGW_KEYS } from './versitygw.ts';
 
 export const BUCKET = 'lake';
@@ -15,7 +15,7 @@ export class BreakableBucket {
   readonly #port: number;
   readonly #folder: string;
   readonly #disk: PrivateDisk;
-  #server: ChildProcess | undefined;
+  #server: ServerProcess | undefined;
 
   static async start(port: number): Promise<BreakableBucket> {
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-bucket-'));
@@ -34,24 +34,13 @@ export class BreakableBucket {
 
   async startServer({ secret = VERSITYGW_KEYS.secretAccessKey } = {}): Promise<void> {
     const command = ['versitygw', '--port', `127.0.0.1:${this.#port}`, '--quiet', 'posix', this.#folder];
-    const server = spawn(...this.#disk.inside(...command), {
+    this.#server = await startServer(this.#disk.inside(...command).flat(), () => accepts(this.#port), {
       env: { ...process.env, ROOT_ACCESS_KEY: VERSITYGW_KEYS.accessKeyId, ROOT_SECRET_KEY: secret },
-      stdio: ['ignore', 'ignore', 'inherit'],
     });
-    this.#server = server;
-    while (!(await this.#accepts())) {
-      if (server.exitCode !== null) throw new Error('versitygw did not start');
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
   }
 
   async stopServer(): Promise<void> {
-    const server = this.#server;
-    this.#server = undefined;
-    if (server === undefined || server.exitCode !== null) return;
-    const ended = new Promise((resolve) => server.once('exit', resolve));
-    server.kill('SIGKILL');
-    await ended;
+    await this.#server?.stop();
   }
 
   fill(): void {
@@ -66,15 +55,5 @@ export class BreakableBucket {
     await this.stopServer();
     await this.#disk.close();
     rmSync(this.#folder, { recursive: true });
-  }
-
-  #accepts(): Promise<boolean> {
-    return new Promise((resolve) => {
-      const socket = connect({ host: '127.0.0.1', port: this.#port }, () => {
-        socket.destroy();
-        resolve(true);
-      });
-      socket.once('error', () => resolve(false));
-    });
   }
 }

@@ -17,7 +17,7 @@ import { itKeepsTheObjectStoreContract } from '../contracts/object-store-contrac
 import { FakeCloudBucket } from '../fakes/fake-cloud-bucket.ts';
 import { FakeRestCatalog } from '../fakes/fake-rest-catalog.ts';
 import { BROKER_TLS } from '../fixtures/peer-certificates.ts';
-import { ROOT } from '../support/script-cluster.ts';
+import { ROOT } from '../support/build.ts';
 import { until } from '../support/until.ts';
 import { EMULATOR_SECRET, type Emulator, startAzurite, startFakeGcs } from './clouds/emulators.ts';
 import { InstalledCluster } from './clouds/installed-cluster.ts';

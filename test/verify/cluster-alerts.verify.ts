@@ -2,27 +2,28 @@
  * Triggers each alert on a real cluster, checks `flotilla doctor`, applies the runbook and waits for the alert to
  * resolve. Uses the shipped rules with shorter durations.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs, { type Consumer, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../src/local/issue-certificate.ts';
 import { compileShim, shimEnvironment } from '../chaos/faults/compile.ts';
 import { ShimControl } from '../chaos/faults/shim-control.ts';
+import { BrokerProcess, BUILT, FROM_SOURCES } from '../support/broker-process.ts';
+import { build, ROOT } from '../support/build.ts';
 import { claimPorts } from '../support/claim-ports.ts';
+import { pairsOf } from '../support/cluster-layout.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 import { PrivateDisk } from './private-disk.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';
-import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';
+import { s3Properties, startVersitygw, type Versitygw } from './versitygw.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const MONITORING = join(ROOT, 'monitoring');
-const BROKERS = [1, 2, 3];
 const PORT = Number(process.env.FLOTILLA_PORT ?? 28_600);
-const bootstrap = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
 /** `for: 5m` becomes 3 s. */
 const WINDOWS: Readonly<Record<string, string>> = {
   '[2m]': '[10s]',
@@ -38,32 +39,26 @@ const DISK_BYTES = 400 * MEGABYTE;
 const DAY_MS = 86_400_000;
 
 const run = promisify(execFile);
-const kafka = new kafkajs.Kafka({ brokers: bootstrap, logLevel: kafkajs.logLevel.NOTHING });
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-cluster-alerts-'));
-const clusterFolder = join(folder, 'cluster');
-const controls = new Map<number, ShimControl>();
-let shim: string;
+const directory = join(folder, 'cluster');
+const shim = compileShim(folder);
+if ('missing' in shim) throw new Error(shim.missing);
+const variables = shimEnvironment(shim.path, folder, directory);
+const brokers = new ScriptCluster({ directory, port: PORT, variables, isBuilt: true });
+/** A cluster of its own, with a certificate. */
+const secure = await ProcessCluster.create({ nodes: 1, program: { command: BUILT } });
+const controls = new Map(brokers.ids.map((id) => [id, new ShimControl(join(folder, `broker-${id}.control`))]));
+const kafka = new kafkajs.Kafka({ brokers: brokers.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
 let store: Versitygw;
 let prometheus: Prometheus;
 let producer: Producer;
 let consumer: Consumer;
 let releasePorts = () => {};
 let producing: NodeJS.Timeout | undefined;
-/** A cluster of its own, with a certificate. */
-let secure: { readonly port: number; readonly http: number; readonly file: string; process?: ChildProcess };
 
-const environment = () => ({
-  ...process.env,
-  FLOTILLA_DIR: clusterFolder,
-  FLOTILLA_PORT: `${PORT}`,
-  ...shimEnvironment(shim, folder, clusterFolder),
-});
-const program = (...args: string[]) => [join(ROOT, 'dist/scripts/cluster.js'), ...args];
-const cluster = (...args: string[]) => run(process.execPath, program(...args), { env: environment() });
-const flotilla = (...args: string[]) =>
-  run(process.execPath, [join(ROOT, 'dist/src/flotilla.cjs'), ...args, '--bootstrap-server', bootstrap.join()]);
-const instanceOf = (id: number) => `127.0.0.1:${PORT + 200 + id - 1}`;
-const dataOf = (id: number) => join(clusterFolder, `broker-${id}`, 'data');
+const cluster = (...words: string[]) => brokers.command(...words);
+const flotilla = (...words: string[]) => brokers.cli(...words);
+const instanceOf = (id: number) => brokers.address(id, 'http');
 
 async function until(condition: () => Promise<boolean>): Promise<void> {
   while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 500));
@@ -82,7 +77,9 @@ const fires = (alert: string, labels?: Readonly<Record<string, string>>) => unti
 const doctorSays = (code: string) => until(async () => (await problems()).includes(code));
 
 async function problems(): Promise<string[]> {
-  const { stdout } = await flotilla('doctor', '--json', '--timeout', '5').catch((error: { stdout: string }) => error);
+  const stdout = await flotilla('doctor', '--json', '--timeout', '5').catch(
+    (error: { stdout: string }) => error.stdout,
+  );
   return stdout === '' ? [] : JSON.parse(stdout).problems.map(({ code }: { code: string }) => code);
 }
 
@@ -118,59 +115,29 @@ function writeCertificate(days: number): void {
   writeFileSync(join(folder, 'broker.pem'), key + certificate);
 }
 
-function startSecureBroker(): void {
-  writeCertificate(365);
-  const properties = {
-    'node.id': 1,
-    listeners: `SSL://127.0.0.1:${secure.port}`,
-    'ssl.keystore.location': join(folder, 'broker.pem'),
-    'http.listener': `127.0.0.1:${secure.http}`,
-    'raft.listener': `127.0.0.1:${secure.port + 1}`,
-    'controller.quorum.voters': `1@127.0.0.1:${secure.port + 1}`,
-    'log.dirs': join(folder, 'secure'),
-  };
-  writeFileSync(
-    secure.file,
-    Object.entries(properties)
-      .map(([key, value]) => `${key}=${value}\n`)
-      .join(''),
-  );
-  secure.process = spawn(process.execPath, [join(ROOT, 'dist/src/flotilla-broker.cjs'), secure.file], {
-    stdio: 'ignore',
-  });
-}
-
 beforeAll(async () => {
-  const compiled = compileShim(folder);
-  if ('missing' in compiled) throw new Error(compiled.missing);
-  shim = compiled.path;
-  for (const id of BROKERS) controls.set(id, new ShimControl(join(folder, `broker-${id}.control`)));
-  const claim = await claimPorts(4);
+  const claim = await claimPorts(1);
   releasePorts = claim.release;
-  const [port = 0, securePort = 0, , secureHttp = 0] = claim.ports;
-  secure = { port: securePort, http: secureHttp, file: join(folder, 'secure.properties') };
   store = await startVersitygw();
   store.makeBucket('backup');
-  // Builds what is out of date.
-  await run(join(ROOT, 'cluster.sh'), ['help'], { timeout: 600_000 });
+  build();
   await cluster(
     'start',
     'remote.storage.url=s3://backup',
     'backup.interval.ms=2000',
-    `s3.endpoint=${store.endpoint}`,
+    ...pairsOf(s3Properties(store.endpoint)),
     's3.region=us-east-1',
-    `s3.access-key-id=${VERSITYGW_KEYS.accessKeyId}`,
-    `s3.secret-access-key=${VERSITYGW_KEYS.secretAccessKey}`,
     'log.retention.check.interval.ms=1000',
     'wal.segment.bytes=4194304',
     'wal.max.bytes=67108864',
     'disk.free.min.bytes=10000000',
     'disk.reserve.bytes=10000000',
   );
-  startSecureBroker();
+  writeCertificate(365);
+  secure.spawn(1, { listeners: `SSL://${secure.bootstrap[0]}`, 'ssl.keystore.location': join(folder, 'broker.pem') });
   for (const topic of ['orders', 'strict', 'read']) await flotilla('topics', 'create', topic, '--partitions', '3');
-  const jobs = { flotilla: BROKERS.map(instanceOf), 'flotilla-secure': [`127.0.0.1:${secure.http}`] };
-  prometheus = await startPrometheus({ port, jobs, rules: shippedRules() });
+  const jobs = { flotilla: brokers.ids.map(instanceOf), 'flotilla-secure': [secure.address(1, 'http')] };
+  prometheus = await startPrometheus({ port: claim.ports[0]!, jobs, rules: shippedRules() });
   producer = kafka.producer();
   consumer = kafka.consumer({ groupId: 'reading' });
   await Promise.all([producer.connect(), consumer.connect()]);
@@ -185,9 +152,9 @@ afterAll(async () => {
   clearInterval(producing);
   await Promise.all([consumer?.disconnect(), producer?.disconnect()]);
   await prometheus?.stop();
-  secure?.process?.kill('SIGKILL');
+  await secure.close();
   for (const control of controls.values()) control.heal();
-  if (shim !== undefined) await cluster('stop').catch(() => {});
+  await cluster('stop').catch(() => {});
   await store?.stop();
   releasePorts();
   rmSync(folder, { recursive: true, force: true });
@@ -288,10 +255,10 @@ test('the clock of a broker is wrong', async () => {
 });
 
 test('a disk corrupts data', async () => {
-  const partition = readdirSync(dataOf(2), { recursive: true, encoding: 'utf8' }).find((path) =>
+  const partition = readdirSync(brokers.dataDirectory(2), { recursive: true, encoding: 'utf8' }).find((path) =>
     /orders.*\/0+\.log$/.test(path),
   )!;
-  const file = openSync(join(dataOf(2), partition), 'r+');
+  const file = openSync(join(brokers.dataDirectory(2), partition), 'r+');
   writeSync(file, 'damage', 100);
   closeSync(file);
   // The scrub repairs the corruption, and reports it with its exit code.
@@ -304,10 +271,10 @@ test('a disk corrupts data', async () => {
 test('a disk fills up until retention is lowered', async () => {
   await flotilla('topics', 'create', 'large', '--partitions', '1', '--config', `segment.bytes=${4 * MEGABYTE}`);
   await cluster('stop', '3');
-  const disk = await PrivateDisk.mount(dataOf(3), DISK_BYTES);
+  const disk = await PrivateDisk.mount(brokers.dataDirectory(3), DISK_BYTES);
   try {
     // An empty directory takes the place of the old one.
-    await run(...disk.inside(process.execPath, ...program('restart', '3')), { env: environment() });
+    await brokers.commandThrough(disk.inside().flat(), 'restart', '3');
     const isNearlyFull = async () =>
       (await prometheus.query('flotilla_disk_free_bytes / flotilla_disk_total_bytes < 0.08')).length > 0;
     const messages = [{ value: Buffer.alloc(900_000, 1) }];
@@ -324,7 +291,7 @@ test('a disk fills up until retention is lowered', async () => {
   } finally {
     await disk.close();
   }
-  rmSync(dataOf(3), { recursive: true });
+  rmSync(brokers.dataDirectory(3), { recursive: true });
   await cluster('restart', '3');
   await ends('FlotillaUnderReplicated');
 });
@@ -346,14 +313,9 @@ test('the backup bucket is unavailable', async () => {
 
 test('a broker runs another version', async () => {
   await cluster('stop', '3');
-  const properties = join(clusterFolder, 'broker-3', 'broker.properties');
-  const other = spawn(process.execPath, ['--import', 'tsx', join(ROOT, 'src/bin/main.ts'), properties], {
-    stdio: 'ignore',
-  });
-  const ended = new Promise((resolve) => other.once('exit', resolve));
+  const other = new BrokerProcess(brokers.fileOf(3, 'broker.properties'), { command: FROM_SOURCES });
   await fires('FlotillaVersionsMixed');
-  other.kill('SIGTERM');
-  await ended;
+  await other.end('SIGTERM');
   await cluster('restart', '3');
   await ends('FlotillaVersionsMixed');
 });

@@ -5,11 +5,12 @@ import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { pairsOf } from '../support/cluster-layout.ts';
 import { callRest } from './call-rest.ts';
 import { freePorts } from './free-ports.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
-import { pairsOf, RunningProgram } from './running-program.ts';
+import { RunningProgram } from './running-program.ts';
 
 const NOBODY = 65_534;
 const cluster = new KillableCluster();

@@ -1,11 +1,11 @@
 /** Checks the files in `deploy/` with the tools that consume them. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { BrokerProcess } from '../support/broker-process.ts';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { BrokerProcess, FROM_SOURCES, withFewThreads } from '../support/broker-process.ts';
 import { kubernetesProperties } from '../support/kubernetes-properties.ts';
 import { until } from '../support/until.ts';
 import { Kubernetes } from './kubernetes.ts';
@@ -19,15 +19,14 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-deployment-'));
 });
 afterEach(async () => {
-  for (const broker of brokers) broker.signal('SIGKILL');
-  await Promise.all(brokers.splice(0).map((broker) => broker.ended()));
+  await Promise.all(brokers.splice(0).map((broker) => broker.end('SIGKILL')));
   rmSync(folder, { recursive: true });
 });
 
 function startBroker(name: string, properties: string, environment: NodeJS.ProcessEnv = {}): BrokerProcess {
   const file = join(folder, `${name}.properties`);
   writeFileSync(file, properties);
-  const broker = new BrokerProcess(file, environment);
+  const broker = new BrokerProcess(file, withFewThreads(FROM_SOURCES, environment));
   brokers.push(broker);
   return broker;
 }
@@ -70,11 +69,10 @@ test("the Containerfile's steps, replayed in local folders, build a working brok
   const [flotilla, file] = [join(image, 'dist/src/flotilla.cjs'), join(folder, 'broker.properties')];
   writeFileSync(file, singleBroker('127.0.92.8').join('\n'));
   execFileSync(flotilla, ['check', file]);
-  const broker = spawn(flotilla, ['broker', file], { stdio: 'ignore' });
-  onTestFinished(() => void broker.kill('SIGKILL'));
+  const broker = new BrokerProcess(file, { command: [flotilla, 'broker'] });
+  brokers.push(broker);
   await until(async () => (await fetch('http://127.0.92.8:9292/readyz').catch(() => undefined))?.status === 200);
-  broker.kill('SIGTERM');
-  expect(await new Promise((resolve) => broker.once('exit', resolve))).toBe(0);
+  expect(await broker.end('SIGTERM')).toBe(0);
 });
 
 test('Kubernetes starts all brokers before one is ready, and updates one after the other', async () => {

@@ -1,18 +1,15 @@
 /** A real cluster that exports one topic per mode and one with declared types, for third-party engines to read. */
 
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
+import { ROOT } from '../support/build.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 import { truePartitions } from '../support/true-partitions.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const COUNT_ROWS = join(ROOT, 'test/verify/iceberg/count_rows.py');
 const PORT = Number(process.env.FLOTILLA_PORT ?? 28_400);
-const BROKERS = [1, 2, 3];
-const bootstrap = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
 /** By topic. */
 const MODES = { plain: 'raw', fields: 'json', typed: 'json' } as const;
 const TYPED_CONFIGS = [
@@ -37,18 +34,18 @@ export class ExportingCluster {
   readonly topics = Object.keys(MODES);
   /** The value of the `amount` column, which the row counts ignore. */
   amountOf: (id: number) => number | string = (id) => id / 4;
-  readonly #folder: string;
+  readonly #brokers: ScriptCluster;
   #admin: Admin | undefined;
   #producer: Producer | undefined;
   /** Record keys are the numbers below this. */
   #sent = 0;
 
   constructor(folder: string) {
-    this.#folder = folder;
+    this.#brokers = new ScriptCluster({ directory: join(folder, 'cluster'), port: PORT });
   }
 
   async start(...properties: string[]): Promise<void> {
-    await this.#manage('start', ...properties);
+    await this.#brokers.command('start', ...properties);
     for (const [topic, mode] of Object.entries(MODES)) {
       // Leave room for other engines, which retry a commit for only a second or two.
       const configs = ['iceberg.enable=true', `iceberg.mode=${mode}`, 'iceberg.commit.interval.ms=3000'];
@@ -56,7 +53,7 @@ export class ExportingCluster {
       const options = configs.flatMap((config) => ['--config', config]);
       await this.flotilla('topics', 'create', topic, '--partitions', `${PARTITIONS}`, ...options);
     }
-    const kafka = new kafkajs.Kafka({ brokers: bootstrap, logLevel: kafkajs.logLevel.NOTHING });
+    const kafka = new kafkajs.Kafka({ brokers: this.#brokers.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
     this.#admin = kafka.admin();
     this.#producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
     await Promise.all([this.#admin.connect(), this.#producer.connect()]);
@@ -65,12 +62,11 @@ export class ExportingCluster {
   /** Also after a start that failed. */
   async stop(): Promise<void> {
     await Promise.all([this.#producer?.disconnect(), this.#admin?.disconnect()]);
-    await this.#manage('stop').catch(() => {});
+    await this.#brokers.command('stop').catch(() => {});
   }
 
-  async flotilla(...args: string[]): Promise<string> {
-    const all = [join(ROOT, 'dist/src/flotilla.cjs'), ...args, '--bootstrap-server', bootstrap.join()];
-    return (await run(process.execPath, all)).stdout;
+  flotilla(...words: string[]): Promise<string> {
+    return this.#brokers.cli(...words);
   }
 
   /** Sends until `faults` are over. What is not acknowledged is sent again, so a record may be in its topic twice. */
@@ -108,12 +104,12 @@ export class ExportingCluster {
   /** Kills the exporter of the JSON table once all tables have data and `moment` resolves. */
   async killExporter(moment = async () => {}): Promise<void> {
     await this.untilTables(({ completeUntilMs }) => completeUntilMs !== undefined);
-    const exporter = (await truePartitions(bootstrap, 'fields'))[0]!.leader;
-    const pid = Number.parseInt(readFileSync(join(this.#folder, `cluster/broker-${exporter}/broker.pid`), 'utf8'), 10);
+    const exporter = (await truePartitions(this.#brokers.bootstrap, 'fields'))[0]!.leader;
+    const pid = this.#brokers.lastPid(exporter)!;
     await moment();
     process.kill(pid, 'SIGKILL');
     await pause(3000);
-    await this.#manage('restart', `${exporter}`);
+    await this.#brokers.command('restart', `${exporter}`);
   }
 
   /** Other engines do not commit to folder tables exclusively, so the export must pause for them. */
@@ -144,11 +140,6 @@ export class ExportingCluster {
       counts[topic] = [records, records, this.#sent, records];
     }
     return counts;
-  }
-
-  #manage(...args: string[]) {
-    const env = { ...process.env, FLOTILLA_DIR: join(this.#folder, 'cluster'), FLOTILLA_PORT: `${PORT}` };
-    return run(join(ROOT, 'cluster.sh'), args, { env });
   }
 }
 

@@ -1,19 +1,15 @@
 /** Fetch sessions and follower reads with real clients. Broker 1 leads, and the consumers are in broker 3's rack. */
-import { execFileSync } from 'node:child_process';
-import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { BenchCluster } from '../../scripts/bench/bench-cluster.ts';
-import { BUILT_BROKER } from '../../scripts/bench/with-cluster.ts';
 import { RACK_AWARE_SELECTOR } from '../../src/broker/config/fetch-properties.ts';
 import type { Connection } from '../../src/client/connection.ts';
 import { alterPartitionReassignmentsApi } from '../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
+import { asInProduction, BUILT } from '../support/broker-process.ts';
+import { build } from '../support/build.ts';
 import { openConnection } from '../support/clients/raw-client.ts';
 import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { PATIENTLY } from './killable-cluster.ts';
 import { RunningProgram } from './running-program.ts';
 
@@ -24,13 +20,13 @@ const TIMEOUT_MS = 60_000;
 // Below the five minutes after which clients leave a follower by themselves.
 vi.setConfig({ testTimeout: 200_000 });
 
-const directory = mkdtempSync(join(tmpdir(), 'flotilla-fetch-'));
-const cluster = new BenchCluster({
-  directory,
+const cluster = new ProcessCluster({
   port: Number(process.env.FLOTILLA_PORT ?? 28_400),
-  main: BUILT_BROKER,
-  nodeArguments: [],
-  properties: (id) => ({
+  program: asInProduction(BUILT),
+  properties: (id, layout) => ({
+    'advertised.listeners': `PLAINTEXT://${layout.address(id, 'kafka')}`,
+    'default.replication.factor': 3,
+    'offsets.topic.replication.factor': 3,
     'broker.rack': `rack-${id}`,
     'replica.selector.class': RACK_AWARE_SELECTOR,
     'group.initial.rebalance.delay.ms': 0,
@@ -45,17 +41,14 @@ const router = new Router({ bootstrap: cluster.endpoints, requestTimeoutMs: 30_0
 let admin: Connection;
 
 beforeAll(async () => {
-  execFileSync(fileURLToPath(new URL('../../cluster.sh', import.meta.url)), ['help']);
-  cluster.startAll();
-  await cluster.allReadyMs(0);
+  build();
+  await cluster.start();
   admin = await openConnection(cluster.endpoints[0]!);
 });
 afterAll(async () => {
   router.close();
-  await cluster.kill(cluster.ids);
-  const log = cluster.ids.flatMap((id) => readFileSync(join(directory, `broker-${id}/broker.log`), 'utf8').split('\n'));
-  rmSync(directory, { recursive: true, force: true });
-  expect(log.filter((line) => line.includes('"event":"client-dropped"'))).toEqual([]);
+  await cluster.close();
+  expect(cluster.output.split('\n').filter((line) => line.includes('"event":"client-dropped"'))).toEqual([]);
 });
 
 async function metric(broker: number, name: string): Promise<number> {
@@ -78,8 +71,7 @@ async function consume(library: string, topic: string) {
   expect(created.topics[0]!.errorCode).toBe(0);
   const producer = new TransactionalProducer(router, { transactionalId: topic, timeoutMs: TIMEOUT_MS, protocol: 1 });
   await producer.init();
-  const bootstrap = cluster.endpoints.map(({ host, port }) => `${host}:${port}`).join();
-  const consumer = new RunningProgram(`rack-${library}`, [bootstrap, topic, 'rack-3']);
+  const consumer = new RunningProgram(`rack-${library}`, [cluster.bootstrap.join(), topic, 'rack-3']);
   let round = 0;
   const write = async (value: string, decision: 'commit' | 'abort'): Promise<void> => {
     const batch = [{ timestamp: Date.now(), value: Buffer.from(value) }];
@@ -131,11 +123,10 @@ test('all consumers return to the leader when their follower crashes and comes b
   await expect.poll(() => metric(3, 'fetch_sessions'), PATIENTLY).toBe(0);
   const consumers = [];
   for (const library of LIBRARIES) consumers.push(await consume(library, `${library}-full`));
-  await cluster.kill([3]);
+  await cluster.broker(3).end('SIGKILL');
   // franz-go, the last one, keeps trying a follower that is down.
   for (const { expectRead } of consumers.slice(0, -1)) await expectRead();
-  appendFileSync(join(directory, 'broker-3/broker.properties'), `disk.free.min.bytes=${2 ** 50}\n`);
-  cluster.start(3);
+  cluster.spawn(3, { 'disk.free.min.bytes': 2 ** 50 });
   await expect.poll(() => metric(3, 'fetch_sessions').catch(() => -1), PATIENTLY).not.toBe(-1);
   for (let round = 0; round < 3; round++) for (const { expectRead } of consumers) await expectRead();
 });

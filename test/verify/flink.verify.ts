@@ -2,9 +2,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { pairsOf } from '../support/cluster-layout.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
-import { pairsOf, RunningProgram } from './running-program.ts';
+import { RunningProgram } from './running-program.ts';
 
 const COPIES = ['numbers-INCREMENTING', 'numbers-POOLING'];
 const cluster = new KillableCluster();

@@ -2,7 +2,6 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { ClientNetwork } from '../chaos/clients/network.ts';
 import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
@@ -23,10 +22,9 @@ export class KillableCluster {
 
   constructor(properties: Readonly<Record<string, string>> = {}) {
     beforeAll(async () => {
-      this.#brokers = await ChaosCluster.create({
+      this.#brokers = await ChaosCluster.open({
         directory: join(this.directory, 'cluster'),
         chaosDirectory: join(this.directory, 'chaos'),
-        program: fileURLToPath(new URL('../../cluster.sh', import.meta.url)),
         port: Number(process.env.FLOTILLA_PORT ?? 28_400),
         nodes: 3,
         properties: {
@@ -37,12 +35,8 @@ export class KillableCluster {
           ...properties,
         },
         seed: 0,
-        shim: undefined,
-        journal: false,
-        brokerLinks: false,
-        clientLinks: false,
       });
-      this.#network = new ClientNetwork(this.#brokers.bootstrap);
+      this.#network = new ClientNetwork(this.#brokers.endpoints);
       await this.#brokers.start();
     });
     afterAll(async () => {
@@ -59,7 +53,7 @@ export class KillableCluster {
   }
 
   get bootstrap(): string {
-    return this.#brokers.bootstrap.map(({ host, port }) => `${host}:${port}`).join();
+    return this.#brokers.bootstrap.join();
   }
 
   createTopics(partitions: number, ...names: string[]): Promise<void> {
@@ -125,7 +119,7 @@ export class KillableCluster {
   }
 
   async #withRouter<Result>(use: (router: Router) => Promise<Result>): Promise<Result> {
-    const { bootstrap } = this.#brokers;
+    const bootstrap = this.#brokers.endpoints;
     const router = new Router({ bootstrap, requestTimeoutMs: 30_000, deliveryTimeoutMs: TIMEOUT_MS });
     return use(router).finally(() => router.close());
   }

@@ -6,7 +6,6 @@ import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs, { type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -19,18 +18,17 @@ import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
+import { build, ROOT } from '../support/build.ts';
 import { claimPorts } from '../support/claim-ports.ts';
+import { pairsOf } from '../support/cluster-layout.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 import { BreakableBucket, BUCKET } from './breakable-bucket.ts';
 import { startReferenceCatalog } from './iceberg-programs.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';
-import { VERSITYGW_KEYS } from './versitygw.ts';
+import { s3Properties, VERSITYGW_KEYS } from './versitygw.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const MONITORING = join(ROOT, 'monitoring');
-const BROKERS = [1, 2, 3];
 const PORT = Number(process.env.FLOTILLA_PORT ?? 28_100);
-const bootstrap = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
-const targets = BROKERS.map((id) => `127.0.0.1:${PORT + 200 + id - 1}`);
 /** An attempt that finds no bucket takes 30 s, and three of them have to fail. */
 const SECONDS: readonly (readonly [shipped: string, here: string])[] = [
   ['[15m]', '[150s]'],
@@ -43,8 +41,6 @@ const SECONDS: readonly (readonly [shipped: string, here: string])[] = [
   ['_total[1d]', '_total[60s]'],
 ];
 const TOPICS = ['sound', 'dropped', 'remade', 'rolled', 'retyped', 'untagged', 'doubled', 'thinned', 'alone'];
-/** A broker of its own, whose tables are in a REST catalog. */
-const CATALOG_PORT = PORT + 10;
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-alerts-'));
@@ -59,27 +55,19 @@ let producing: NodeJS.Timeout | undefined;
 /** The topics being written. Each commit uses bucket space. */
 let active = TOPICS;
 
-const manage = (environment: NodeJS.ProcessEnv, ...args: string[]) => {
-  const env = { ...process.env, ...environment };
-  return run(process.execPath, [join(ROOT, 'dist/scripts/cluster.js'), ...args], { env });
+// libfaketime shifts the brokers' wall clock by the offset in the file, such as "-2h".
+const variables = {
+  LD_PRELOAD: execFileSync('sh', ['-c', 'command -v libfaketime.so'], { encoding: 'utf8' }).trim(),
+  FAKETIME_TIMESTAMP_FILE: clockFile,
+  FAKETIME_CACHE_DURATION: '1',
+  FAKETIME_DONT_FAKE_MONOTONIC: '1',
+  FAKETIME_DONT_RESET: '1',
 };
-const cluster = (...args: string[]) => {
-  // libfaketime shifts the brokers' wall clock by the offset in the file, such as "-2h".
-  const library = execFileSync('sh', ['-c', 'command -v libfaketime.so'], { encoding: 'utf8' }).trim();
-  const environment = {
-    FLOTILLA_DIR: join(folder, 'cluster'),
-    FLOTILLA_PORT: `${PORT}`,
-    LD_PRELOAD: library,
-    FAKETIME_TIMESTAMP_FILE: clockFile,
-    FAKETIME_CACHE_DURATION: '1',
-    FAKETIME_DONT_FAKE_MONOTONIC: '1',
-    FAKETIME_DONT_RESET: '1',
-  };
-  return manage(environment, ...args);
-};
-const flotillaAt = (servers: string, ...args: string[]) =>
-  run(process.execPath, [join(ROOT, 'dist/src/flotilla.cjs'), ...args, '--bootstrap-server', servers]);
-const flotilla = (...args: string[]) => flotillaAt(bootstrap.join(), ...args);
+const brokers = new ScriptCluster({ directory: join(folder, 'cluster'), port: PORT, variables, isBuilt: true });
+/** A broker of its own, whose tables are in a REST catalog. */
+const second = new ScriptCluster({ directory: join(folder, 'second'), port: PORT + 10, nodes: 1, isBuilt: true });
+const targets = brokers.ids.map((id) => brokers.address(id, 'http'));
+const flotilla = (...words: string[]) => brokers.cli(...words);
 const newTopic = [
   '--partitions',
   '1',
@@ -98,14 +86,11 @@ beforeAll(async () => {
   const credentials = staticCredentials(VERSITYGW_KEYS);
   store = new S3ObjectStore({ region: 'us-east-1', bucket: BUCKET, endpoint, credentials });
   catalog = new FolderCatalog({ store, warehouse: '', environment: { clock: nodeClock, random: nodeRandom } });
-  // Builds what is out of date.
-  await run(join(ROOT, 'cluster.sh'), ['help'], { timeout: 600_000 });
-  await cluster(
+  build();
+  await brokers.command(
     'start',
     `iceberg.warehouse=s3://${BUCKET}`,
-    `s3.endpoint=${endpoint}`,
-    `s3.access-key-id=${VERSITYGW_KEYS.accessKeyId}`,
-    `s3.secret-access-key=${VERSITYGW_KEYS.secretAccessKey}`,
+    ...pairsOf(s3Properties(endpoint)),
     'iceberg.retention.hold.bytes=200000',
     'log.retention.check.interval.ms=1000',
   );
@@ -119,9 +104,9 @@ beforeAll(async () => {
     expect(rules).toContain(shipped);
     rules = rules.replaceAll(shipped, here);
   }
-  const second = `127.0.0.1:${CATALOG_PORT + 200}`;
-  prometheus = await startPrometheus({ port: claim.ports[1]!, jobs: { flotilla: [...targets, second] }, rules });
-  producer = new kafkajs.Kafka({ brokers: bootstrap, logLevel: kafkajs.logLevel.NOTHING }).producer();
+  const jobs = { flotilla: [...targets, second.address(1, 'http')] };
+  prometheus = await startPrometheus({ port: claim.ports[1]!, jobs, rules });
+  producer = new kafkajs.Kafka({ brokers: brokers.bootstrap, logLevel: kafkajs.logLevel.NOTHING }).producer();
   await producer.connect();
   producing = setInterval(() => {
     // Sends may fail while a broker is killed.
@@ -134,7 +119,7 @@ afterAll(async () => {
   clearInterval(producing);
   await producer?.disconnect();
   await prometheus?.stop();
-  await cluster('stop').catch(() => {});
+  await brokers.command('stop').catch(() => {});
   await bucket?.close();
   releasePorts();
   rmSync(folder, { recursive: true, force: true });
@@ -182,7 +167,7 @@ async function drop(topic: string): Promise<ReadonlyMap<string, Uint8Array>> {
 
 /** Counts missing and duplicated rows; undefined if verification is unavailable. */
 async function wrongRows(topic: string): Promise<number | undefined> {
-  const { stdout } = await flotilla('lake', 'verify', topic, '--json').catch((error: { stdout: string }) => error);
+  const stdout = await flotilla('lake', 'verify', topic, '--json').catch((error: { stdout: string }) => error.stdout);
   const partitions: { duplicates: number; missing: number }[] = JSON.parse(stdout || '[]');
   return partitions[0] && partitions[0].duplicates + partitions[0].missing;
 }
@@ -325,10 +310,10 @@ test('the broker that exports is killed: others take over, except where it had t
     'offload_lag_minutes{table="kafka.alone"}',
   );
   const id = `${targets.indexOf(metric.instance!) + 1}`;
-  await cluster('kill', id);
+  await brokers.command('kill', id);
   await fires('IcebergOffloadNotRunning', 'alone');
   expect((await prometheus.firing()).map(({ labels }) => labels.table)).toEqual(['kafka.alone']);
-  await cluster('restart', id);
+  await brokers.command('restart', id);
   await ends('IcebergOffloadNotRunning', 'alone');
 });
 
@@ -367,14 +352,12 @@ test('the bucket is down', async () => {
 });
 
 test('the REST catalog is down', async () => {
-  const environment = { FLOTILLA_DIR: join(folder, 'second'), FLOTILLA_PORT: `${CATALOG_PORT}` };
-  const server = `127.0.0.1:${CATALOG_PORT}`;
   const properties = [`uri=jdbc:sqlite:${join(folder, 'catalog.db')}`];
   const catalog = await startReferenceCatalog(`file:${join(folder, 'lake')}`, { properties });
-  const producer = new kafkajs.Kafka({ brokers: [server], logLevel: kafkajs.logLevel.NOTHING }).producer();
+  const producer = new kafkajs.Kafka({ brokers: second.bootstrap, logLevel: kafkajs.logLevel.NOTHING }).producer();
   try {
-    await manage(environment, 'start', '--nodes', '1', `iceberg.catalog.uri=${catalog.uri}`);
-    await flotillaAt(server, 'topics', 'create', 'listed', ...newTopic);
+    await second.command('start', '--nodes', '1', `iceberg.catalog.uri=${catalog.uri}`);
+    await second.cli('topics', 'create', 'listed', ...newTopic);
     await producer.connect();
     const send = () => producer.send({ topic: 'listed', messages: [{ value: 'a' }] });
     await send();
@@ -385,10 +368,10 @@ test('the REST catalog is down', async () => {
     expect(await errorTypes('listed')).toEqual(['unavailable']);
     await catalog.start();
     await ends('IcebergOffloadConsecutiveFailures', 'listed');
-    await flotillaAt(server, 'lake', 'verify', 'listed');
+    await second.cli('lake', 'verify', 'listed');
   } finally {
     await producer.disconnect();
-    await manage(environment, 'stop').catch(() => {});
+    await second.command('stop').catch(() => {});
     await catalog.stop();
   }
 });

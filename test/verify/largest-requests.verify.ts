@@ -1,8 +1,6 @@
 /** For each array of each API, the largest request is answered or refused by a broker with a heap of 512 MB. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createClient } from '../../src/cli/connection-options.ts';
 import { createTopic } from '../../src/client/topics.ts';
@@ -15,8 +13,8 @@ import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { servedApis } from '../fakes/served-apis.ts';
-import { BrokerProcess } from '../support/broker-process.ts';
-import { claimPorts } from '../support/claim-ports.ts';
+import { type BrokerProcess, FROM_SOURCES, withFewThreads } from '../support/broker-process.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { KNOWN, largestRequests } from './largest-request.ts';
 
 const PARTITIONS = 100;
@@ -52,25 +50,17 @@ afterAll(closeTarget);
 
 /** With a topic, a group whose offsets have the largest metadata, and a transactional id. */
 async function startTarget(): Promise<Target> {
-  const directory = mkdtempSync(join(tmpdir(), 'flotilla-largest-'));
-  const { ports, release } = await claimPorts(3);
-  const [port = 0, raft, http] = ports;
   const properties = {
-    'node.id': 1,
-    'log.dirs': join(directory, 'data'),
-    listeners: `PLAINTEXT://127.0.0.1:${port}`,
-    'raft.listener': `127.0.0.1:${raft}`,
-    'http.listener': `127.0.0.1:${http}`,
-    'controller.quorum.voters': `1@127.0.0.1:${raft}`,
     'disk.reserve.bytes': 0,
     'group.initial.rebalance.delay.ms': 0,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
   };
-  const heap = { NODE_OPTIONS: '--max-old-space-size=512' };
-  const broker = BrokerProcess.start(join(directory, 'broker.properties'), properties, heap);
+  const program = withFewThreads(FROM_SOURCES, { NODE_OPTIONS: '--max-old-space-size=512' });
+  const cluster = await ProcessCluster.create({ nodes: 1, program });
+  const broker = cluster.spawn(1, properties);
   await broker.serves();
-  const client = createClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 60 });
+  const client = createClient({ bootstrapServer: cluster.endpoints, timeout: 60 });
   await createTopic(client, KNOWN, { partitions: PARTITIONS });
   const codeOf = ({ errorCode }: { errorCode: number }): number => errorCode;
   await client.ask({
@@ -95,13 +85,7 @@ async function startTarget(): Promise<Target> {
   expect(committed.topics[0]?.partitions[0]?.errorCode).toBe(0);
   const { topicId } = (await client.metadata([KNOWN])).topics[0]!;
   client.close();
-  const close = async (): Promise<void> => {
-    broker.signal('SIGKILL');
-    await broker.ended();
-    release();
-    rmSync(directory, { recursive: true, force: true });
-  };
-  return { broker, port, topicId, close };
+  return { broker, port: cluster.port, topicId, close: () => cluster.close() };
 }
 
 /** The size of the response; undefined if the broker closes the connection. */

@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { checkHistory } from '../chaos/checker/check-history.ts';
 import { ClientNetwork } from '../chaos/clients/network.ts';
@@ -23,7 +22,7 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-loaded-'));
   const shim = compileShim(folder);
   if ('missing' in shim) throw new Error(shim.missing);
-  const cluster = await ChaosCluster.create({
+  const cluster = await ChaosCluster.open({
     directory: join(folder, 'cluster'),
     chaosDirectory: join(folder, 'controls'),
     port: Number(process.env.FLOTILLA_PORT ?? 28_600),
@@ -36,15 +35,12 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
     },
     seed: 1,
     shim: shim.path,
-    journal: false,
     brokerLinks: true,
-    clientLinks: false,
-    program: fileURLToPath(new URL('../../cluster.sh', import.meta.url)),
   });
   await cluster.start();
   const recorder = new Recorder(join(folder, 'history.jsonl'));
   const workload = new Workload({
-    network: new ClientNetwork(cluster.bootstrap),
+    network: new ClientNetwork(cluster.endpoints),
     recorder,
     seed: 1,
     replicationFactor: 3,

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { ROOT, ScriptCluster } from '../support/script-cluster.ts';
+import { ROOT } from '../support/build.ts';
+import { ScriptCluster } from '../support/script-cluster.ts';
 
 const TOOLS = execFileSync('package-tools', { encoding: 'utf8' }).trim();
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-package-'));

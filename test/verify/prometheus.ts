@@ -1,8 +1,8 @@
 /** Runs Prometheus on a loopback port, with alert rules, for brokers of this machine. */
-import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startServer } from './server-process.ts';
 
 export interface Alert {
   readonly name: string;
@@ -32,35 +32,20 @@ export async function startPrometheus(options: {
   };
   // JSON is YAML.
   writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify(config));
-  const server = spawn(
+  const command = [
     'prometheus',
-    [
-      `--config.file=${join(folder, 'prometheus.yml')}`,
-      `--storage.tsdb.path=${join(folder, 'data')}`,
-      `--web.listen-address=127.0.0.1:${port}`,
-      '--log.level=warn',
-    ],
-    { stdio: ['ignore', 'ignore', 'inherit'] },
-  );
-  const ended = new Promise<void>((resolve) => {
-    server.once('exit', () => resolve());
-    server.once('error', () => resolve());
-  });
+    `--config.file=${join(folder, 'prometheus.yml')}`,
+    `--storage.tsdb.path=${join(folder, 'data')}`,
+    `--web.listen-address=127.0.0.1:${port}`,
+    '--log.level=warn',
+  ];
   const ask = async (path: string): Promise<unknown> => {
     const response = await fetch(`http://127.0.0.1:${port}/api/v1/${path}`);
     const { data, error } = (await response.json()) as { data: unknown; error?: string };
     if (error !== undefined) throw new Error(`${path}: ${error}`);
     return data;
   };
-  while (
-    !(await ask('status/runtimeinfo').then(
-      () => true,
-      () => false,
-    ))
-  ) {
-    if (server.exitCode !== null) throw new Error('Prometheus did not start');
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+  const server = await startServer(command, () => ask('status/runtimeinfo').then(Boolean, () => false));
   return {
     async firing() {
       const { alerts } = (await ask('alerts')) as { alerts: { state: string; labels: Record<string, string> }[] };
@@ -75,8 +60,7 @@ export async function startPrometheus(options: {
       return result.map(({ metric, value }) => ({ metric, value: Number(value[1]) }));
     },
     async stop() {
-      server.kill('SIGKILL');
-      await ended;
+      await server.stop();
       rmSync(folder, { recursive: true });
     },
   };

@@ -8,7 +8,7 @@ import { crc32c } from '../../src/std/crc32c.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { contentOf } from '../support/write-backup.ts';
-import { startVersitygw, VERSITYGW_KEYS, type Versitygw } from './versitygw.ts';
+import { s3Properties, startVersitygw, type Versitygw } from './versitygw.ts';
 
 const PARTITIONS = 12;
 const MEGABYTES = Number(process.env.RESTORE_MB ?? 300);
@@ -24,10 +24,8 @@ beforeAll(async () => {
   server.makeBucket('backups');
   properties = {
     'remote.storage.url': 's3://backups/drill',
-    's3.endpoint': server.endpoint,
+    ...s3Properties(server.endpoint),
     's3.region': 'us-east-1',
-    's3.access-key-id': VERSITYGW_KEYS.accessKeyId,
-    's3.secret-access-key': VERSITYGW_KEYS.secretAccessKey,
     'wal.max.bytes': 2 ** 28,
     'wal.segment.bytes': 2 ** 25,
   };

@@ -4,10 +4,6 @@ import { onTestFailed, onTestFinished } from 'vitest';
 
 const SHOWN_CHARACTERS = 6_000;
 
-/** `KEY=VALUE` for each setting. */
-export const pairsOf = (settings: Readonly<Record<string, string | number | boolean>>): string[] =>
-  Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-
 /** A process that ends with the current test. If that fails, the end of its log is shown. */
 export class RunningProgram {
   readonly #child: ChildProcessWithoutNullStreams;

@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
+import { pairsOf } from '../support/cluster-layout.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
-import { pairsOf, RunningProgram } from './running-program.ts';
+import { RunningProgram } from './running-program.ts';
 
 const PARTITIONS = 2;
 /** Steps between an order and its payment. Meanwhile the order is only in the join's state. */

@@ -1,20 +1,24 @@
 /** Runs versitygw, an S3 server that keeps buckets as folders, on a loopback port. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BROKER_TLS } from '../fixtures/peer-certificates.ts';
 import { accepts } from '../support/accepts.ts';
 import { claimPorts } from '../support/claim-ports.ts';
+import { type ServerProcess, startServer } from './server-process.ts';
 
 export const VERSITYGW_KEYS = { accessKeyId: 'test', secretAccessKey: 'test-secret' };
 
-export interface Versitygw {
+/** What a broker needs to reach the server. */
+export function s3Properties(endpoint: string): Record<string, string> {
+  const { accessKeyId, secretAccessKey } = VERSITYGW_KEYS;
+  return { 's3.endpoint': endpoint, 's3.access-key-id': accessKeyId, 's3.secret-access-key': secretAccessKey };
+}
+
+export interface Versitygw extends ServerProcess {
   readonly endpoint: string;
   readonly caFile: string;
-  readonly process: ChildProcess;
   makeBucket(name: string): void;
-  stop(): Promise<void>;
 }
 
 export async function startVersitygw({ tls = false } = {}): Promise<Versitygw> {
@@ -27,34 +31,20 @@ export async function startVersitygw({ tls = false } = {}): Promise<Versitygw> {
   const [port = 0] = claim.ports;
   const options = ['--port', `127.0.0.1:${port}`, '--quiet', '--keep-alive'];
   if (tls) options.push('--cert', files.cert, '--key', files.key);
-  const server = spawn('versitygw', [...options, 'posix', buckets], {
+  const server = await startServer(['versitygw', ...options, 'posix', buckets], () => accepts(port), {
     env: {
       ...process.env,
       ROOT_ACCESS_KEY: VERSITYGW_KEYS.accessKeyId,
       ROOT_SECRET_KEY: VERSITYGW_KEYS.secretAccessKey,
     },
-    stdio: ['ignore', 'ignore', 'inherit'],
   });
-  const ended = new Promise<void>((resolve) => {
-    server.once('exit', () => resolve());
-    server.once('error', () => resolve());
-  });
-  let hasEnded = false;
-  void ended.then(() => {
-    hasEnded = true;
-  });
-  while (!(await accepts(port))) {
-    if (hasEnded) throw new Error('versitygw did not start');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
   return {
     endpoint: `${tls ? 'https' : 'http'}://127.0.0.1:${port}`,
     caFile: files.ca,
-    process: server,
+    process: server.process,
     makeBucket: (name) => mkdirSync(join(buckets, name)),
     async stop() {
-      server.kill('SIGKILL');
-      await ended;
+      await server.stop();
       claim.release();
       rmSync(folder, { recursive: true });
     },

@@ -1,16 +1,16 @@
 /** Real brokers and the real systemd-notify. A Python program stands in for systemd, and prints what it is told. */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { BrokerProcess } from '../support/broker-process.ts';
+import { type BrokerProcess, FROM_SOURCES, withFewThreads } from '../support/broker-process.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
 import { until } from '../support/until.ts';
 
 const SECONDS = 4;
 const PULSE = `WATCHDOG_USEC=${SECONDS}000000 WATCHDOG=1`;
-const HOST = '127.0.92.9';
 const MANAGER = `
 import socket, sys
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -24,31 +24,17 @@ except socket.timeout:
     print('expired')`;
 
 async function startUnit(brokers: number): Promise<{ main: BrokerProcess; told: string[] }> {
-  const folder = mkdtempSync(join(tmpdir(), 'flotilla-watchdog-'));
-  const [socket, file] = [join(folder, 'notify'), join(folder, 'broker.properties')];
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-watchdog-'));
+  const socket = join(directory, 'notify');
   const manager = spawn('python3', ['-u', '-c', MANAGER, socket]);
   onTestFinished(() => void manager.kill());
   const told: string[] = [];
   createInterface(manager.stdout).on('line', (line) => told.push(line));
   await until(() => told.includes('listening'));
-  const properties = [
-    'node.id=1',
-    `brokers.per.host=${brokers}`,
-    'broker.host=one',
-    `log.dirs=${join(folder, 'data')}`,
-    `listeners=PLAINTEXT://${HOST}:21092`,
-    `raft.listener=${HOST}:21192`,
-    `http.listener=${HOST}:21292`,
-    `controller.quorum.voters=1@${HOST}:21192`,
-  ];
-  writeFileSync(file, properties.join('\n'));
-  const main = new BrokerProcess(file, { NOTIFY_SOCKET: socket, FLOTILLA_WATCHDOG_SECONDS: `${SECONDS}` });
-  onTestFinished(async () => {
-    main.signal('SIGKILL');
-    await main.ended();
-    rmSync(folder, { recursive: true, maxRetries: 5 });
-  });
-  return { main, told };
+  const program = withFewThreads(FROM_SOURCES, { NOTIFY_SOCKET: socket, FLOTILLA_WATCHDOG_SECONDS: `${SECONDS}` });
+  const cluster = await ProcessCluster.create({ directory, nodes: 1, brokersPerHost: brokers, program });
+  onTestFinished(() => cluster.close());
+  return { main: cluster.spawn(1, { 'broker.host': 'one' }), told };
 }
 
 test("systemd's watchdog expires when the broker freezes, and not before", async () => {

@@ -13,6 +13,7 @@ import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { CheckedError } from '../checker/check-answers.ts';
 import type { EventType, SendMop } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
+import type { SendGenerator } from '../workload/generator.ts';
 import { encodeValue, type Keys } from './keys.ts';
 import { type ClientNetwork, pause } from './network.ts';
 import { isWorthAnotherTry, nameOfCode, outcomeOfCode } from './outcome.ts';
@@ -20,6 +21,7 @@ import { isWorthAnotherTry, nameOfCode, outcomeOfCode } from './outcome.ts';
 const PRODUCE_VERSION = 7;
 const INIT_PRODUCER_ID_VERSION = 0;
 const RETRY_PAUSE_MS = 25;
+const PREPARE_PAUSE_MS = 100;
 
 export interface SequencedProducerOptions {
   readonly network: ClientNetwork;
@@ -74,6 +76,24 @@ export class SequencedProducer {
 
   get openBatches(): number {
     return this.#open.length;
+  }
+
+  /** Sends the generator's batches until it is stopped, waits for the open ones, and closes. */
+  async run(generator: SendGenerator, isStopped: () => boolean): Promise<void> {
+    const open = new Set<Promise<void>>();
+    while (!isStopped()) {
+      if (!(await this.prepare())) {
+        await pause(PREPARE_PAUSE_MS);
+        continue;
+      }
+      const step = generator.next();
+      const sent = this.submit(step.values, step.recordBytes).then(() => void open.delete(sent));
+      open.add(sent);
+      if (open.size >= this.#options.window) await Promise.race(open);
+      await pause(step.pauseMs);
+    }
+    await Promise.all(open);
+    this.close();
   }
 
   /** Gets a producer id if needed. Must return true before `submit` is called. */

@@ -6,7 +6,10 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { builtFile } from '../../support/build.ts';
 import type { Endpoint } from '../../support/clients/raw-client.ts';
+import { pairsOf } from '../../support/cluster-layout.ts';
+import { type Output, ScriptCluster } from '../../support/script-cluster.ts';
 import { pause } from '../clients/network.ts';
 import { Cable } from '../faults/cable.ts';
 import { shimEnvironment } from '../faults/compile.ts';
@@ -14,9 +17,6 @@ import { FaultyLink, type LinkCounters, type LinkRule } from '../faults/faulty-l
 import { losePower, type PowerLossReport } from '../faults/power-loss.ts';
 import { ShimControl } from '../faults/shim-control.ts';
 
-const COMMAND_TIMEOUT_MS = 180_000;
-export const RAFT_PORT_OFFSET = 100;
-export const HTTP_PORT_OFFSET = 200;
 const END_TIMEOUT_MS = 5_000;
 /** How long a process that must refuse to start may take on a busy machine. */
 const REFUSAL_TIMEOUT_MS = 30_000;
@@ -30,26 +30,18 @@ export interface ChaosClusterOptions {
   readonly properties: Readonly<Record<string, string>>;
   readonly seed: number;
   /** The library to preload, if any. */
-  readonly shim: string | undefined;
+  readonly shim?: string | undefined;
   /** Keeps the undo journal for simulating power loss. */
-  readonly journal: boolean;
+  readonly journal?: boolean;
   /** Proxies on the links between brokers; needs the shim. */
-  readonly brokerLinks: boolean;
+  readonly brokerLinks?: boolean;
   /** Proxies between clients and brokers. */
-  readonly clientLinks: boolean;
+  readonly clientLinks?: boolean;
   readonly heapMegabytes?: number;
-  /** cluster.sh. */
-  readonly program: string;
+  /** cluster.sh, if not that of this work tree. */
+  readonly program?: string;
   /** The packet forwarder. Needs the shim and a network namespace. */
   readonly cable?: string;
-}
-
-export interface BrokerFacts {
-  readonly id: number;
-  readonly pid: number | null;
-  readonly alive: boolean;
-  readonly rssBytes: number | null;
-  readonly leaders: number | null;
 }
 
 export interface ScrubbedReplica {
@@ -63,7 +55,7 @@ export interface ScrubbedReplica {
   readonly repaired: number;
 }
 
-export class ChaosCluster {
+export class ChaosCluster extends ScriptCluster {
   readonly options: ChaosClusterOptions;
   readonly controls = new Map<number, ShimControl>();
   /** `from/to` → proxy of the connections that `from` opens to `to`. */
@@ -78,10 +70,16 @@ export class ChaosCluster {
   readonly #deathsAtStart = new Map<number, number>();
 
   protected constructor(options: ChaosClusterOptions) {
+    const { directory, chaosDirectory, shim, heapMegabytes, program } = options;
+    const variables = {
+      ...(shim === undefined ? {} : shimEnvironment(shim, chaosDirectory, directory)),
+      ...(heapMegabytes === undefined ? {} : { NODE_OPTIONS: `--max-old-space-size=${heapMegabytes}` }),
+    };
+    super({ ...options, variables, ...(program && { root: dirname(program) }) });
     this.options = options;
   }
 
-  static async create(options: ChaosClusterOptions): Promise<ChaosCluster> {
+  static async open(options: ChaosClusterOptions): Promise<ChaosCluster> {
     const cluster = new ChaosCluster(options);
     const random = new SeededRandom(options.seed);
     rmSync(options.chaosDirectory, { recursive: true, force: true });
@@ -100,44 +98,24 @@ export class ChaosCluster {
     return cluster;
   }
 
-  get ids(): number[] {
-    return Array.from({ length: this.options.nodes }, (_, i) => i + 1);
-  }
-
-  get bootstrap(): Endpoint[] {
-    return this.ids.map((id) => ({ host: '127.0.0.1', port: this.kafkaPort(id) }));
-  }
-
   /** Where a client goes to reach the broker at `endpoint`. */
   route(endpoint: Endpoint): Endpoint {
     const link = this.#clientLinks.get(endpoint.port - this.options.port + 1);
     return link === undefined ? endpoint : { host: endpoint.host, port: link.port };
   }
 
-  kafkaPort(id: number): number {
-    return this.options.port + id - 1;
-  }
-
-  dataDirectory(id: number): string {
-    return join(this.options.directory, `broker-${id}`, 'data');
-  }
-
-  logFile(id: number): string {
-    return join(this.options.directory, `broker-${id}`, 'broker.log');
-  }
-
   /** Resolves when all brokers are serving. */
   async start(): Promise<void> {
     const { nodes, properties } = this.options;
-    const pairs = Object.entries(properties).map(([key, value]) => `${key}=${value}`);
-    await this.#command('start', '--no-console', '--nodes', `${nodes}`, ...pairs);
+    await this.command('start', '--no-console', '--nodes', `${nodes}`, ...pairsOf(properties));
   }
 
   /** Resolves when the broker is serving or, without a quorum, listening. `processesFile` selects a cgroup. */
   async restart(id: number, processesFile?: string): Promise<void> {
     this.#deathsAtStart.set(id, this.#deathsByOrder(id));
     this.#expectedDead.add(id);
-    await this.#run(['restart', `${id}`], processesFile === undefined ? {} : { processesFile });
+    const wrapper = processesFile === undefined ? [] : ['sh', '-c', 'echo $$ > "$0" && exec "$@"', processesFile];
+    await this.commandThrough(wrapper, 'restart', `${id}`);
     this.#expectedDead.delete(id);
   }
 
@@ -146,9 +124,8 @@ export class ChaosCluster {
    * Resolves to its output, or rejects if it does not exit.
    */
   startTwice(id: number): Promise<string> {
-    const { directory, program } = this.options;
-    const command = join(dirname(program), 'dist', 'src', 'flotilla-broker.cjs');
-    const properties = join(directory, `broker-${id}`, 'broker.properties');
+    const command = builtFile('flotilla-broker.cjs', this.root);
+    const properties = this.fileOf(id, 'broker.properties');
     return new Promise((resolve, reject) => {
       execFile(
         'unshare',
@@ -183,19 +160,19 @@ export class ChaosCluster {
 
   async stop(id: number): Promise<void> {
     this.#expectedDead.add(id);
-    await this.#command('stop', `${id}`);
+    await this.command('stop', `${id}`);
   }
 
   /** Stops all gracefully. */
   async stopAll(): Promise<void> {
     for (const id of this.ids) this.#expectedDead.add(id);
-    await this.#command('stop');
+    await this.command('stop');
     for (const act of this.#afterStop.splice(0)) act();
   }
 
   async wipe(): Promise<void> {
     for (const id of this.ids) if (this.isPaused(id)) this.resume(id);
-    await this.#command('wipe');
+    await this.command('wipe');
   }
 
   /** SIGKILL; resolves when the processes are gone. */
@@ -233,16 +210,8 @@ export class ChaosCluster {
 
   /** Undefined if it is dead. */
   pid(id: number): number | undefined {
-    try {
-      const pid = Number(
-        readFileSync(join(this.options.directory, `broker-${id}`, 'broker.pid'), 'utf8').split(' ')[0],
-      );
-      const state = processState(pid);
-      return state === undefined || state === 'Z' ? undefined : pid;
-    } catch {
-      // Never started, or stopped.
-      return undefined;
-    }
+    const pid = this.lastPid(id);
+    return pid === undefined || ['Z', undefined].includes(processState(pid)) ? undefined : pid;
   }
 
   get alive(): number[] {
@@ -264,31 +233,13 @@ export class ChaosCluster {
     return this.controls.get(id)?.count('deaths') ?? 0;
   }
 
-  async status(): Promise<BrokerFacts[]> {
-    return JSON.parse(await this.#command('status', '--json')) as BrokerFacts[];
-  }
-
   /** Verifies, compares and repairs all segment files. */
   async scrub(): Promise<ScrubbedReplica[]> {
     // The exit code is nonzero if it found corruption.
-    return JSON.parse(await this.#run(['scrub', '--json'], { mayFail: true })) as ScrubbedReplica[];
-  }
-
-  /** GET of a broker's HTTP port; undefined if it does not answer. */
-  async http(id: number, path: string): Promise<{ status: number; body: string } | undefined> {
-    try {
-      const response = await fetch(`http://127.0.0.1:${this.kafkaPort(id) + HTTP_PORT_OFFSET}${path}`, {
-        signal: AbortSignal.timeout(1_000),
-      });
-      return { status: response.status, body: await response.text() };
-    } catch {
-      // Dead, paused or starting.
-      return undefined;
-    }
-  }
-
-  async isReady(id: number): Promise<boolean> {
-    return (await this.http(id, '/readyz'))?.status === 200;
+    const report = await this.command('scrub', '--json').catch(
+      (error: Output) => error.stdout || Promise.reject(error),
+    );
+    return JSON.parse(report) as ScrubbedReplica[];
   }
 
   /** Discards a dead broker's unflushed writes. */
@@ -354,7 +305,7 @@ export class ChaosCluster {
     this.healLinks();
     for (const control of this.controls.values()) control.heal();
     for (const id of this.ids) if (this.isPaused(id)) this.resume(id);
-    await this.#command('start', '--no-console');
+    await this.command('start', '--no-console');
     this.#expectedDead.clear();
   }
 
@@ -381,7 +332,7 @@ export class ChaosCluster {
       const redirections = new Map<number, { port: number }>();
       for (const to of this.ids) {
         if (to === from) continue;
-        const port = this.kafkaPort(to) + RAFT_PORT_OFFSET;
+        const port = this.portOf(to, 'raft');
         const link = await FaultyLink.open(port, random.fork());
         this.#brokerLinks.set(`${from}/${to}`, link);
         redirections.set(port, { port: link.port });
@@ -393,7 +344,7 @@ export class ChaosCluster {
   async #openCable(program: string): Promise<void> {
     this.#cable = await Cable.open(program, join(this.options.chaosDirectory, 'cable'));
     for (const from of this.ids) {
-      const raftPort = (id: number): number => this.kafkaPort(id) + RAFT_PORT_OFFSET;
+      const raftPort = (id: number): number => this.portOf(id, 'raft');
       const others = this.ids.filter((to) => to !== from);
       this.control(from).set('bindAny', raftPort(from));
       this.control(from).redirect(
@@ -406,34 +357,6 @@ export class ChaosCluster {
     const pid = this.pid(id);
     if (pid === undefined) throw new Error(`Broker ${id} is not running`);
     return pid;
-  }
-
-  #command(...args: string[]): Promise<string> {
-    return this.#run(args);
-  }
-
-  #run(
-    args: readonly string[],
-    { processesFile, mayFail = false }: { processesFile?: string; mayFail?: boolean } = {},
-  ): Promise<string> {
-    const { directory, chaosDirectory, port, shim, heapMegabytes, program } = this.options;
-    const env: NodeJS.ProcessEnv = {
-      ...process.env,
-      FLOTILLA_DIR: directory,
-      FLOTILLA_PORT: `${port}`,
-      ...(shim === undefined ? {} : shimEnvironment(shim, chaosDirectory, directory)),
-      ...(heapMegabytes === undefined ? {} : { NODE_OPTIONS: `--max-old-space-size=${heapMegabytes}` }),
-    };
-    const [file, all] =
-      processesFile === undefined
-        ? [program, args]
-        : ['sh', ['-c', 'echo $$ > "$0" && exec "$@"', processesFile, program, ...args]];
-    return new Promise((resolve, reject) => {
-      execFile(file, all, { env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 24 }, (error, stdout, stderr) => {
-        if (error === null || (mayFail && stdout !== '')) resolve(stdout);
-        else reject(new Error(`cluster.sh ${args.join(' ')} failed: ${stderr || stdout || error.message}`));
-      });
-    });
   }
 }
 

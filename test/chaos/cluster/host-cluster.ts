@@ -2,20 +2,14 @@
  * A cluster whose brokers run under supervisors (brokers.per.host), one for each host. A host has the number of its
  * first broker. Its processes are one process group, and its output is split into a log for each broker.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { appendFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { hostedFolder, hostedId, ID_STEP } from '../../../src/broker/config/host-layout.ts';
+import { hostedFolder, ID_STEP } from '../../../src/broker/config/host-layout.ts';
+import { builtFile } from '../../support/build.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
 import { until } from '../../support/until.ts';
-import {
-  ChaosCluster,
-  type ChaosClusterOptions,
-  HTTP_PORT_OFFSET,
-  processState,
-  RAFT_PORT_OFFSET,
-} from './chaos-cluster.ts';
+import { ChaosCluster, type ChaosClusterOptions } from './chaos-cluster.ts';
 
 const START_TIMEOUT_MS = 90_000;
 const END_TIMEOUT_MS = 40_000;
@@ -28,18 +22,25 @@ interface LogLine {
 }
 
 export class HostCluster extends ChaosCluster {
-  readonly #brokersPerHost: number;
-  /** Host → its supervisor, until all processes of the host have closed their output. */
-  readonly #supervisors = new Map<number, ChildProcess>();
+  readonly #supervisors: ProcessCluster;
+  /** The hosts of which a process still has its output open. */
+  readonly #running = new Set<number>();
   readonly #pids = new Map<number, number>();
 
   constructor(options: ChaosClusterOptions, brokersPerHost: number) {
     super(options);
-    this.#brokersPerHost = brokersPerHost;
+    this.#supervisors = new ProcessCluster({
+      directory: this.directory,
+      port: this.port,
+      nodes: options.nodes / brokersPerHost,
+      brokersPerHost,
+      program: { command: [process.execPath, builtFile('flotilla.cjs', this.root), 'broker'], detached: true },
+      properties: (host) => ({ 'wal.dir': this.fileOf(host, 'wal'), ...options.properties }),
+    });
   }
 
   get hosts(): number[] {
-    return Array.from({ length: this.options.nodes / this.#brokersPerHost }, (_, index) => index + 1);
+    return this.#supervisors.ids;
   }
 
   hostOf(id: number): number {
@@ -47,7 +48,7 @@ export class HostCluster extends ChaosCluster {
   }
 
   brokersOf(host: number): number[] {
-    return Array.from({ length: this.#brokersPerHost }, (_, index) => hostedId(host, index));
+    return this.#supervisors.brokersOf(host);
   }
 
   override get ids(): number[] {
@@ -55,21 +56,20 @@ export class HostCluster extends ChaosCluster {
   }
 
   override kafkaPort(id: number): number {
-    return this.options.port + this.ids.indexOf(id);
+    return this.#supervisors.kafkaPort(id);
   }
 
   override dataDirectory(id: number): string {
     const host = this.hostOf(id);
-    return join(this.options.directory, `host-${host}`, 'data', id === host ? '' : hostedFolder(id));
+    return join(super.dataDirectory(host), id === host ? '' : hostedFolder(id));
   }
 
   override logFile(id: number): string {
-    return join(this.options.directory, `broker-${id}.log`);
+    return join(this.directory, `broker-${id}.log`);
   }
 
-  override pid(id: number): number | undefined {
-    const pid = this.#pids.get(id);
-    return pid === undefined || ['Z', undefined].includes(processState(pid)) ? undefined : pid;
+  override lastPid(id: number): number | undefined {
+    return this.#pids.get(id);
   }
 
   override async start(): Promise<void> {
@@ -83,7 +83,7 @@ export class HostCluster extends ChaosCluster {
   /** Starts the broker's host unless it runs, and resolves when all its brokers are ready. */
   override async restart(id: number): Promise<void> {
     const host = this.hostOf(id);
-    if (!this.#supervisors.has(host)) this.#spawn(host);
+    if (!this.#running.has(host)) this.#spawn(host);
     for (const broker of this.brokersOf(host)) {
       await until(() => this.isReady(broker), START_TIMEOUT_MS);
       this.revive(broker);
@@ -94,74 +94,46 @@ export class HostCluster extends ChaosCluster {
   override async kill(...ids: number[]): Promise<void> {
     const whole = this.hosts.filter((host) => this.brokersOf(host).every((id) => ids.includes(id)));
     await Promise.all([
-      ...whole.map((host) => this.#end(host, (pid) => process.kill(-pid, 'SIGKILL'))),
+      ...whole.map((host) => this.#end(host, 'SIGKILL')),
       super.kill(...ids.filter((id) => !whole.includes(this.hostOf(id)))),
     ]);
   }
 
   /** Rejects if a broker outlives it. */
   async killSupervisor(host: number): Promise<void> {
-    await this.#end(host, (pid) => process.kill(pid, 'SIGKILL'));
+    await this.#end(host, 'SIGKILL', { isAlone: true });
   }
 
   override async stopAll(): Promise<void> {
-    const codes = await Promise.all(this.hosts.map((host) => this.#end(host, (pid) => process.kill(pid, 'SIGTERM'))));
+    const codes = await Promise.all(this.hosts.map((host) => this.#end(host, 'SIGTERM')));
     if (codes.some((code) => code !== 0)) throw new Error(`The supervisors exited with ${codes.join(', ')}`);
   }
 
   override async wipe(): Promise<void> {
-    rmSync(this.options.directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
   /** Resolves to the supervisor's exit code when no process of the host is left. */
-  async #end(host: number, signal: (pid: number) => void): Promise<number | null> {
-    const supervisor = this.#supervisors.get(host);
-    if (supervisor === undefined) return null;
+  async #end(host: number, signal: NodeJS.Signals, { isAlone = false } = {}): Promise<number | null> {
+    if (!this.#running.has(host)) return null;
     for (const id of this.brokersOf(host)) this.mayEnd(id);
-    const closed = once(supervisor, 'close', { signal: AbortSignal.timeout(END_TIMEOUT_MS) });
-    signal(supervisor.pid!);
-    await closed.catch(() => {
-      throw new Error(`Processes of host ${host} are still running`);
-    });
-    return supervisor.exitCode;
+    const supervisor = this.#supervisors.broker(host);
+    if (!isAlone) return supervisor.end(signal, END_TIMEOUT_MS);
+    supervisor.signal(signal);
+    return supervisor.ended(END_TIMEOUT_MS);
   }
 
   #spawn(host: number): void {
-    const program = join(dirname(this.options.program), 'dist', 'src', 'flotilla.cjs');
-    const supervisor = spawn(process.execPath, [program, 'broker', this.#writeProperties(host)], {
-      detached: true,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    this.#supervisors.set(host, supervisor);
-    supervisor.on('close', () => this.#supervisors.delete(host));
-    for (const input of [supervisor.stdout, supervisor.stderr]) {
+    const { child } = this.#supervisors.spawn(host);
+    this.#running.add(host);
+    child.on('close', () => this.#running.delete(host));
+    for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on('line', (text) => {
         const { node, event, broker, pid } = parseLine(text);
         if (event === 'broker-spawned') this.#pids.set(broker!, pid!);
         appendFileSync(this.logFile(node ?? broker ?? host), `${text}\n`);
       });
     }
-  }
-
-  #writeProperties(host: number): string {
-    const address = (id: number, offset: number): string => `127.0.0.1:${this.kafkaPort(id) + offset}`;
-    const properties = {
-      'node.id': host,
-      'broker.host': `host-${host}`,
-      'brokers.per.host': this.#brokersPerHost,
-      listeners: `PLAINTEXT://${address(host, 0)}`,
-      'raft.listener': address(host, RAFT_PORT_OFFSET),
-      'http.listener': address(host, HTTP_PORT_OFFSET),
-      'controller.quorum.voters': this.hosts.map((id) => `${id}@${address(id, RAFT_PORT_OFFSET)}`).join(','),
-      'log.dirs': this.dataDirectory(host),
-      'wal.dir': join(dirname(this.dataDirectory(host)), 'wal'),
-      ...this.options.properties,
-    };
-    const path = join(this.options.directory, `host-${host}.properties`);
-    mkdirSync(this.options.directory, { recursive: true });
-    const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`);
-    writeFileSync(path, lines.join(''));
-    return path;
   }
 }
 

@@ -15,7 +15,7 @@ export async function restartGateway(context: NemesisContext): Promise<void> {
 /** Gives partitions other leaders. With more than three brokers their replicas move too, also away from gateways. */
 export async function moveLeaders(context: NemesisContext): Promise<void> {
   const { cluster, random, kafkajs } = context;
-  await withClient({ bootstrapServer: cluster.bootstrap, timeout: 30 }, async (client) => {
+  await withClient({ bootstrapServer: cluster.endpoints, timeout: 30 }, async (client) => {
     while (context.hasTime) {
       const topic = random.pick([TOPIC, TOPIC, kafkajs.secondTopic.name, kafkajs.transactionTopic.name]);
       const leaders = async (): Promise<Map<number, number>> => {

@@ -10,7 +10,7 @@ const TIMEOUT_MS = 20_000;
 
 export async function sendLargeRequests(context: NemesisContext): Promise<void> {
   const kafka = new Kafka({
-    brokers: context.cluster.bootstrap.map(({ host, port }) => `${host}:${port}`),
+    brokers: context.cluster.bootstrap,
     logLevel: logLevel.NOTHING,
     requestTimeout: TIMEOUT_MS,
   });

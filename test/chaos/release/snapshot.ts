@@ -2,9 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { build, ROOT } from '../../support/build.ts';
 
-const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 /** The paths that affect a run. */
 const TESTED = ['src', 'scripts', 'test/chaos', 'test/support', 'cluster.sh', 'package-lock.json'];
 
@@ -18,21 +17,21 @@ export interface Snapshot {
 /** Builds what is out of date and copies it into `directory`. */
 export function takeSnapshot(directory: string): Snapshot {
   const program = join(directory, 'cluster.sh');
-  execFileSync(join(REPOSITORY, 'cluster.sh'), ['help'], { stdio: ['ignore', 'ignore', 'inherit'] });
+  build();
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   for (const name of ['cluster.sh', 'package.json', 'dist']) {
-    cpSync(join(REPOSITORY, name), join(directory, name), { recursive: true });
+    cpSync(join(ROOT, name), join(directory, name), { recursive: true });
   }
   // Without sources beside it cluster.sh builds nothing.
-  symlinkSync(join(REPOSITORY, 'node_modules'), join(directory, 'node_modules'));
+  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
   return { program, commit: commitOf() };
 }
 
 function commitOf(): string {
   try {
     const git = (...args: string[]): string =>
-      execFileSync('git', ['-C', REPOSITORY, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
+      execFileSync('git', ['-C', ROOT, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
     const isChanged = git('status', '--porcelain', '--', ...TESTED).trim() !== '';
     return `${git('rev-parse', '--short=10', 'HEAD').trim()}${isChanged ? '+' : ''}`;
   } catch {

@@ -52,20 +52,7 @@ export class ShrinkingTopic {
 
   async #produce(key: number, generator: SendGenerator): Promise<void> {
     const producer = new SequencedProducer({ ...this.#options, key, window: WINDOW, deadlineMs: DEADLINE_MS });
-    const open = new Set<Promise<void>>();
-    while (!this.#isStopped) {
-      if (!(await producer.prepare())) {
-        await pause(PAUSE_MS);
-        continue;
-      }
-      const step = generator.next();
-      const sent = producer.submit(step.values, step.recordBytes).then(() => void open.delete(sent));
-      open.add(sent);
-      if (open.size >= WINDOW) await Promise.race(open);
-      await pause(step.pauseMs);
-    }
-    await Promise.all(open);
-    producer.close();
+    await producer.run(generator, () => this.#isStopped);
   }
 
   async #follow(key: number): Promise<void> {

@@ -103,27 +103,11 @@ export class TopicChurn {
       });
       const generator = new SendGenerator(random.fork(), values, STEPS_PER_SECOND);
       const reader = new PartitionReader(common, key);
-      const produce = async (): Promise<void> => {
-        const open = new Set<Promise<void>>();
-        while (!isStopped) {
-          if (!(await producer.prepare())) {
-            await pause(RETRY_PAUSE_MS);
-            continue;
-          }
-          const step = generator.next();
-          const sent = producer.submit(step.values, step.recordBytes).then(() => void open.delete(sent));
-          open.add(sent);
-          if (open.size >= WINDOW) await Promise.race(open);
-          await pause(step.pauseMs);
-        }
-        await Promise.all(open);
-        producer.close();
-      };
       const read = async (): Promise<void> => {
         while (!isStopped) await reader.poll(100);
         reader.close();
       };
-      return [produce(), read()];
+      return [producer.run(generator, () => isStopped), read()];
     });
     threads.push(this.#useRegister({ ...common, group: CHURN_GROUP }, () => isStopped));
     return {

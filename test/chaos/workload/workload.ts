@@ -96,9 +96,9 @@ export class Workload {
 
     for (const key of this.#standing) {
       this.#thread(`ordered producer ${key}`, () =>
-        this.#produceInOrder(
-          new SequencedProducer({ ...common, key, window: WINDOW, deadlineMs: SEND_DEADLINE_MS }),
+        new SequencedProducer({ ...common, key, window: WINDOW, deadlineMs: SEND_DEADLINE_MS }).run(
           generator(),
+          () => this.#isStopped,
         ),
       );
       this.#thread(`reader ${key}`, () => this.#follow(new PartitionReader(common, key)));
@@ -183,25 +183,6 @@ export class Workload {
         this.#running.delete(number);
       }),
     );
-  }
-
-  async #produceInOrder(producer: SequencedProducer, generator: SendGenerator): Promise<void> {
-    const open = new Set<Promise<void>>();
-    while (!this.#isStopped) {
-      if (!(await producer.prepare())) {
-        await pause(100);
-        continue;
-      }
-      const step = generator.next();
-      const sent = producer.submit(step.values, step.recordBytes).then(() => {
-        open.delete(sent);
-      });
-      open.add(sent);
-      if (open.size >= WINDOW) await Promise.race(open);
-      await pause(step.pauseMs);
-    }
-    await Promise.all(open);
-    producer.close();
   }
 
   async #follow(reader: PartitionReader): Promise<void> {

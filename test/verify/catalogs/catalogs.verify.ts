@@ -14,8 +14,8 @@ import { newFilePath } from '../../../src/modules/lake/export/own-file.ts';
 import { nodeRandom } from '../../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../../src/node/node-time.ts';
 import { openCatalog } from '../../../src/server/node/open-catalog.ts';
+import { pairsOf } from '../../support/cluster-layout.ts';
 import { countRows, ExportingCluster, pause } from '../exporting-cluster.ts';
-import { pairsOf } from '../running-program.ts';
 import { AWS_KEYS, type BrokerProperties, REAL_CATALOGS } from './real-catalogs.ts';
 
 const machine = { clock: nodeClock, timers: nodeTimers, random: nodeRandom };

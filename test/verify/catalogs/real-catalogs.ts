@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
 import { accepts } from '../../support/accepts.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
+import { pairsOf } from '../../support/cluster-layout.ts';
 import { startReferenceCatalog } from '../iceberg-programs.ts';
-import { pairsOf, RunningProgram } from '../running-program.ts';
+import { RunningProgram } from '../running-program.ts';
 import { startVersitygw, VERSITYGW_KEYS } from '../versitygw.ts';
 
 export type BrokerProperties = Readonly<Record<string, string>>;

@@ -1,17 +1,13 @@
 /** Runs fake-gcs-server and Azurite on loopback, in memory. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { ContainerClient, ContainerSASPermissions, StorageSharedKeyCredential } from '@azure/storage-blob';
 import { accepts } from '../../support/accepts.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
-import { until } from '../../support/until.ts';
+import { type ServerProcess, startServer } from '../server-process.ts';
 
 type Settings = Readonly<Record<string, string>>;
 
-interface Server {
+interface Server extends ServerProcess {
   readonly port: number;
-  readonly process: ChildProcess;
-  stop(): Promise<void>;
 }
 
 export interface Emulator extends Server {
@@ -63,16 +59,6 @@ async function start(command: string, args: readonly string[]): Promise<Server> 
   const { ports, release } = await claimPorts(1);
   const port = ports[0]!;
   const env = { PATH: process.env.PATH, AZURITE_ACCOUNTS: `acme:${EMULATOR_SECRET}` };
-  const child = spawn(command, [...args, `${port}`], { env, stdio: 'ignore' });
-  const ended = once(child, 'exit');
-  await until(() => {
-    if (child.exitCode !== null) throw new Error(`${command} did not start`);
-    return accepts(port);
-  });
-  const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await ended;
-    release();
-  };
-  return { port, process: child, stop };
+  const server = await startServer([command, ...args, `${port}`], () => accepts(port), { env, stdio: 'ignore' });
+  return { ...server, port, stop: () => server.stop().then(release) };
 }

@@ -1,19 +1,19 @@
 /** Test fixture: a cluster.sh cluster, its console, and Chromium. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { createClient, parseEndpoints } from '../../../src/cli/connection-options.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { findFreePort } from '../../../src/local/free-port.ts';
+import { builtFile, ROOT } from '../../support/build.ts';
+import { ScriptCluster } from '../../support/script-cluster.ts';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const FLOTILLA = join(ROOT, 'dist/src/flotilla.cjs');
+const FLOTILLA = builtFile('flotilla.cjs');
 
 export class Stage {
   /** The console that cluster.sh started. */
@@ -22,7 +22,7 @@ export class Stage {
   directory = '';
   /** Authenticated as admin on a secure cluster. */
   client!: KafkaClient;
-  #environment = process.env;
+  #brokers!: ScriptCluster;
   #browser: Browser | undefined;
   readonly #consoles: ChildProcess[] = [];
   readonly #mishaps: string[] = [];
@@ -38,17 +38,17 @@ export class Stage {
   }
 
   cluster(...words: string[]): Promise<string> {
-    return this.#run(join(ROOT, 'cluster.sh'), words);
+    return this.#brokers.command(...words);
   }
 
-  flotilla(...words: string[]): Promise<string> {
-    return this.#run(FLOTILLA, words);
+  async flotilla(...words: string[]): Promise<string> {
+    return (await promisify(execFile)(FLOTILLA, words, { env: this.#brokers.environment })).stdout;
   }
 
   /** Starts an additional console with `flotilla console`. */
   async startConsole(...flags: string[]): Promise<{ url: string; child: ChildProcess }> {
     const child = spawn(FLOTILLA, ['console', '--port', '0', ...flags], {
-      env: this.#environment,
+      env: this.#brokers.environment,
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     this.#consoles.push(child);
@@ -70,18 +70,13 @@ export class Stage {
 
   async #start(startArguments: readonly string[]): Promise<void> {
     this.directory = mkdtempSync(join(tmpdir(), 'flotilla-console-'));
-    const port = process.env.FLOTILLA_PORT ?? `${await findFreePort(4)}`;
+    const port = Number(process.env.FLOTILLA_PORT ?? (await findFreePort(4)));
     const commandConfig = startArguments.includes('--secure')
       ? join(this.directory, 'secure', 'admin.properties')
       : undefined;
     this.bootstrap = `127.0.0.1:${port}`;
-    this.#environment = {
-      ...process.env,
-      FLOTILLA_DIR: this.directory,
-      FLOTILLA_PORT: port,
-      FLOTILLA_BOOTSTRAP_SERVER: this.bootstrap,
-      FLOTILLA_COMMAND_CONFIG: commandConfig,
-    };
+    const variables = { FLOTILLA_BOOTSTRAP_SERVER: this.bootstrap, FLOTILLA_COMMAND_CONFIG: commandConfig };
+    this.#brokers = new ScriptCluster({ directory: this.directory, port, variables });
     this.url = /console +(http\S+)/.exec(await this.cluster('start', ...startArguments))![1]!;
     this.client = createClient({ bootstrapServer: parseEndpoints(this.bootstrap), timeout: 60, commandConfig });
     this.#browser = await chromium.launch({
@@ -95,12 +90,7 @@ export class Stage {
     for (const child of this.#consoles) child.kill();
     this.client?.close();
     await this.#browser?.close();
-    await this.cluster('wipe');
-    rmSync(this.directory, { recursive: true, force: true });
-  }
-
-  async #run(program: string, words: readonly string[]): Promise<string> {
-    return (await promisify(execFile)(program, words, { env: this.#environment })).stdout;
+    await this.#brokers.close();
   }
 }
 

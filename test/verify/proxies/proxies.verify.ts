@@ -1,15 +1,16 @@
 /** Brokers behind real proxies, and grpcurl at the Raft port. A program that is not installed is skipped by name. */
 import { execFile, spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
+import { build } from '../../support/build.ts';
 import { readCommitted } from '../../support/clients/committed-records.ts';
 import { createTopic, openConnection, requestLeaders } from '../../support/clients/raw-client.ts';
 import { Router } from '../../support/clients/router.ts';
-import { IDS, ProxiedCluster } from './proxied-cluster.ts';
+import type { ProcessCluster } from '../../support/process-cluster.ts';
+import { type ProxiedCluster, startProxiedCluster } from './proxied-cluster.ts';
 import { PROXY_KINDS } from './proxy-kinds.ts';
 
 const TOPIC = 'proxied';
@@ -21,18 +22,17 @@ const IDLE_MS = 70_000;
 const run = promisify(execFile);
 const isInstalled = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
 
-// It builds what is out of date.
-beforeAll(() => run(fileURLToPath(new URL('../../../cluster.sh', import.meta.url)), ['help']).then(() => {}));
+beforeAll(() => build());
 
 /** Writes numbered records, and remembers the acknowledged ones. */
 class Writer {
-  readonly #cluster: ProxiedCluster;
+  readonly #cluster: ProcessCluster;
   readonly #router: Router;
   readonly #acknowledged = PARTITIONS.map((): string[] => []);
 
-  constructor(cluster: ProxiedCluster) {
+  constructor(cluster: ProcessCluster) {
     this.#cluster = cluster;
-    this.#router = new Router({ bootstrap: cluster.bootstrap, requestTimeoutMs: 10_000, deliveryTimeoutMs: 30_000 });
+    this.#router = new Router({ bootstrap: cluster.endpoints, requestTimeoutMs: 10_000, deliveryTimeoutMs: 30_000 });
     onTestFinished(() => this.#router.close());
   }
 
@@ -59,10 +59,10 @@ class Writer {
   }
 
   async leaderOf(partition: number): Promise<number> {
-    const { bootstrap } = this.#cluster;
-    const connection = await openConnection(bootstrap[0]!, 10_000);
+    const { endpoints, ids } = this.#cluster;
+    const connection = await openConnection(endpoints[0]!, 10_000);
     const { leaders } = await requestLeaders(connection, TOPIC).finally(() => connection.close());
-    return IDS[bootstrap.findIndex(({ port }) => port === leaders.get(partition)?.port)]!;
+    return ids[endpoints.findIndex(({ port }) => port === leaders.get(partition)?.port)]!;
   }
 
   /** A retry may have stored a record twice. */
@@ -77,9 +77,10 @@ class Writer {
 describe.each(PROXY_KINDS)('behind $name', (kind) => {
   test('a cluster forms, replicates 60 MB without losing a link, and fails over within a second', async ({ skip }) => {
     skip(!isInstalled(kind.program), `${kind.program} is not installed`);
-    const cluster = await ProxiedCluster.start(kind);
-    await createTopic(cluster.bootstrap[0]!, { name: TOPIC, partitions: PARTITIONS.length, replicationFactor: 3 });
-    const writer = new Writer(cluster);
+    const cluster = await startProxiedCluster(kind);
+    const { brokers } = cluster;
+    await createTopic(brokers.endpoints[0]!, { name: TOPIC, partitions: PARTITIONS.length, replicationFactor: 3 });
+    const writer = new Writer(brokers);
     const linksLost = await cluster.linksLost();
     for (let round = 0; round < 40; round++) await Promise.all(PARTITIONS.map((each) => writer.write(each, 500_000)));
     expect(await cluster.linksLost()).toBe(linksLost);
@@ -89,10 +90,11 @@ describe.each(PROXY_KINDS)('behind $name', (kind) => {
       await writer.write(partition);
       const leader = await writer.leaderOf(partition);
       const killedMs = performance.now();
-      await cluster.kill(leader);
+      await brokers.broker(leader).end('SIGKILL');
       await writer.write(partition);
       pausesMs.push(Math.round(performance.now() - killedMs));
-      await cluster.startBrokers(leader);
+      brokers.spawn(leader);
+      await brokers.untilReady();
     }
     console.log(`${kind.name}: ${pausesMs.join(', ')} ms from the kill of a leader to the next acknowledgement`);
     expect(Math.max(...pausesMs)).toBeLessThan(FAILOVER_MS_MAX);
@@ -101,7 +103,7 @@ describe.each(PROXY_KINDS)('behind $name', (kind) => {
 
   test('grpcurl lists, describes and checks health, directly and through the proxy', async ({ skip }) => {
     for (const program of [kind.program, 'grpcurl']) skip(!isInstalled(program), `${program} is not installed`);
-    const cluster = await ProxiedCluster.start(kind);
+    const cluster = await startProxiedCluster(kind);
     const grpcurl = async (port: 'front' | 'back', ...words: string[]): Promise<string> =>
       (await run('grpcurl', [...cluster.grpcurlTarget(1, port), ...words])).stdout;
     const health = async (port: 'front' | 'back'): Promise<unknown> =>
@@ -112,7 +114,7 @@ describe.each(PROXY_KINDS)('behind $name', (kind) => {
       expect(await grpcurl(port, 'describe', 'flotilla.peer.v1.Handshake')).toContain('string cluster_id = 3;');
       expect(await health(port)).toEqual({ status: 'SERVING' });
     }
-    await Promise.all([cluster.kill(2), cluster.kill(3)]);
+    await Promise.all([2, 3].map((id) => cluster.brokers.broker(id).end('SIGKILL')));
     await expect.poll(() => health('front'), { timeout: 30_000 }).toEqual({ status: 'NOT_SERVING' });
   });
 });
@@ -121,7 +123,7 @@ test('links stay up behind every proxy while the cluster is idle', async ({ skip
   const kinds = PROXY_KINDS.filter(({ program }) => isInstalled(program));
   skip(kinds.length === 0, 'no proxy is installed');
   const clusters: ProxiedCluster[] = [];
-  for (const kind of kinds) clusters.push(await ProxiedCluster.start(kind));
+  for (const kind of kinds) clusters.push(await startProxiedCluster(kind));
   const linksLost = async (): Promise<object> =>
     Object.fromEntries(await Promise.all(clusters.map(async (each, at) => [kinds[at]!.name, await each.linksLost()])));
   const before = await linksLost();
