@@ -1,7 +1,7 @@
 /**
- * `npx tsx scripts/bench/cold-scan.ts [BUILD…]`: how fast one consumer reads a topic that is only in the bucket, and what
- * that does to a producer and its consumer. BUILD is a built work tree, by default this one; several take turns. Needs
- * Linux with two cores, and versitygw on the PATH.
+ * `npx tsx scripts/bench/cold-scan.ts [BUILD…]`: how fast one consumer reads a topic that is only in the bucket, and
+ * what that does to a producer and its consumer. BUILD is a built work tree, by default this one; several take turns.
+ * Needs Linux with two cores, and versitygw on the PATH.
  *
  * The bucket and the scanning consumer would be on other machines, so they get only CPU time that nobody else wants.
  */

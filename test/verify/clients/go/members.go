@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// franz-go behind the commands of scripts/bench/driven-members.ts.
+// franz-go behind the commands of test/support/clients/driven-members.ts.
 func runMembers(brokers []string) {
 	leave := map[string]context.CancelFunc{}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
