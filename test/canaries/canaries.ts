@@ -40,6 +40,8 @@ export interface Canary extends Edit {
   readonly story?: StoryName;
   /** The features and faults that the bug needs. Cluster seeds without them are skipped. */
   readonly requires?: readonly Feature[];
+  /** Only the required faults are injected, so that they strike more often. */
+  readonly isFocused?: true;
   /** Removes other safeguards that would mask the bug. */
   readonly also?: readonly Edit[];
 }
@@ -780,7 +782,8 @@ export const CANARIES: readonly Canary[] = [
     name: 'hidden-history-taken-for-whole',
     bug: 'The only snapshot that Nessie shows is taken for the whole history of the table',
     harness: 'lake',
-    requires: ['nessie'],
+    requires: ['nessie', 'commitUnanswered', 'lostCatalogAnswers'],
+    isFocused: true,
     file: 'src/iceberg/lineage.ts',
     find: "if (hidesHistory(metadata)) return 'unknown';",
     replace: '',
@@ -808,6 +811,7 @@ export const CANARIES: readonly Canary[] = [
     bug: "A table that is partitioned by a field gets files that are split by the record's timestamp",
     harness: 'lake',
     requires: ['changeLayout'],
+    isFocused: true,
     file: 'src/modules/lake/export/encoding/inline-encoder.ts',
     find: 'ofValue.timeMsIn(partitionColumn)',
     replace: 'timestampMs',
@@ -817,6 +821,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'An exporter writes files for a new partition spec, and commits them under the old one',
     harness: 'lake',
     requires: ['changeLayout'],
+    isFocused: true,
     file: 'src/iceberg/table-state.ts',
     find: 'isSamePartitioning(spec.fields, fields)',
     replace: 'spec.fields.length === fields.length',
@@ -826,6 +831,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'The files of an append with an unknown outcome are deleted, although the table has them (iceberg 2317)',
     harness: 'lake',
     requires: ['commitUnanswered'],
+    isFocused: true,
     file: 'src/modules/lake/export/table-appender.ts',
     find: 'if (isAgain) await table.refresh();',
     replace: `if (isAgain) {
@@ -837,7 +843,8 @@ export const CANARIES: readonly Canary[] = [
     name: 'unknown-append-again',
     bug: 'An append with an unknown outcome is retried without checking whether it succeeded',
     harness: 'lake',
-    requires: ['commitUnanswered'],
+    requires: ['catalog', 'lostCatalogAnswers'],
+    isFocused: true,
     file: 'src/iceberg/append-commit.ts',
     find: "if (outcome !== 'committed') return 'again';",
     replace: `if (outcome === 'unknown') {
@@ -948,6 +955,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'An exporter treats a commit conflict (status 409) as success',
     harness: 'lake',
     requires: ['refusedCommits'],
+    isFocused: true,
     file: 'src/iceberg/append-commit.ts',
     find: "if (outcome === 'conflict') this.#rejected.push(snapshot['manifest-list']);",
     replace: "if (outcome === 'conflict') return this.#options.base.snapshotId;",

@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import type { Plugin } from 'esbuild';
 import { commaList, positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import { CLUSTER_FAULTS } from '../simulation/cluster/cluster-plan.ts';
 import { V8_OPTIONS } from '../simulation/v8-options.ts';
 import { withBundle } from '../simulation/with-bundle.ts';
 import { CANARIES, type Canary } from './canaries.ts';
@@ -133,7 +134,7 @@ async function search(canary: Canary, program: string): Promise<Outcome> {
 /** A failure is a catch only if the original program passes the same seed. */
 async function confirm(canary: Canary, outcome: Outcome, original: string): Promise<Outcome> {
   if (outcome.kind !== 'caught') return outcome;
-  const key = `${canary.story ?? canary.harness} ${outcome.seed}`;
+  const key = `${optionsOf(canary)} ${outcome.seed}`;
   if (!controls.has(key)) controls.set(key, hunt(canary, original, outcome.seed, 1));
   const control = await controls.get(key)!;
   if (control.kind === 'passed') return outcome;
@@ -154,14 +155,21 @@ function withBug(texts: ReadonlyMap<string, string>): Plugin {
   };
 }
 
+function optionsOf({ harness, story, requires, isFocused }: Canary): string[] {
+  const faults = CLUSTER_FAULTS.filter((fault) => requires?.includes(fault));
+  return [
+    ...['--repeat-every', '0', ...HARNESSES[harness].split(' ')],
+    ...(story === undefined ? [] : [story]),
+    ...(requires === undefined ? [] : [`--require=${requires}`]),
+    ...(isFocused ? [`--only-faults=${faults.join() || 'none'}`] : []),
+  ];
+}
+
 /** Runs seeds until one fails. */
 function hunt(canary: Canary, program: string, first: number, seeds: number): Promise<Outcome> {
   const { minutes } = options;
   const range = `${first}..${first + seeds - 1}`;
-  const programOptions = ['--repeat-every', '0', ...HARNESSES[canary.harness].split(' ')];
-  if (canary.story !== undefined) programOptions.push(canary.story);
-  if (canary.requires !== undefined) programOptions.push(`--require=${canary.requires.join()}`);
-  const child = spawn(process.execPath, [...V8_OPTIONS, program, ...programOptions, '--seeds', range], {
+  const child = spawn(process.execPath, [...V8_OPTIONS, program, ...optionsOf(canary), '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   // Kept apart, or a chunk of one could land inside a line of the other.
@@ -202,6 +210,7 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
 function checkOf(message: string): string {
   return message
     .replaceAll('|', '/')
+    .replace(/\p{Cc}/gu, '')
     .replace(/\s*\(?\{.*$/, '')
     .slice(0, 110);
 }
