@@ -782,7 +782,7 @@ export const CANARIES: readonly Canary[] = [
     name: 'hidden-history-taken-for-whole',
     bug: 'The only snapshot that Nessie shows is taken for the whole history of the table',
     harness: 'lake',
-    requires: ['nessie', 'commitUnanswered', 'lostCatalogAnswers'],
+    requires: ['nessie', 'rewriteTable'],
     isFocused: true,
     file: 'src/iceberg/lineage.ts',
     find: "if (hidesHistory(metadata)) return 'unknown';",

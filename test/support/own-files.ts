@@ -13,6 +13,8 @@ export async function* ownFiles(
 ): AsyncGenerator<{ readonly path: string; readonly content: ParquetReader }> {
   const table = await catalog.load(identifier, 'refs');
   for await (const { path } of liveFiles(catalog, identifier, { timers: TIMERS })) {
-    yield { path, content: new ParquetReader((await table!.files.read(path))!, decompressPage) };
+    const bytes = await table!.files.read(path);
+    if (bytes === undefined) throw new Error(`Table ${identifier.name} lists the missing file ${path}`);
+    yield { path, content: new ParquetReader(bytes, decompressPage) };
   }
 }
