@@ -2,6 +2,7 @@
  * Upgrades one broker at a time, with occasional rollbacks, and then raises the feature level. It also tries to raise
  * the level too early, which must be rejected.
  */
+import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../../src/kafka-protocol/messages/update-features.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
@@ -14,6 +15,17 @@ import { VirtualClient } from './virtual-client.ts';
 const PAUSE_MS_MAX = 400;
 const NAP_MS = 50;
 const RAISE_TIMEOUT_MS = 2_000;
+
+/**
+ * A cluster starts at the newer level if its voters were upgraded before it elected its first controller. Its level is
+ * only certain once a broker has registered.
+ */
+export function isFoundedAt(
+  level: number,
+  images: readonly Pick<MetadataImage, 'featureLevel' | 'brokers'>[],
+): boolean {
+  return images.some(({ brokers }) => brokers.size > 0) && images.every(({ featureLevel }) => featureLevel <= level);
+}
 
 export class RollingUpgrade {
   readonly #options: ClusterFaultsOptions;
@@ -95,10 +107,9 @@ export class RollingUpgrade {
     this.#restart(node, level > this.#olderLevel && random.chance(0.5));
   }
 
-  /** A cluster starts at the newer level if all its voters were upgraded before it elected its first controller. */
   get #canGoBack(): boolean {
-    const levels = this.#options.nodes.flatMap((node) => imageOf(node)?.featureLevel ?? []);
-    return !this.#mayBeRaised && levels.every((level) => level <= this.#olderLevel);
+    const images = this.#options.nodes.flatMap((node) => imageOf(node) ?? []);
+    return !this.#mayBeRaised && isFoundedAt(this.#olderLevel, images);
   }
 
   get #isComplete(): boolean {
