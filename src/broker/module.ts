@@ -33,6 +33,8 @@ export interface BrokerCore {
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
   /** Authenticates a client of a module's own HTTP listener. */
   identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;
+  /** Such a listener awaits this, so that a broker that was declared lost during a pause acknowledges nothing. */
+  beforeResponse(): Promise<void>;
   /** The disk is too full to accept records. */
   isSpaceShort(): boolean;
   /** Stops the broker, because an invariant is broken. */

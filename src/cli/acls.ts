@@ -7,7 +7,7 @@ import { createAclsApi } from '../kafka-protocol/messages/create-acls.ts';
 import { deleteAclsApi } from '../kafka-protocol/messages/delete-acls.ts';
 import { type AclOptions, type Creation, creationsOf, filtersOf } from './acl-options.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { commaList } from './option-values.ts';
+import { commaList, repeatable } from './option-values.ts';
 import { type Column, print, show } from './terminal.ts';
 
 const COLUMNS: readonly Column<Acl>[] = [
@@ -27,12 +27,12 @@ export function addAclCommands(program: Command): void {
   const command = (name: string, description: string): Command =>
     addConnectionOptions(acls.command(name).description(description))
       .option('--user <NAME>', 'user name, or "*" for all')
-      .option('--topic <NAME,...>', 'topics, or "*" for all', commaList)
-      .option('--group <NAME,...>', 'consumer groups', commaList)
-      .option('--transactional-id <ID,...>', 'transactional ids', commaList)
+      .option('--topic <NAME,...>', 'topics, or "*" for all', repeatable(commaList))
+      .option('--group <NAME,...>', 'consumer groups', repeatable(commaList))
+      .option('--transactional-id <ID,...>', 'transactional ids', repeatable(commaList))
       .option('--cluster', 'the cluster resource')
       .option('--prefixed', 'treat resource names as prefixes')
-      .option('--operation <OPERATION,...>', 'operations, such as read, write, describe or all', commaList)
+      .option('--operation <OPERATION,...>', 'operations, such as read, write, describe or all', repeatable(commaList))
       .option('--producer', 'all operations that a producer needs on its topics')
       .option('--consumer', 'all operations that a consumer needs on its topics and its group')
       .option('--host <ADDRESS>', 'client address, or a network such as 10.0.0.0/8')

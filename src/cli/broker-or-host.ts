@@ -37,7 +37,7 @@ function oneBroker(id: number): BrokerOrHost {
   return { ids: [id], host: undefined, name: `Broker ${id}`, words: `${id}` };
 }
 
-async function wholeHost(client: KafkaClient, host: string): Promise<BrokerOrHost> {
+export async function wholeHost(client: KafkaClient, host: string): Promise<BrokerOrHost> {
   const { before: level } = await readFeatureLevel(client);
   if (level < LEVEL.hosts) throw new Error(needsLevel('--host', LEVEL.hosts, level));
   const hosts = await brokerHosts(client);

@@ -33,6 +33,13 @@ export function commaList(text: string): readonly string[] {
   return text.split(',').filter((word) => word !== '');
 }
 
+/** A repeated option adds to the list instead of replacing it. */
+export function repeatable<T>(
+  parse: (text: string) => readonly T[],
+): (text: string, before?: readonly T[]) => readonly T[] {
+  return (text, before = []) => [...new Set([...before, ...parse(text)])];
+}
+
 function numberList(what: string): (text: string) => readonly number[] {
   return (text) => {
     const ids = text.split(',').map((word) => (/^\d+$/.test(word.trim()) ? Number(word) : Number.NaN));
@@ -42,7 +49,7 @@ function numberList(what: string): (text: string) => readonly number[] {
 }
 
 export const brokerList = numberList('broker ids');
-export const partitionList = numberList('partition numbers');
+export const partitionList = repeatable(numberList('partition numbers'));
 
 export function signedNumber(text: string): number {
   if (/^[+-]?\d{1,15}$/.test(text)) return Number(text);

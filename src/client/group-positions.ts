@@ -39,6 +39,31 @@ export async function committedOffsets(client: KafkaClient, group: string): Prom
   return offsetsIn(fetched.topics);
 }
 
+/** Those of `partitions` for which an open transaction has an offset. Throws if one of them may not be described. */
+export async function pendingPartitions(
+  client: KafkaClient,
+  group: string,
+  partitions: readonly TopicPartition[],
+): Promise<TopicPartition[]> {
+  const topics = perTopic(partitions, ({ partition }) => partition).map((each) => ({
+    name: each.name,
+    partitionIndexes: each.partitions,
+  }));
+  const fetched = await client.askCoordinator(group, {
+    api: offsetFetchApi,
+    body: { groupId: group, topics, requireStable: true },
+    maxVersion: 7,
+    codeOf: ({ errorCode }) => errorCode,
+  });
+  expectNone(`Committed offsets of group ${group}`, fetched.errorCode);
+  return fetched.topics.flatMap(({ name: topic, partitions: answered }) =>
+    answered.flatMap(({ partitionIndex: partition, errorCode }) => {
+      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) expectNone(`Topic ${topic}`, errorCode);
+      return errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT ? { topic, partition } : [];
+    }),
+  );
+}
+
 /** Fetches many groups of one coordinator in one request. Groups with an error are omitted. */
 export async function committedOffsetsAt(
   client: KafkaClient,

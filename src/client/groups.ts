@@ -3,6 +3,7 @@ import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { consumerGroupDescribeApi } from '../kafka-protocol/messages/consumer-group-describe.ts';
 import { deleteGroupsApi } from '../kafka-protocol/messages/delete-groups.ts';
 import { describeGroupsApi } from '../kafka-protocol/messages/describe-groups.ts';
+import { leaveGroupApi } from '../kafka-protocol/messages/leave-group.ts';
 import { listGroupsApi } from '../kafka-protocol/messages/list-groups.ts';
 import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
 import { type KafkaClient, UnsupportedApiError } from './kafka-client.ts';
@@ -129,6 +130,21 @@ export async function deleteGroup(client: KafkaClient, group: string): Promise<v
     codeOf: (response) => response.results[0]?.errorCode,
   });
   expectNone(`Group ${group}`, results[0]?.errorCode ?? ErrorCode.NONE);
+}
+
+/** Members that still run rejoin. Those that have already left are ignored. */
+export async function removeMembers(
+  client: KafkaClient,
+  group: string,
+  members: readonly GroupMember[],
+): Promise<void> {
+  if (members.length === 0) return;
+  const { errorCode } = await client.askCoordinator(group, {
+    api: leaveGroupApi,
+    body: { groupId: group, members: members.map(({ memberId, groupInstanceId }) => ({ memberId, groupInstanceId })) },
+    codeOf: (response) => response.errorCode,
+  });
+  expectNone(`The members of group ${group}`, errorCode);
 }
 
 /** An assignment is empty during a rebalance, and may be malformed because clients write it. */

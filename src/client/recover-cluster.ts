@@ -7,7 +7,7 @@ import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../admin-ap
 import { RECOVERY } from '../admin-api/recovery.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/internal-topics.ts';
-import { GroupRewind, type RewoundGroup } from './group-rewind.ts';
+import { firstNewOffset, type RewoundGroup, rewindGroups } from './group-rewind.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
 import { runCommand } from './run-command.ts';
@@ -59,28 +59,51 @@ export async function recoverCluster(
       groups: [],
     };
   }
-  const rewind = new GroupRewind(client);
-  if (last.partitions.every(({ topic }) => topic !== CONSUMER_OFFSETS_TOPIC)) {
-    await rewind.toSurvivors(last.partitions.filter(isLossy)).catch(explainDenial);
+  const groups: RewoundGroup[] = [];
+  if (hasCoordinators(last)) {
+    const lossy = last.partitions.filter(isLossy);
+    groups.push(...(await rewindGroups(client, lossy).catch(explainDenial)));
     await step(false);
+    const rewoundTo = new Map(lossy.map((each) => [nameOf(each), firstNewOffset(each)]));
+    // Internal topics, which tools read, and partitions whose plan has changed since the rewind.
+    const missed = [...recovered.values()].filter(
+      (each) => !each.isComplete && firstNewOffset(each) < (rewoundTo.get(nameOf(each)) ?? Number.POSITIVE_INFINITY),
+    );
+    groups.push(...(await rewindGroups(client, missed).catch(explainDenial)));
   }
   const unfinished = new Set(last.partitions.map(nameOf));
   const done = [...recovered.values()].filter((each) => !unfinished.has(nameOf(each)));
-  // Ending a transaction may commit offsets.
   const ended = await endTransactions(client);
   return {
     ...plan,
     metadata: last.metadata ?? metadata,
     partitions: [...done, ...last.partitions],
-    groups: await rewind.toFirstNewRecords(done.filter(({ isComplete }) => !isComplete)),
+    groups,
     endedTransactions: ended ?? 0,
     isDone: last.lost.length === 0 && last.metadata === null && unfinished.size === 0 && ended !== null,
   };
 }
 
-function explainDenial(error: unknown): never {
+/** The groups that a recovery would rewind. Undefined if they are offline, or the user may not describe them. */
+export async function groupsToRewind(client: KafkaClient, plan: RecoveryPlan): Promise<RewoundGroup[] | undefined> {
+  if (!hasCoordinators(plan) || plan.metadata !== null) return undefined;
+  return rewindGroups(client, plan.partitions.filter(isLossy), { isDryRun: true }).catch((error: unknown) => {
+    if (isDenial(error)) return undefined;
+    throw error;
+  });
+}
+
+function hasCoordinators({ partitions }: RecoveryPlan): boolean {
+  return partitions.every(({ topic }) => topic !== CONSUMER_OFFSETS_TOPIC);
+}
+
+function isDenial(error: unknown): error is RequestError {
   const denials: readonly number[] = [ErrorCode.GROUP_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED];
-  if (!(error instanceof RequestError) || !denials.includes(error.code)) throw error;
+  return error instanceof RequestError && denials.includes(error.code);
+}
+
+function explainDenial(error: unknown): never {
+  if (!isDenial(error)) throw error;
   const advice = 'Rewinding groups requires READ on all groups and topics: grant it, and run the command again';
   throw new Error(`${error.message}. ${advice}`, { cause: error });
 }

@@ -9,6 +9,7 @@ import { replicationFactor } from '../broker/config/replication-factor.ts';
 import type { Coordinator } from '../broker/coordinator/coordinator.ts';
 import type { BrokerModule } from '../broker/module.ts';
 import { firstUsersOf } from '../broker/network/sasl-servers.ts';
+import { PauseFence } from '../broker/recovery/pause-fence.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import { ClientQuotas } from '../broker/security/client-quotas.ts';
 import { METADATA_GROUP_ID } from '../std/brands.ts';
@@ -22,6 +23,7 @@ const METADATA_REFRESH_TIMEOUT_MS = 2_000;
 export interface Assembly extends Member, Replicas {
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
+  readonly fence: PauseFence;
   readonly services: ClusterServices;
   readonly modules: readonly BrokerModule[];
   readonly coordinators: readonly Coordinator[];
@@ -45,7 +47,14 @@ export function assemble(context: StartContext, member: Member): Assembly {
     clock: machine.clock,
     burstMs: (config['quota.window.num'] - 1) * config['quota.window.size.seconds'] * 1000,
   });
-  const lower = { ...member, ...replicas, ...upward, authorizer, quotas };
+  const { membership } = member;
+  const fence = new PauseFence({
+    clock: machine.clock,
+    timers: machine.timers,
+    peers: () => Array.from(membership.peers?.places() ?? [], (place) => () => membership.introduce(place)),
+    fail,
+  });
+  const lower = { ...member, ...replicas, ...upward, authorizer, quotas, fence };
   const services: ClusterServices = createServices(context, lower, () => modules);
   const modules = machine.createModules({
     config,
@@ -57,6 +66,7 @@ export function assemble(context: StartContext, member: Member): Assembly {
     time,
     partitions,
     identify: (request, rules) => front.identify(request, rules),
+    beforeResponse: () => fence.passed(),
     isSpaceShort: () => space.refusesProduce,
     fail,
   });

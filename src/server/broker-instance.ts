@@ -110,6 +110,8 @@ export class BrokerInstance {
     this.#membership = await Membership.open(context);
     const assembly = assemble(context, await this.#membership.join());
     this.#assembly = assembly;
+    assembly.fence.start();
+    shutdown.defer(() => assembly.fence.stop());
     shutdown.defer(() => this.#leave(assembly));
     const parts = await takePart(context, assembly);
     await untilMetadataIsCurrent(context, assembly);

@@ -20,6 +20,7 @@ import type { HandlerTable } from '../broker/network/dispatch.ts';
 import { MemoryBudget } from '../broker/network/memory-budget.ts';
 import { RateLimitedLog } from '../broker/network/rate-limited-log.ts';
 import { SaslServers } from '../broker/network/sasl-servers.ts';
+import type { PauseFence } from '../broker/recovery/pause-fence.ts';
 import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
@@ -40,6 +41,7 @@ export interface ClientFrontOptions {
 interface ServedCore {
   readonly services: ClusterServices;
   readonly driver: RaftDriver;
+  readonly fence: PauseFence;
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
   readonly coordinators: readonly Coordinator[];
@@ -187,7 +189,11 @@ export class ClientFront {
     return handlers;
   }
 
-  #createListener({ authorizer, quotas }: ServedCore, sasl: SaslServers, handlers: HandlerTable): ClientListener {
+  #createListener(
+    { authorizer, quotas, fence }: ServedCore,
+    sasl: SaslServers,
+    handlers: HandlerTable,
+  ): ClientListener {
     const { config, machine, onFailure } = this.#options;
     const { clock, timers, log, network } = machine;
     return new ClientListener({
@@ -213,6 +219,7 @@ export class ClientFront {
         timers,
         quotas,
         authorizer,
+        holdsResponses: (retry) => fence.holds(retry),
         onDenied: (denial) => this.#denied(denial),
         onFailure,
       },

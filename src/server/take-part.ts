@@ -64,6 +64,7 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
     changes: services.controller.changes,
     coordinatorOf,
     lostStoreIds: config['recovery.lost.directory.ids'] ?? [],
+    clock,
     timers,
     log,
     fail,

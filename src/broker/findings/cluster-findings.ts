@@ -41,7 +41,7 @@ function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
     problem: 'The cluster has no controller',
     cause: `A majority of the metadata voters must be online: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
     consequence: 'Topics cannot be created or changed, and failed replicas are not replaced',
-    ...whatHelps(metadata.membership, isLive({ cluster, raft })),
+    ...whatHelps(metadata.membership, { cluster, raft }),
   };
 }
 
@@ -156,7 +156,7 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       const own = cluster.partition(name, partition)?.group.membership;
       // Leave it to a live broker with a replica, which knows the actual voters.
       if (own === undefined && holders.some(({ brokerId }) => isThere(brokerId))) continue;
-      const advice = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
+      const advice = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, { cluster, raft });
       const names = byCause.get(advice.remedy)?.names ?? [];
       names.push(`${name}-${partition}`);
       byCause.set(advice.remedy, { advice, names });
@@ -254,12 +254,18 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
   }
 }
 
-function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolean): Advice {
+function whatHelps(membership: Membership, sources: Sources): Advice {
+  const isThere = isLive(sources);
   const absent = absentVoters(membership, isThere);
   const first = capital(electionAdvice(membership, isThere));
   if (absent.length === 0) return advise(`${first}. If no leader is elected, replicas are corrupt`, 'flotilla recover');
-  const whose = absent.length === 1 ? 'its' : 'their';
-  return advise(`${first}. If ${whose} data is lost for good`, `flotilla recover --lost ${absent.join(',')}`);
+  // A recovery waits for every broker that may have a replica, and not only for this group's voters.
+  const { brokers, retiredStores } = sources.cluster.image;
+  const offline = [...brokers.values()].filter((each) => !isThere(each.brokerId) && !retiredStores.has(each.storeId));
+  const lost = [...new Set([...absent, ...offline.map(({ brokerId }) => brokerId)])].sort((a, b) => a - b);
+  const own = absent.length === 1 ? 'its data' : 'their data';
+  const whose = lost.length === absent.length ? own : `the data of brokers ${lost.join(', ')}`;
+  return advise(`${first}. If ${whose} is lost for good`, `flotilla recover --lost ${lost.join(',')}`);
 }
 
 function isLive({ cluster, raft }: Sources): (broker: Parameters<Sources['raft']['isBrokerLive']>[0]) => boolean {

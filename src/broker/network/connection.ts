@@ -64,6 +64,8 @@ export interface ConnectionEnvironment {
   readonly observer: RequestObserver;
   readonly authorizer: Authorizer;
   readonly onDenied: (denial: Denial) => void;
+  /** True if responses must wait until `retry` is called. */
+  readonly holdsResponses?: (retry: () => void) => boolean;
   /** A handler failed: a broken invariant. The broker stops. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -389,6 +391,11 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       this.principal = this.session.principal ?? this.principal;
       this.#isStopping ||= this.session.hasFailed;
     }
+    this.#writeAnswers();
+  }
+
+  readonly #writeAnswers = (): void => {
+    if (this.#environment.holdsResponses?.(this.#writeAnswers)) return;
     while (this.#inFlight[0]?.answer !== undefined) {
       const first = this.#inFlight.shift()!;
       this.#release(first.sizeBytes);
@@ -396,7 +403,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     }
     if (this.#isStopping && this.#inFlight.length === 0 && !this.#isClosed) this.#socket.end();
     this.#advance();
-  }
+  };
 
   #mute(untilMs: number): void {
     const { timers, clock } = this.#environment;

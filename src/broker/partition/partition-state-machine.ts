@@ -20,6 +20,7 @@ import { receiveCatchUp } from './catch-up-receiver.ts';
 import { PartitionCatchUpSource } from './catch-up-source.ts';
 import type { CleaningTask } from './compaction/clean-log.ts';
 import { type CompactionState, NOT_COMPACTED, withCompaction, withDropped } from './compaction/compaction-state.ts';
+import { CountingLog } from './log/counting-log.ts';
 import { EpochTable } from './log/epoch-table.ts';
 import { replicaDirectory } from './log/log-files.ts';
 import { LogSegment } from './log/log-segment.ts';
@@ -133,12 +134,26 @@ export class PartitionStateMachine implements StateMachine {
   onLeadershipChanged: () => void = () => undefined;
   onDestroyed: () => void = () => undefined;
 
-  constructor(options: PartitionStateMachineOptions) {
+  constructor(options: PartitionStateMachineOptions, Log = SegmentedLog) {
     const { resources, topic, partition, replicaId, settings, extension } = options;
     this.#resources = resources;
     this.#extension = extension;
-    this.log = new SegmentedLog(resources, replicaDirectory(topic, partition, replicaId), settings);
+    this.log = new Log(resources, replicaDirectory(topic, partition, replicaId), settings);
     this.#checkpoints = new PartitionCheckpoints(this.log, replicaId);
+  }
+
+  /** A copy without records or extension, which shows what further entries would do. */
+  draft(): PartitionStateMachine {
+    const options = {
+      resources: this.#resources,
+      topic: '',
+      partition: 0,
+      replicaId: 0,
+      settings: () => this.log.settings,
+    };
+    const draft = new PartitionStateMachine(options, CountingLog);
+    draft.#adopt({ ...this.#catchUpState(this.log.cutNow(), NO_BYTES), segments: [] }, [], this.#index, this.#term);
+    return draft;
   }
 
   get extension(): PartitionExtension | undefined {

@@ -20,7 +20,7 @@ import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { Timers } from '../../std/environment.ts';
+import type { Clock, Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
@@ -32,6 +32,7 @@ import type { MetadataStateMachine } from '../cluster/metadata/metadata-state-ma
 import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
+import { LONG_PAUSE_MS } from './pause-fence.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';
 
@@ -46,6 +47,7 @@ export interface RecoveryOptions {
   readonly changes: ChangeClient;
   /** recovery.lost.directory.ids, in hex. */
   readonly lostStoreIds: readonly string[];
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
   coordinatorOf(topic: string): Coordinator | undefined;
@@ -75,6 +77,7 @@ export class Recovery {
   readonly task: BackgroundTask;
   readonly #options: RecoveryOptions;
   readonly #survey: ReplicaSurvey;
+  readonly #startedMs: number;
   /** Serializes the steps. Two at once could appoint two leaders for an empty partition. */
   #steps: Promise<unknown> = Promise.resolve();
   /** Groups are surveyed only if they were already leaderless at the last check. Most are just in an election. */
@@ -82,6 +85,7 @@ export class Recovery {
 
   constructor(options: RecoveryOptions) {
     this.#options = options;
+    this.#startedMs = options.clock.monotonicMs();
     this.#survey = new ReplicaSurvey(options.raft);
     const run = (): Promise<void> => this.#inTurn(() => this.#recoverUnasked());
     this.task = new BackgroundTask({ timers: options.timers, intervalMs: INTERVAL_MS, run, fail: options.fail });
@@ -147,16 +151,16 @@ export class Recovery {
     const isLost = (storeId: string): boolean => image.retiredStores.has(storeId) || fresh.includes(storeId);
     const leaderless = this.#leaderless();
     const hasController = this.#hasController;
-    const survey = await this.#survey.take([
-      METADATA_GROUP_ID,
-      ...leaderless.map(({ placement }) => placement.groupId),
-    ]);
+    const survey = await this.#survey.take(
+      [METADATA_GROUP_ID, ...leaderless.map(({ placement }) => placement.groupId)],
+      { readsLog: true },
+    );
     const metadata = hasController ? undefined : this.#planMetadata(survey, isLost);
     const partitions = this.#planPartitions(leaderless, survey, isLost);
     const hasWork = fresh.length > 0 || [metadata, ...partitions.map(({ plan }) => plan)].some(needsAppointment);
     const raisesLevel = hasWork && image.featureLevel < LEVEL.recovery;
     if (raisesLevel) this.#requireLevel(survey, isLost);
-    if (isExecuting && hasWork) {
+    if (isExecuting && hasWork && this.#areLongOffline(fresh)) {
       if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
       else if (fresh.length > 0 || raisesLevel) await this.#retire(fresh);
       else if (this.#isController) {
@@ -172,6 +176,15 @@ export class Recovery {
       metadata: metadata === undefined ? null : describeGroup(metadata),
       partitions: partitions.map(describePartition),
     };
+  }
+
+  #areLongOffline(storeIds: readonly string[]): boolean {
+    const { raft, stateMachine, clock } = this.#options;
+    const offlineMs = (id: BrokerId): number =>
+      clock.monotonicMs() - (raft.livenessChangedAtMs.get(id) ?? this.#startedMs);
+    return [...stateMachine.image.brokers.values()].every(
+      ({ brokerId, storeId }) => !storeIds.includes(storeId) || offlineMs(brokerId) >= LONG_PAUSE_MS,
+    );
   }
 
   async #recoverUnasked(): Promise<void> {

@@ -1,15 +1,15 @@
 /** Collects the state of leaderless groups from all brokers, and appoints the chosen leaders. */
+import pMap from 'p-map';
 import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
-import { MetadataStateMachine } from '../cluster/metadata/metadata-state-machine.ts';
-import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
+import { extentOf, NO_EXTENT, type ReplicaExtent } from './replica-extent.ts';
 
 export const SURVEY = definePeerService({
   name: 'recovery.survey',
-  request: json<{ groupIds: readonly GroupId[] }>(),
+  request: json<SurveyRequest>(),
   response: json<SurveyAnswer>(),
 });
 export const APPOINT = definePeerService({
@@ -19,11 +19,12 @@ export const APPOINT = definePeerService({
 });
 
 const TIMEOUT_MS = 5_000;
+const READS_AT_ONCE = 16;
 
-interface ReplicaExtent {
-  readonly endOffset: number | null;
-  readonly stableOffset: number | null;
-  readonly lastWriteMs: number | null;
+interface SurveyRequest {
+  readonly groupIds: readonly GroupId[];
+  /** Unapplied entries count towards the extents. Older brokers ignore this. */
+  readonly readsLog?: boolean;
 }
 
 export type SurveyedReplica = ReplicaReport & ReplicaExtent & { readonly groupId: GroupId };
@@ -55,7 +56,7 @@ export class ReplicaSurvey {
 
   constructor(raft: Groups) {
     this.#raft = raft;
-    SURVEY.serve(raft, ({ groupIds }) => this.#answer(groupIds));
+    SURVEY.serve(raft, (request) => this.#answer(request));
     APPOINT.serve(raft, async (appointments) => {
       await Promise.all(appointments.map((each) => this.#appointHere(each)));
       return {};
@@ -63,12 +64,13 @@ export class ReplicaSurvey {
   }
 
   /** Brokers of older versions do not respond. */
-  async take(groupIds: readonly GroupId[]): Promise<Survey> {
+  async take(groupIds: readonly GroupId[], { readsLog = false } = {}): Promise<Survey> {
+    const request = { groupIds, readsLog };
     const asked = await Promise.allSettled(
-      this.#raft.linkedBrokers().map((broker) => SURVEY.call(this.#raft, broker, { groupIds }, TIMEOUT_MS)),
+      this.#raft.linkedBrokers().map((broker) => SURVEY.call(this.#raft, broker, request, TIMEOUT_MS)),
     );
     const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
-    answers.push(this.#answer(groupIds));
+    answers.push(await this.#answer(request));
     return {
       storeIds: new Set(answers.map(({ storeId }) => storeId)),
       replicas: groupBy(
@@ -86,22 +88,16 @@ export class ReplicaSurvey {
     );
   }
 
-  #answer(groupIds: readonly GroupId[]): SurveyAnswer {
-    const replicas = groupIds.flatMap((groupId): SurveyedReplica[] => {
-      const report = this.#raft.reportReplica(groupId);
-      return report === undefined ? [] : [{ ...report, groupId, ...this.#extentOf(groupId, report) }];
-    });
-    return { storeId: this.#raft.storeId, replicas };
-  }
-
-  #extentOf(groupId: GroupId, { kind }: ReplicaReport): ReplicaExtent {
-    const stateMachine = kind === 'survivor' ? this.#raft.get(groupId)?.stateMachine : undefined;
-    if (stateMachine instanceof PartitionStateMachine) {
-      const { log, lastStableOffset, timeMs } = stateMachine;
-      return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
-    }
-    const timeMs = stateMachine instanceof MetadataStateMachine ? stateMachine.image.clusterTimeMs : undefined;
-    return { endOffset: null, stableOffset: null, lastWriteMs: timeMs ?? null };
+  async #answer({ groupIds, readsLog }: SurveyRequest): Promise<SurveyAnswer> {
+    const raft = this.#raft;
+    const describe = async (groupId: GroupId): Promise<SurveyedReplica[]> => {
+      const report = raft.reportReplica(groupId);
+      if (report === undefined) return [];
+      if (report.kind !== 'survivor') return [{ ...report, groupId, ...NO_EXTENT }];
+      const unapplied = readsLog ? raft.unappliedCommands(groupId) : undefined;
+      return [{ ...report, groupId, ...(await extentOf(raft.get(groupId)?.stateMachine, unapplied)) }];
+    };
+    return { storeId: raft.storeId, replicas: (await pMap(groupIds, describe, { concurrency: READS_AT_ONCE })).flat() };
   }
 
   #appointHere({ groupId, survivor, term, membership, commands }: LeaderAppointment): Promise<boolean> {

@@ -19,7 +19,7 @@ const REFUSALS = {
 };
 
 export function listenForHttp(
-  { config, identify }: BrokerCore,
+  { config, identify, beforeResponse }: BrokerCore,
   server: HttpServer,
   respond: Respond,
   observe: (reply: RegistryReply) => RegistryReply,
@@ -42,7 +42,7 @@ export function listenForHttp(
   }
 
   return server.listen(address, async (request) => ({
-    ...observe(await answer(request)),
+    ...observe(await answer(request).finally(beforeResponse)),
     contentType: REGISTRY_CONTENT_TYPE,
     challenge: 'Basic realm="Schema registry", charset="UTF-8"',
   }));

@@ -1,8 +1,13 @@
 /** Describes a replica whose group has no leader, and makes it the leader without an election. */
+import { logIndex } from '../../std/brands.ts';
+import { ENTRY_KIND } from '../../wal/replica-storage.ts';
 import type { Appointment } from '../core/types.ts';
 import type { ReplicaReport, SeenSurvivor } from '../raft-group.ts';
+import type { AppliedEntry } from '../state-machine.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { GroupReplica } from './group-replica.ts';
+
+const READ_BYTES = 2 ** 20;
 
 export function reportReplica({ brokerId, storeId }: DriverContext, replica: GroupReplica): ReplicaReport {
   const { core, replicaId } = replica;
@@ -16,6 +21,25 @@ export function reportReplica({ brokerId, storeId }: DriverContext, replica: Gro
     kind: 'survivor',
     survivor: { ...member, isIntact: !quarantined, term, commitIndex, lastIndex, terms, memberships },
   };
+}
+
+export async function* unappliedCommands(context: DriverContext, replica: GroupReplica): AsyncGenerator<AppliedEntry> {
+  const { storage } = context;
+  const { replicaId, appliedIndex, lastIndex } = replica;
+  const lastTerm = storage.termAt(replicaId, lastIndex);
+  const isSameLog = (): boolean => !replica.removed && storage.termAt(replicaId, lastIndex) === lastTerm;
+  try {
+    for (let next = appliedIndex + 1; next <= lastIndex && isSameLog() && next >= storage.firstIndex(replicaId); ) {
+      const entries = await storage.readEntries(replicaId, logIndex(next), lastIndex, READ_BYTES);
+      if (!isSameLog()) return;
+      for (const { kind, index, term, payload } of entries) {
+        if (kind === ENTRY_KIND.command) yield { index, term, payload: Buffer.concat(payload) };
+      }
+      next += entries.length;
+    }
+  } catch (error) {
+    if (isSameLog()) context.fail(error);
+  }
 }
 
 /** Within a pass. False if the replica has changed since `seen` was reported. */

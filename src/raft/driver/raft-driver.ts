@@ -31,7 +31,7 @@ import type {
   ReplicaReport,
   SeenSurvivor,
 } from '../raft-group.ts';
-import type { StateMachine } from '../state-machine.ts';
+import type { AppliedEntry, StateMachine } from '../state-machine.ts';
 import {
   CHANNEL,
   type Channel,
@@ -43,7 +43,7 @@ import {
 } from '../transport.ts';
 import { AppendSender } from './append-sender.ts';
 import { ApplyLoop } from './apply-loop.ts';
-import { appointLeader, reportReplica } from './appoint-leader.ts';
+import { appointLeader, reportReplica, unappliedCommands } from './appoint-leader.ts';
 import { BulkSender } from './bulk-sender.ts';
 import { CatchUpReceiver } from './catch-up-receiver.ts';
 import { CatchUpSender } from './catch-up-sender.ts';
@@ -847,6 +847,11 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   reportReplica(groupId: GroupId): ReplicaReport | undefined {
     const replica = this.replicas.get(groupId);
     return replica && reportReplica(this, replica);
+  }
+
+  unappliedCommands(groupId: GroupId): AsyncIterable<AppliedEntry> | undefined {
+    const replica = this.replicas.get(groupId);
+    return replica && replica.appliedIndex < replica.lastIndex ? unappliedCommands(this, replica) : undefined;
   }
 
   appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean> {

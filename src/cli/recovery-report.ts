@@ -1,0 +1,119 @@
+/** The text that `flotilla recover` prints for a running cluster. */
+import type { GroupRecovery, PartitionRecovery } from '../admin-api/recovery.ts';
+import type { RewoundGroup } from '../client/group-rewind.ts';
+import { isLossy, isRecovery, type RecoveryOutcome } from '../client/recover-cluster.ts';
+import { byName, nameOf } from '../client/topic-partition.ts';
+import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/internal-topics.ts';
+import { capital } from '../std/capital.ts';
+import { counted } from '../std/counted.ts';
+import { groupBy } from '../std/group-by.ts';
+import { brokers, type Column, printable, table } from './terminal.ts';
+
+export interface Outcome extends RecoveryOutcome {
+  readonly clusterId: string | null;
+}
+
+interface Run {
+  /** The brokers of `--lost` and `--host`. */
+  readonly named: readonly number[];
+  readonly isDryRun: boolean;
+  readonly knowsGroups: boolean;
+}
+
+export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups }: Run): string[] {
+  const { clusterId, metadata, partitions, lost, raisesLevelTo } = outcome;
+  const rows: Row[] = [
+    ...(metadata === null
+      ? []
+      : [{ ...metadata, name: '(cluster metadata)', endOffset: null, stableOffset: null, damagedOn: [] }]),
+    ...partitionRows(partitions),
+  ];
+  if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
+    return [`Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`];
+  }
+  const waitsFor = [...new Set(rows.flatMap((row) => row.waitsFor))].sort((a, b) => a - b);
+  const allLost = [...new Set([...named, ...waitsFor])].sort((a, b) => a - b);
+  const fenced = lost.map(({ broker }) => broker).sort((a, b) => a - b);
+  const notes = [
+    fenced.length > 0 && `Permanently lost: the data of ${brokers(fenced)}. It will be rejected if it ever comes back.`,
+    fenced.length > 0 &&
+      isDryRun &&
+      'Power lost machines off first: if they run but reach no survivor, they can still acknowledge records.',
+    raisesLevelTo !== null && `The cluster moves to feature level ${raisesLevelTo}, which older versions cannot run.`,
+    metadata?.action === 'empty' && 'No replica of the metadata is left. Restore from a backup: flotilla restore',
+    waitsFor.length > 0 &&
+      `${capital(brokers(waitsFor))} may have newer data. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is permanently lost, run: flotilla recover --lost ${allLost.join(',')}`,
+    partitions.some(({ topic, action }) => topic === CONSUMER_OFFSETS_TOPIC && action === 'blocked') &&
+      partitions.some(isLossy) &&
+      `Partitions that may have lost records are waiting for ${CONSUMER_OFFSETS_TOPIC}, so that no group skips their new records.`,
+    outcome.endedTransactions > 0 &&
+      `Ended ${counted(outcome.endedTransactions, 'open transaction')} whose coordinator state was lost.`,
+    !knowsGroups &&
+      partitions.some(isLossy) &&
+      'The groups that read these partitions cannot be listed now. They are rewound before new records arrive.',
+    ...outcome.groups.map(groupNote),
+  ].filter((note) => note !== false);
+  return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows, isDryRun)].filter(
+    Boolean,
+  );
+}
+
+function conclusion({ clusterId, isDone, lost }: Outcome, rows: readonly Row[], isDryRun: boolean): string {
+  if (isDone) return `Done: everything in cluster ${clusterId} has a leader.`;
+  if (rows.some(({ action }) => action === 'blocked') || !isDryRun) {
+    const rest = isDryRun && rows.some(isRecovery) ? ' With --execute, it recovers only what does not wait.' : '';
+    return `Cluster ${clusterId} is not recovered yet. Resolve what it waits for, and run the command again.${rest}`;
+  }
+  if (lost.length === 0 && !rows.some(isRecovery)) return 'Nothing was changed.';
+  return `Cluster ${clusterId} is not recovered yet. Recovery cannot be undone. To proceed, run the command with --execute.`;
+}
+
+function groupNote({ group, partitions, members, isRewound }: RewoundGroup): string {
+  const where = partitions.map((each) => `offset ${each.offset} of ${nameOf(each)}`).join(', ');
+  const rejoin = members === 0 ? '' : `, after its ${counted(members, 'member has', 'members have')} rejoined`;
+  return `Group ${printable(group)} may have read lost records. It ${isRewound ? 'resumes' : 'would resume'} at ${where || 'its committed offsets'}${rejoin}.`;
+}
+
+/** Partitions of an internal topic share a row if they share their fate. Their offsets say nothing about their state. */
+function partitionRows(partitions: readonly PartitionRecovery[]): Row[] {
+  const fateOf = (each: PartitionRecovery): string =>
+    `${each.topic} ${planOf(each)} ${each.isComplete} ${each.damagedOn}`;
+  const alike = groupBy(partitions.toSorted(byName), (each) =>
+    isInternalTopic(each.topic) ? fateOf(each) : nameOf(each),
+  );
+  return Array.from(alike.values(), (some) => {
+    const first = some[0]!;
+    if (!isInternalTopic(first.topic)) return { ...first, name: nameOf(first) };
+    const times = some.flatMap(({ lastWriteMs }) => lastWriteMs ?? []);
+    const name = some.length === 1 ? nameOf(first) : `${first.topic} (${some.length} partitions)`;
+    return { ...first, name, endOffset: null, lastWriteMs: times.length === 0 ? null : Math.min(...times) };
+  });
+}
+
+type Row = GroupRecovery &
+  Pick<PartitionRecovery, 'endOffset' | 'stableOffset' | 'damagedOn'> & { readonly name: string };
+
+function planOf({ action, broker, waitsFor }: GroupRecovery): string {
+  if (action === 'continue') return `continues from broker ${broker}`;
+  if (action === 'empty') return 'starts empty';
+  return action === 'blocked' ? `waits for ${brokers(waitsFor)}` : 'elects a leader';
+}
+
+function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, damagedOn }: Row): string {
+  if (action === 'empty') {
+    return damagedOn.length === 0 ? 'everything' : `everything, and the corrupt files on ${brokers(damagedOn)}`;
+  }
+  if (action !== 'continue') return '-';
+  if (isComplete) return 'nothing';
+  const since = lastWriteMs === null ? '' : ` after ${new Date(lastWriteMs).toISOString().slice(0, 19)}Z`;
+  if (endOffset === 0) return 'offsets from 0: the survivor has no records';
+  if (endOffset === null) return `what was written${since}`;
+  const open = (stableOffset ?? endOffset) < endOffset ? `, and open transactions from offset ${stableOffset}` : '';
+  return `offsets from ${endOffset}${since && `, written${since}`}${open}`;
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  { title: 'PARTITION', text: ({ name }) => name },
+  { title: 'RECOVERY', text: planOf },
+  { title: 'MAY BE LOST', text: lossOf, format: (row) => (isRecovery(row) && !row.isComplete ? 'yellow' : undefined) },
+];
