@@ -2,7 +2,7 @@
 import type { BrokerId, GroupId, LogIndex, ReplicaId, Term } from '../std/brands.ts';
 import type { Survivor } from './core/choose-survivor.ts';
 import type { Appointment, Member, Membership, Role } from './core/types.ts';
-import type { AppliedEntry, StateMachine } from './state-machine.ts';
+import type { AppliedEntry, StateCheckpoint, StateMachine } from './state-machine.ts';
 import type { NamedAddress } from './transport.ts';
 
 /** Each proposal has exactly one outcome. */
@@ -135,6 +135,8 @@ export interface RecoverableGroups {
   reportReplica(groupId: GroupId): ReplicaReport | undefined;
   /** The rest of the replica's log, committed or not. Undefined if there is none. Ends early if the log changes. */
   unappliedCommands(groupId: GroupId): AsyncIterable<AppliedEntry> | undefined;
+  /** Makes a replica without state a survivor. Resolves with false if it has a state or a leader by now. */
+  adoptState(replicaId: ReplicaId, checkpoint: StateCheckpoint): Promise<boolean>;
   /** Resolves with false, and does nothing, if the replica is no longer as it was seen. */
   appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean>;
 }

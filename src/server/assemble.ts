@@ -125,6 +125,7 @@ function createServices(
     judgeStore: (store) => claims.judge(store),
     authorizer,
     quotas,
+    hasLostWal: () => lower.salvaged.isRunning,
     openPartition: (group, topic, partition) => partitions.open(group, topic, partition),
     configure: (log, topic) => partitions.configure(log, topic),
     closePartition: (log) => partitions.close(log),

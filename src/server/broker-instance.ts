@@ -151,7 +151,7 @@ export class BrokerInstance {
     isOpen = true;
   }
 
-  async #leave({ services, partitions, driver }: Assembly): Promise<void> {
+  async #leave({ services, partitions, driver, copier }: Assembly): Promise<void> {
     const { config, machine, walVolume, front } = this.#context;
     services.stop();
     partitions.stop();
@@ -160,7 +160,7 @@ export class BrokerInstance {
     // The next start writes any checkpoint that finds no space now.
     machine.disk.giveUp();
     walVolume?.disk.giveUp();
-    await driver.close();
+    await copier.closeDriver();
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpReply> {

@@ -7,6 +7,7 @@ import { ClusterObserver } from '../broker/events/cluster-observer.ts';
 import { EventLog } from '../broker/events/event-log.ts';
 import type { PartitionsOptions } from '../broker/replicas/partitions.ts';
 import { Partitions } from '../broker/replicas/partitions.ts';
+import { CheckpointCopier } from '../broker/salvage/checkpoint-copier.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
@@ -26,11 +27,12 @@ export interface Replicas {
   readonly stateMachine: MetadataStateMachine;
   readonly time: ClusterTime;
   readonly events: EventLog;
+  readonly copier: CheckpointCopier;
 }
 
 export function createReplicas(
-  { config, machine, space, isDiskFull, fail }: StartContext,
-  { id, membership, formed, wal }: Member,
+  { config, machine, rawDisk, walVolume, space, isDiskFull, fail }: StartContext,
+  { id, membership, formed, wal, salvaged }: Member,
   { refresh, coordinatorOf }: Pick<PartitionsOptions, 'refresh' | 'coordinatorOf'>,
 ): Replicas {
   const { disk, random, clock, timers, log, highestFeatureLevel = HIGHEST_FEATURE_LEVEL } = machine;
@@ -67,6 +69,7 @@ export function createReplicas(
     image: () => stateMachine.image,
     refresh,
     coordinatorOf,
+    whenCopied: (done) => copier.whenCopied(done),
     onFailure: fail,
   });
   const driver: RaftDriver = new RaftDriver({
@@ -88,6 +91,7 @@ export function createReplicas(
       return created;
     },
     onPeerFlushed: (peer, flushedLsn) => walMarker.heard(peer, flushedLsn),
+    termAfterLoss: (replica, initialTerm) => salvaged.termAfterLoss(replica, initialTerm),
     destroyRemains: (_, removed) => partitions.destroyRemains(removed),
     readInitialState: (group) => partitions.readInitialState(group),
     fatal: fail,
@@ -103,6 +107,16 @@ export function createReplicas(
       brokerProposedBytesMax: config['raft.max.uncommitted.bytes'],
     },
   });
+  const copier: CheckpointCopier = new CheckpointCopier({
+    disk: rawDisk,
+    clock,
+    timers,
+    driver,
+    hasWalVolume: walVolume !== undefined,
+    image: () => stateMachine.image,
+    salvaged: () => salvaged.checkpoints,
+    fail,
+  });
   const events = new EventLog(store.session, clock);
   const tell = events.add.bind(events);
   new ClusterObserver({ raft: driver, image: () => stateMachine.image, clock, tell }).start();
@@ -115,5 +129,5 @@ export function createReplicas(
   });
   partitions.useDriver(driver, time);
   driver.diskFull = isDiskFull();
-  return { driver, partitions, stateMachine, time, events };
+  return { driver, partitions, stateMachine, time, events, copier };
 }

@@ -3,6 +3,7 @@
 import { introduceToAll, type PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import type { StoreClaims } from '../broker/cluster/membership/store-claims.ts';
 import { dropIndexes } from '../broker/partition/log/drop-indexes.ts';
+import { SalvagedReplicas } from '../broker/salvage/salvaged-replicas.ts';
 import type { VoterAddress } from '../raft/identity/cluster-identity.ts';
 import { voterListProblem } from '../raft/identity/cluster-identity.ts';
 import type { Formation } from '../raft/identity/formation.ts';
@@ -18,7 +19,8 @@ import type { BrokerId } from '../std/brands.ts';
 import { brokerId } from '../std/brands.ts';
 import { fromHex } from '../std/hex.ts';
 import { firstSegmentBytes, usualSegmentBytes } from '../wal/segment-size.ts';
-import { Wal } from '../wal/wal.ts';
+import { Wal, type WalOptions } from '../wal/wal.ts';
+import { replaceLostWal } from './replace-lost-wal.ts';
 import type { StartContext } from './start-context.ts';
 
 const WAL_POSITION_INTERVAL_MS = 10_000;
@@ -83,11 +85,12 @@ export class Membership {
     const known = store.cluster === undefined ? [] : otherVoters(id, [...voters, ...store.cluster.initialVoters]);
     // The WAL exists before the directory is bound to a cluster, so a bound directory without a WAL has lost it.
     const [wal] = await Promise.all([this.#openWal(), introduceToAll(known, this.introduce)]);
+    const salvaged = await SalvagedReplicas.open(machine.disk);
     const formed = await formation.run();
     log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Joined the cluster');
     const disagreement = voterListProblem(voters, formed.initialVoters);
     if (disagreement !== undefined) log.warn({}, disagreement);
-    return { id, membership: this, formed, wal };
+    return { id, membership: this, formed, wal, salvaged };
   }
 
   readonly introduce = async (place: VoterAddress): Promise<void> => {
@@ -110,7 +113,7 @@ export class Membership {
     const { store, walMarker } = this;
     const { disk, clock, timers, log } = machine;
     const segmentBytes = usualSegmentBytes(config['wal.segment.bytes']);
-    const wal = await Wal.open({
+    const options: WalOptions = {
       disk: walVolume?.disk ?? disk,
       clock,
       timers,
@@ -121,8 +124,9 @@ export class Membership {
       firstSegmentBytes: firstSegmentBytes(segmentBytes),
       bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
       otherStallMs: walVolume && (() => walVolume.dataStallMs()),
-      check: (lastLsn) => walMarker.check(lastLsn),
-    });
+    };
+    await replaceLostWal(disk, walMarker, options);
+    const wal = await Wal.open({ ...options, check: (lastLsn) => walMarker.check(lastLsn) });
     if (walVolume !== undefined) await walVolume.opened(wal);
     const run = (): Promise<void> => walVolume?.record(walMarker, wal.flushedLsn) ?? walMarker.record(wal.flushedLsn);
     await run();
@@ -144,6 +148,7 @@ export interface Member {
   readonly membership: Membership;
   readonly formed: Formation;
   readonly wal: Wal;
+  readonly salvaged: SalvagedReplicas;
 }
 
 /** Each address once. */

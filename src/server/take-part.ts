@@ -17,6 +17,7 @@ const LINKS_EXPECTED_MS = 2_000;
 export async function takePart(context: StartContext, assembly: Assembly): Promise<ModuleParts[]> {
   const { config, machine, shutdown, fail } = context;
   const { id, membership, formed, driver, partitions, stateMachine, services, modules, coordinatorOf } = assembly;
+  const { copier, salvaged, refresh } = assembly;
   const { voters, introduce } = membership;
   const { clock, timers, log } = machine;
   const peers = new PeerDirectory({
@@ -29,7 +30,9 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   membership.peers = peers;
   stateMachine.onImageChanged(() => peers.update());
   peers.update();
+  await copier.open();
   await driver.start();
+  copier.task.start();
   if (formed.kind === 'formed') createMetadataGroup(driver, formed);
   peers.update();
   // The voters were asked before the start. In a larger cluster the survivors of a recovery may be others.
@@ -63,6 +66,10 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
     stateMachine,
     changes: services.controller.changes,
     coordinatorOf,
+    salvaged,
+    reviewSalvage: async () => {
+      if (await refresh()) await salvaged.review(stateMachine.image, driver);
+    },
     lostStoreIds: config['recovery.lost.directory.ids'] ?? [],
     clock,
     timers,

@@ -42,6 +42,8 @@ export const LEVEL = {
   recompression: 13,
   /** The schema registry, and tables with the columns of a schema. */
   schemas: 14,
+  /** The data directory has a copy of the WAL's checkpoints. */
+  checkpointCopy: 15,
   /** kafkajs consumers fetch each partition from its first replica. */
   partitionHomes: 15,
   /** A former group coordinator forwards kafkajs's offset commits. */

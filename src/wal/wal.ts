@@ -59,6 +59,8 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** The size of a new WAL's first segment, in whole blocks. */
   readonly firstSegmentBytes?: number;
+  /** The LSN of a new WAL's first frame. Defaults to 1. */
+  readonly firstLsn?: number;
   /** The size that the WAL keeps to by reusing segments. It bounds the restart time. */
   readonly bytesLimit?: number;
   /** Memory for the recent tail of all replicas. */
@@ -201,7 +203,7 @@ export class Wal implements ReplicaStorage {
       bufferBytes: size.bufferBytes,
       idleMs: options.idleMs ?? DEFAULT_IDLE_MS,
       stats: this.stats,
-      firstLsn: recovery.nextLsn,
+      firstLsn: recovery.nextLsn > 1 ? recovery.nextLsn : (options.firstLsn ?? 1),
       segment: first,
       roll: (extentBytes) => {
         const sequence = this.#flusher.segment.sequence + 1;

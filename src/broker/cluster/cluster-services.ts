@@ -48,6 +48,7 @@ export interface ClusterServicesOptions {
   readonly authorizer?: Authorizer;
   readonly quotas?: ClientQuotas;
   /** See PartitionRegistryOptions. */
+  hasLostWal?(): boolean;
   openPartition(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog;
   configure?(partition: PartitionLog, topic: TopicImage): void;
   closePartition?(partition: PartitionLog): void;
@@ -91,6 +92,7 @@ export class ClusterServices {
       storeId,
       raft,
       timers,
+      hasLostWal: () => options.hasLostWal?.() === true,
       openPartition: (group, topic, partition) => options.openPartition(group, topic, partition),
       configure: (partition, topic) => options.configure?.(partition, topic),
       closePartition: (partition) => options.closePartition?.(partition),

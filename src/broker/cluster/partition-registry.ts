@@ -28,6 +28,8 @@ export interface PartitionRegistryOptions {
   readonly storeId: string;
   readonly raft: RaftGroups;
   readonly timers: Timers;
+  /** Outgoing replicas are then created too, because their files may be the only ones with the records. */
+  hasLostWal?(): boolean;
   /** Wraps a local group, whose state machine was already created from its descriptor. */
   openPartition(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog;
   /** Called after opening, and whenever the effective configs may have changed. */
@@ -131,7 +133,8 @@ export class PartitionRegistry {
 
   /** Creates the local replica, if `placement` has one. */
   #create(topic: TopicImage, placement: PartitionPlacement): RaftGroup | undefined {
-    const own = this.#ownOf(placement);
+    const outgoing = this.#options.hasLostWal?.() ? placement.removing : [];
+    const own = this.#ownOf({ replicas: [...placement.replicas, ...outgoing] });
     if (own === undefined) return undefined;
     const isFirstTarget = placement.version === 0;
     const initialState = isFirstTarget ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
@@ -154,7 +157,7 @@ export class PartitionRegistry {
     return group;
   }
 
-  #ownOf({ replicas }: PartitionPlacement): ReplicaPlacement | undefined {
+  #ownOf({ replicas }: Pick<PartitionPlacement, 'replicas'>): ReplicaPlacement | undefined {
     const { brokerId, storeId } = this.#options;
     return replicas.find((replica) => replica.brokerId === brokerId && replica.storeId === storeId);
   }

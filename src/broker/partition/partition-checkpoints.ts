@@ -26,6 +26,7 @@ interface CheckpointedLog {
   readonly index: number;
   readonly localStartOffset: number;
   readonly compacted: CompactedLog;
+  readonly payload?: Uint8Array;
 }
 
 export class PartitionCheckpoints {
@@ -76,16 +77,18 @@ export class PartitionCheckpoints {
       state: reference === undefined ? { kind: 'inline', bytes } : { kind: 'file', ...reference },
     });
     this.#pending = this.#pending.filter((earlier) => earlier.index === index);
-    this.#pending.push({ index, number, localStartOffset: cut.localStartOffset, compacted: state.compacted });
+    this.#pending.push({ index, number, localStartOffset: cut.localStartOffset, compacted: state.compacted, payload });
     return { index, term, payload };
   }
 
-  didBecomeDurable(index: LogIndex): void {
+  didBecomeDurable(index: LogIndex, whenCopied: (done: () => void) => void): void {
     if (this.#pending[0]?.index !== index) return;
     const durable = this.#pending.shift()!;
-    this.#log.files.checkpointDurable(durable.number);
     this.#durable = durable;
-    this.#log.removeObsoleteSoon();
+    whenCopied(() => {
+      this.#log.files.checkpointDurable(durable.number);
+      this.#log.removeObsoleteSoon();
+    });
   }
 
   async read(checkpoint: StateCheckpoint): Promise<PartitionState> {

@@ -266,6 +266,10 @@ export class PartitionStateMachine implements StateMachine {
     return this.#checkpoints.durable.compacted.to;
   }
 
+  get durableCheckpoint(): Uint8Array | undefined {
+    return this.#checkpoints.durable.payload;
+  }
+
   get tier(): TierState {
     return this.#tier;
   }
@@ -325,6 +329,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#adopt(state, segments, checkpoint.index, checkpoint.term);
     this.#checkpoints.didRestore({
       index: checkpoint.index,
+      payload: checkpoint.payload,
       localStartOffset: this.log.localStartOffset,
       compacted: this.#compacted,
     });
@@ -349,7 +354,7 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   checkpointDurable(index: LogIndex): void {
-    this.#checkpoints.didBecomeDurable(index);
+    this.#checkpoints.didBecomeDurable(index, this.#resources.whenCopied);
   }
 
   /** Reports the maximum while dropped files await a checkpoint, so that an idle partition frees its space too. */

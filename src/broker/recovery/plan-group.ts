@@ -6,6 +6,7 @@ import type { Member } from '../../raft/core/types.ts';
 import { type GroupId, term } from '../../std/brands.ts';
 import { eraOf, firstTermOf } from '../../std/term-era.ts';
 import type { Hosts } from '../cluster/placement/hosts.ts';
+import { type Adoption, planAdoptions } from './plan-salvage.ts';
 import type { LeaderAppointment, Survey } from './replica-survey.ts';
 
 export interface GroupFacts {
@@ -17,6 +18,8 @@ export interface GroupFacts {
   /** No lost replica was in a later era than the maximum of this and the survivors' eras. */
   readonly era: number;
   readonly hosts: Hosts;
+  /** False if the group has replicas in lost data directories, which `members` lacks. */
+  readonly hasAllMembers: boolean;
 }
 
 export interface GroupPlan extends GroupRecovery {
@@ -26,6 +29,10 @@ export interface GroupPlan extends GroupRecovery {
   readonly unusable: readonly Member[];
   /** The unusable replicas whose ids must never act again. */
   readonly voteForgotten: readonly Member[];
+  /** If there are any, they come first, and the next plan has the appointment. */
+  readonly adoptions: readonly Adoption[];
+  /** Each replica has its WAL or was stopped gracefully. Nothing acknowledged is lost, although entries may be. */
+  readonly hasAcknowledged: boolean;
   /** With the action `empty`, undefined means that a replica must be created first. */
   readonly appointment: Omit<LeaderAppointment, 'commands'> | undefined;
 }
@@ -39,6 +46,8 @@ const NOTHING = {
   waitsFor: [],
   unusable: [],
   voteForgotten: [],
+  adoptions: [],
+  hasAcknowledged: false,
   appointment: undefined,
 } as const;
 
@@ -61,9 +70,24 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   if (reports.some(({ kind }) => kind === 'busy') || expected.some(isComing) || canElect(survivors)) {
     return { ...NOTHING, action: 'elect' };
   }
-  if (survivors.length === 0) return { ...NOTHING, action: 'empty', unusable, voteForgotten };
+  const chosen = survivors.length === 0 ? undefined : chooseSurvivor(survivors);
+  const { endOffset, stableOffset, lastWriteMs } =
+    reports.find((each) => each.kind === 'survivor' && each.survivor === chosen?.survivor) ?? NOTHING;
+  const salvaged = reports
+    .flatMap((each) => (each.kind === 'stateLost' && each.files ? { ...each.member, ...each.files } : []))
+    .filter(isMember);
+  const whole = survivors.filter(({ isIntact }) => isIntact).length + salvaged.filter(({ isFinal }) => isFinal).length;
+  const hasAcknowledged = salvaged.length > 0 && facts.hasAllMembers && whole === members.length;
+  const adoptions = chosen?.isComplete
+    ? []
+    : planAdoptions(salvaged, survivors, chosen && { survivor: chosen.survivor, endOffset });
+  if (adoptions.length > 0) {
+    const { brokerId: broker, endOffset, lastWriteMs } = adoptions[0]!;
+    return { ...NOTHING, action: 'continue', broker, endOffset, lastWriteMs, adoptions, hasAcknowledged };
+  }
+  if (chosen === undefined) return { ...NOTHING, action: 'empty', unusable, voteForgotten };
 
-  const { survivor, voters: possible, isComplete } = chooseSurvivor(survivors);
+  const { survivor, voters: possible, isComplete } = chosen;
   // The two halves of a joint configuration can have different brokers of one host.
   const apart = facts.hosts.onePerHost([survivor, ...possible].map(({ brokerId }) => brokerId));
   const voters = possible.filter(({ brokerId }) => apart.includes(brokerId));
@@ -76,9 +100,6 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   // The lost replicas may have had later terms, and clients ignore a leader epoch below one that they have seen.
   const next = isComplete ? known + 1 : firstTermOf(Math.max(eraOf(known), facts.era) + 1);
   const { replicaId, brokerId, lastIndex } = survivor;
-  const { endOffset, stableOffset, lastWriteMs } = reports.find(
-    (each) => each.kind === 'survivor' && each.survivor === survivor,
-  )!;
   return {
     action: lastIndex === 0 ? 'empty' : 'continue',
     broker: brokerId,
@@ -89,6 +110,8 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
     waitsFor: [],
     unusable,
     voteForgotten,
+    adoptions,
+    hasAcknowledged,
     appointment: {
       groupId,
       survivor: { replicaId, brokerId, term: survivor.term, lastIndex },

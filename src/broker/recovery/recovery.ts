@@ -32,12 +32,15 @@ import type { MetadataStateMachine } from '../cluster/metadata/metadata-state-ma
 import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
+import type { SalvagedReplicas } from '../salvage/salvaged-replicas.ts';
 import { LONG_PAUSE_MS } from './pause-fence.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
+import { imageAfter } from './replica-extent.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';
 
 const INTERVAL_MS = 2_000;
 const TIMEOUT_MS = 10_000;
+const ADOPTIONS_PER_STEP = 500;
 /** Bounds the eras per placement version: an empty restart needs a new placement, and other recoveries are rare. */
 const ERAS_PER_PLACEMENT = 4;
 
@@ -47,9 +50,11 @@ export interface RecoveryOptions {
   readonly changes: ChangeClient;
   /** recovery.lost.directory.ids, in hex. */
   readonly lostStoreIds: readonly string[];
+  readonly salvaged: SalvagedReplicas;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
+  reviewSalvage(): Promise<void>;
   coordinatorOf(topic: string): Coordinator | undefined;
   fail(error: unknown): void;
 }
@@ -86,7 +91,7 @@ export class Recovery {
   constructor(options: RecoveryOptions) {
     this.#options = options;
     this.#startedMs = options.clock.monotonicMs();
-    this.#survey = new ReplicaSurvey(options.raft);
+    this.#survey = new ReplicaSurvey(options.raft, options.salvaged);
     const run = (): Promise<void> => this.#inTurn(() => this.#recoverUnasked());
     this.task = new BackgroundTask({ timers: options.timers, intervalMs: INTERVAL_MS, run, fail: options.fail });
     let retired = options.stateMachine.image.retiredStores;
@@ -110,6 +115,11 @@ export class Recovery {
 
   get #hasController(): boolean {
     return this.#options.raft.leaderOf(METADATA_GROUP_ID) !== undefined;
+  }
+
+  get #hasLostMetadata(): boolean {
+    const report = this.#options.raft.reportReplica(METADATA_GROUP_ID);
+    return report?.kind === 'survivor' && !report.survivor.isIntact;
   }
 
   get #isController(): boolean {
@@ -149,8 +159,9 @@ export class Recovery {
     const { image } = this.#options.stateMachine;
     const fresh = lostStoreIds.filter((storeId) => !image.retiredStores.has(storeId));
     const isLost = (storeId: string): boolean => image.retiredStores.has(storeId) || fresh.includes(storeId);
-    const leaderless = this.#leaderless();
     const hasController = this.#hasController;
+    const unapplied = hasController ? undefined : this.#options.raft.unappliedCommands(METADATA_GROUP_ID);
+    const leaderless = this.#leaderless(await imageAfter(image, unapplied));
     const survey = await this.#survey.take(
       [METADATA_GROUP_ID, ...leaderless.map(({ placement }) => placement.groupId)],
       { readsLog: true },
@@ -164,8 +175,10 @@ export class Recovery {
       if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
       else if (fresh.length > 0 || raisesLevel) await this.#retire(fresh);
       else if (this.#isController) {
-        const due = partitions.filter(({ topic, plan }) => !holdsLossy || plan.isComplete || topic.isInternal);
-        await this.#recoverPartitions(due.filter(({ plan }) => needsAppointment(plan)));
+        const due = partitions.filter(({ topic, plan }) => !holdsLossy || losesNothing(plan) || topic.isInternal);
+        await this.#recoverPartitions(
+          (await this.#adoptFiles(due, isLost)).filter(({ plan }) => needsAppointment(plan)),
+        );
       }
     }
     return {
@@ -178,6 +191,26 @@ export class Recovery {
     };
   }
 
+  /** Returns the partitions that need no adoption any more, with current plans. */
+  async #adoptFiles(
+    due: readonly PlannedPartition[],
+    isLost: (storeId: string) => boolean,
+  ): Promise<PlannedPartition[]> {
+    const adopting = due.filter(({ plan }) => plan.adoptions.length > 0).slice(0, ADOPTIONS_PER_STEP);
+    if (adopting.length === 0) return [...due];
+    const best = await this.#survey.adopt(adopting.map(({ plan }) => plan.adoptions[0]!));
+    await this.#survey.adopt(
+      adopting.flatMap(({ plan: { adoptions } }) => (best.has(adoptions[0]!.replicaId) ? adoptions.slice(1) : [])),
+    );
+    const survey = await this.#survey.take(
+      adopting.map(({ placement }) => placement.groupId),
+      { readsLog: true },
+    );
+    return [...due, ...this.#planPartitions(adopting, survey, isLost)].filter(
+      ({ plan }) => plan.adoptions.length === 0,
+    );
+  }
+
   #areLongOffline(storeIds: readonly string[]): boolean {
     const { raft, stateMachine, clock } = this.#options;
     const offlineMs = (id: BrokerId): number =>
@@ -188,15 +221,17 @@ export class Recovery {
   }
 
   async #recoverUnasked(): Promise<void> {
-    const { stateMachine, raft, lostStoreIds } = this.#options;
+    const { stateMachine, raft, lostStoreIds, salvaged, reviewSalvage } = this.#options;
     const { retiredStores, brokers } = stateMachine.image;
     if (!this.#hasController) {
       const lost = [...brokers.values()].filter(({ storeId }) => lostStoreIds.includes(storeId));
-      const isDue = lost.some(({ storeId }) => !retiredStores.has(storeId));
-      if (isDue && this.#leaderlessBefore.has(METADATA_GROUP_ID)) await this.#recoverByProperty(lost);
+      const isDue =
+        (salvaged.isRunning && this.#hasLostMetadata) || lost.some(({ storeId }) => !retiredStores.has(storeId));
+      if (isDue && this.#leaderlessBefore.has(METADATA_GROUP_ID)) await this.#recoverMetadataUnasked(lost);
       this.#leaderlessBefore = new Set([METADATA_GROUP_ID]);
       return;
     }
+    if (salvaged.isRunning) await reviewSalvage();
     const leaderless = this.#isController ? this.#leaderless() : [];
     const isLost = (storeId: string): boolean => retiredStores.has(storeId);
     const lasting = leaderless.filter(
@@ -210,8 +245,11 @@ export class Recovery {
     await this.#recoverPartitions(this.#planPartitions(lasting, survey, isLost).filter(({ plan }) => plan.isComplete));
   }
 
-  /** For a broker that no command can reach, because it serves no clients until its users and ACLs are confirmed. */
-  async #recoverByProperty(lost: readonly LostBroker[]): Promise<void> {
+  /**
+   * The operator has agreed with `recovery.lost.directory.ids` or `--without-wal`. No command may reach this broker,
+   * because it serves no clients until its users and ACLs are confirmed.
+   */
+  async #recoverMetadataUnasked(lost: readonly LostBroker[]): Promise<void> {
     const { log } = this.#options;
     try {
       const { metadata } = await this.#recover(this.#storeIdsOf(lost), true);
@@ -226,9 +264,9 @@ export class Recovery {
     }
   }
 
-  #leaderless(): Leaderless[] {
-    const { stateMachine, raft } = this.#options;
-    return [...stateMachine.image.topics.values()].flatMap((topic) =>
+  #leaderless({ topics } = this.#options.stateMachine.image): Leaderless[] {
+    const { raft } = this.#options;
+    return [...topics.values()].flatMap((topic) =>
       topic.partitions
         .filter(({ groupId }) => raft.leaderOf(groupId) === undefined)
         .map((placement) => ({ topic, placement })),
@@ -245,7 +283,14 @@ export class Recovery {
       each.kind === 'survivor' && !isLost(each.survivor.storeId) ? each.survivor : [],
     );
     const hosts = hostsOf(this.#options.stateMachine.image);
-    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0, hosts };
+    const facts = {
+      groupId: METADATA_GROUP_ID,
+      members: [...registered, ...heard],
+      expected: [],
+      era: 0,
+      hosts,
+      hasAllMembers: false,
+    };
     return planGroup(facts, survey, isLost);
   }
 
@@ -259,7 +304,8 @@ export class Recovery {
       const { groupId, replicas, removing, version } = placement;
       const era = eraOf(originOf(image, topic.topicId, placement)?.seed.term ?? 0) + ERAS_PER_PLACEMENT * version;
       const members = [...replicas, ...removing].filter(({ storeId }) => !isLost(storeId));
-      const facts = { groupId, members, expected: replicas, era, hosts: hostsOf(image) };
+      const hasAllMembers = members.length === replicas.length + removing.length;
+      const facts = { groupId, members, expected: replicas, era, hosts: hostsOf(image), hasAllMembers };
       return { topic, placement, plan: planGroup(facts, survey, isLost) };
     });
   }
@@ -338,8 +384,13 @@ function needsAppointment(plan: GroupPlan | undefined): boolean {
   return plan?.action === 'continue' || plan?.action === 'empty';
 }
 
-function describeGroup({ action, broker, isComplete, lastWriteMs, waitsFor }: GroupPlan): GroupRecovery {
-  return { action, broker, isComplete, lastWriteMs, waitsFor };
+function losesNothing({ isComplete, hasAcknowledged }: GroupPlan): boolean {
+  return isComplete || hasAcknowledged;
+}
+
+function describeGroup(plan: GroupPlan): GroupRecovery {
+  const { action, broker, lastWriteMs, waitsFor } = plan;
+  return { action, broker, isComplete: losesNothing(plan), lastWriteMs, waitsFor };
 }
 
 function describePartition({ topic, placement, plan }: PlannedPartition): PartitionRecovery {

@@ -1,6 +1,10 @@
 /** What a surviving replica has, in terms that an operator knows. */
 import type { AppliedEntry, StateMachine } from '../../raft/state-machine.ts';
 import { logIndex } from '../../std/brands.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { applyMetadataCommand } from '../cluster/metadata/apply-metadata-command.ts';
+import { decodeMetadataCommand } from '../cluster/metadata/metadata-command.ts';
+import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { MetadataStateMachine } from '../cluster/metadata/metadata-state-machine.ts';
 import { decodePartitionCommand } from '../partition/partition-command.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
@@ -19,7 +23,7 @@ export async function extentOf(
   unapplied: AsyncIterable<AppliedEntry> | undefined,
 ): Promise<ReplicaExtent> {
   if (machine instanceof MetadataStateMachine) {
-    return { ...NO_EXTENT, lastWriteMs: machine.image.clusterTimeMs ?? null };
+    return { ...NO_EXTENT, lastWriteMs: (await imageAfter(machine.image, unapplied)).clusterTimeMs ?? null };
   }
   if (!(machine instanceof PartitionStateMachine)) return NO_EXTENT;
   // A coordinator's offsets mean nothing to an operator.
@@ -32,4 +36,12 @@ export async function extentOf(
   }
   const { log, lastStableOffset } = draft ?? machine;
   return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
+}
+
+export async function imageAfter(applied: MetadataState, unapplied: AsyncIterable<AppliedEntry> | undefined): Promise<MetadataState> {
+  let image = applied;
+  for await (const { payload } of unapplied ?? []) {
+    image = applyMetadataCommand(image, decodeMetadataCommand(payload, HIGHEST_FEATURE_LEVEL)).state;
+  }
+  return image;
 }

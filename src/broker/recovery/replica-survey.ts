@@ -2,9 +2,11 @@
 import pMap from 'p-map';
 import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
-import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
+import type { BrokerId, GroupId, ReplicaId, Term } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
+import type { SalvagedFiles, SalvagedReplicas } from '../salvage/salvaged-replicas.ts';
+import type { Adoption } from './plan-salvage.ts';
 import { extentOf, NO_EXTENT, type ReplicaExtent } from './replica-extent.ts';
 
 export const SURVEY = definePeerService({
@@ -17,6 +19,11 @@ export const APPOINT = definePeerService({
   request: json<readonly LeaderAppointment[]>(),
   response: emptyJson,
 });
+export const ADOPT = definePeerService({
+  name: 'recovery.adopt',
+  request: json<readonly Pick<Adoption, 'replicaId' | 'newIndex'>[]>(),
+  response: json<{ adopted: readonly ReplicaId[] }>(),
+});
 
 const TIMEOUT_MS = 5_000;
 const READS_AT_ONCE = 16;
@@ -27,7 +34,8 @@ interface SurveyRequest {
   readonly readsLog?: boolean;
 }
 
-export type SurveyedReplica = ReplicaReport & ReplicaExtent & { readonly groupId: GroupId };
+export type SurveyedReplica = ReplicaReport &
+  ReplicaExtent & { readonly groupId: GroupId; readonly files?: SalvagedFiles | undefined };
 
 export interface Survey {
   /** The data directories that responded. */
@@ -53,10 +61,19 @@ type Groups = RecoverableGroups & Pick<RaftGroups, 'get' | 'request' | 'serve'>;
 
 export class ReplicaSurvey {
   readonly #raft: Groups;
+  readonly #salvaged: SalvagedReplicas;
 
-  constructor(raft: Groups) {
+  constructor(raft: Groups, salvaged: SalvagedReplicas) {
+    this.#salvaged = salvaged;
     this.#raft = raft;
     SURVEY.serve(raft, (request) => this.#answer(request));
+    ADOPT.serve(raft, async (adoptions) => {
+      const adopted = adoptions.map(async ({ replicaId, newIndex }) => {
+        const checkpoint = salvaged.checkpointAt(replicaId, newIndex);
+        return checkpoint !== undefined && (await raft.adoptState(replicaId, checkpoint)) ? [replicaId] : [];
+      });
+      return { adopted: (await Promise.all(adopted)).flat() };
+    });
     APPOINT.serve(raft, async (appointments) => {
       await Promise.all(appointments.map((each) => this.#appointHere(each)));
       return {};
@@ -88,12 +105,22 @@ export class ReplicaSurvey {
     );
   }
 
+  /** Resolves with the replicas that are known to have adopted their files. */
+  async adopt(adoptions: readonly Adoption[]): Promise<Set<ReplicaId>> {
+    const byBroker = groupBy(adoptions, ({ brokerId }) => brokerId);
+    const asked = await Promise.allSettled(
+      Array.from(byBroker, ([broker, own]) => ADOPT.call(this.#raft, broker, own, TIMEOUT_MS)),
+    );
+    return new Set(asked.flatMap((each) => (each.status === 'fulfilled' ? each.value.adopted : [])));
+  }
+
   async #answer({ groupIds, readsLog }: SurveyRequest): Promise<SurveyAnswer> {
     const raft = this.#raft;
     const describe = async (groupId: GroupId): Promise<SurveyedReplica[]> => {
       const report = raft.reportReplica(groupId);
       if (report === undefined) return [];
-      if (report.kind !== 'survivor') return [{ ...report, groupId, ...NO_EXTENT }];
+      const files = report.kind === 'stateLost' ? this.#salvaged.filesOf(report.member.replicaId) : undefined;
+      if (report.kind !== 'survivor') return [{ ...report, groupId, files, ...NO_EXTENT }];
       const unapplied = readsLog ? raft.unappliedCommands(groupId) : undefined;
       return [{ ...report, groupId, ...(await extentOf(raft.get(groupId)?.stateMachine, unapplied)) }];
     };

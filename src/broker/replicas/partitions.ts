@@ -38,6 +38,7 @@ export interface PartitionsOptions {
   readonly machine: Environment & { readonly log: Log; readonly recompressionThread: Thread };
   readonly config: BrokerConfig;
   readonly isSpaceShort: () => boolean;
+  readonly whenCopied: PartitionResources['whenCopied'];
   /** The limit on open partition files. */
   readonly filesMax: number | undefined;
   image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
@@ -93,6 +94,7 @@ export class Partitions {
       clock: machine.clock,
       timers: machine.timers,
       stampMs: () => this.#requireTime().stampMs(),
+      whenCopied: options.whenCopied,
       tailBytesMax: config['log.tail.cache.bytes'],
       ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
       catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,

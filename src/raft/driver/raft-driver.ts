@@ -31,7 +31,7 @@ import type {
   ReplicaReport,
   SeenSurvivor,
 } from '../raft-group.ts';
-import type { AppliedEntry, StateMachine } from '../state-machine.ts';
+import type { AppliedEntry, StateCheckpoint, StateMachine } from '../state-machine.ts';
 import {
   CHANNEL,
   type Channel,
@@ -73,7 +73,7 @@ import { PeerRequests } from './peer-requests.ts';
 import { RAFT_DRIVER_DEFAULTS, type RaftDriverConfig } from './raft-driver-config.ts';
 import { RaftDriverMetrics } from './raft-driver-metrics.ts';
 import { RepairWatch } from './repair-watch.ts';
-import { ReplicaLifecycle } from './replica-lifecycle.ts';
+import { ReplicaLifecycle, type TermAfterLoss } from './replica-lifecycle.ts';
 import { resignAll } from './resign-all.ts';
 
 export interface RaftDriverOptions {
@@ -101,6 +101,7 @@ export interface RaftDriverOptions {
   readonly createStateMachine: (group: RaftGroup, descriptor: Uint8Array) => StateMachine;
   /** Finishes a removal that a crash interrupted: deletes the files of a replica that the WAL no longer has. */
   readonly destroyRemains?: (groupId: GroupId, replicaId: ReplicaId) => Promise<void>;
+  readonly termAfterLoss?: TermAfterLoss;
   /** Where groups with an {@link InitialState} get their state from. */
   readonly readInitialState?: ReadInitialState;
   /** A heartbeat tells how far a peer's WAL is flushed. */
@@ -327,7 +328,11 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   /** Checkpoints every replica, then closes links and state machines. Call {@link transferAll} first. */
   async close(): Promise<void> {
     if (this.#state !== 'running') return;
-    for (const replica of this.replicas.values()) this.#checkpointer.request(replica);
+    // A checkpoint that is already running lacks the latest entries, so another follows it.
+    for (const replica of this.replicas.values()) {
+      if (replica.checkpointing) this.#checkpointer.again(replica);
+      else this.#checkpointer.request(replica);
+    }
     await this.#checkpointer.idle();
     await new Promise<void>((resolve) => this.enqueue(() => this.afterFlush(this.storage.appendedLsn, resolve)));
     this.#state = 'closing';
@@ -852,6 +857,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   unappliedCommands(groupId: GroupId): AsyncIterable<AppliedEntry> | undefined {
     const replica = this.replicas.get(groupId);
     return replica && replica.appliedIndex < replica.lastIndex ? unappliedCommands(this, replica) : undefined;
+  }
+
+  adoptState(replicaId: ReplicaId, checkpoint: StateCheckpoint): Promise<boolean> {
+    return new Promise((resolve) => this.enqueue(() => this.#lifecycle.adopt(replicaId, checkpoint, resolve)));
   }
 
   appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean> {

@@ -18,18 +18,25 @@ import type { Random } from '../../std/environment.ts';
 import type { HardState, RecoveredReplica } from '../../wal/replica-storage.ts';
 import { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Membership, RaftCoreOptions, ReplicationLimits } from '../core/types.ts';
-import type { CreateGroup, RaftGroup } from '../raft-group.ts';
+import type { CreateGroup, InitialState, RaftGroup } from '../raft-group.ts';
 import { StateDamageError } from '../state-damage-error.ts';
-import type { StateMachine } from '../state-machine.ts';
+import type { StateCheckpoint, StateMachine } from '../state-machine.ts';
 import type { ApplyLoop } from './apply-loop.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { sealEntry } from './entry-checksum.ts';
 import { GroupReplica } from './group-replica.ts';
+import { installState } from './install-state.ts';
 import { membershipCodec } from './membership-codec.ts';
 import { decodeCheckpointPayload, decodeReplicaDescriptor, encodeReplicaDescriptor } from './replica-codec.ts';
 
+export const WAL_LOST = 'The WAL was lost';
+
+/** For a replica that may have run on a lost WAL: a term beyond any in which it can have voted. */
+export type TermAfterLoss = (replicaId: ReplicaId, initialTerm: Term | undefined) => Term | undefined;
+
 export interface LifecycleOptions {
+  readonly termAfterLoss?: TermAfterLoss;
   readonly random: Random;
   readonly createStateMachine: (group: RaftGroup, descriptor: Uint8Array) => StateMachine;
   readonly destroyRemains?: (groupId: GroupId, replicaId: ReplicaId) => Promise<void>;
@@ -90,9 +97,14 @@ export class ReplicaLifecycle {
       replicaId,
       encodeReplicaDescriptor({ groupId, membership, descriptor, initialState }),
     );
+    replica.attach(this.#options.createStateMachine(replica, descriptor));
+    const lost = this.#markLost(replica, initialState, 0 as Term);
+    if (lost !== undefined) {
+      this.#context.enqueue(() => replica.removed || this.#startCore(replica, lost.start));
+      return replica;
+    }
     replica.initialState = initialState;
     const hardState = this.#enterInitialTerm(replica, { currentTerm: 0 as Term, votedFor: 0 });
-    replica.attach(this.#options.createStateMachine(replica, descriptor));
     const restored = replica.stateMachine.restore(undefined);
     this.#restoring.set(replica, restored);
     restored.then(
@@ -114,6 +126,21 @@ export class ReplicaLifecycle {
     const entered: HardState = { currentTerm: initialState.term, votedFor: 0 };
     this.#context.storage.setHardState(replicaId, entered);
     return entered;
+  }
+
+  /** Quarantines an empty replica if it may have run on a lost WAL. Recovery repeats this too. */
+  #markLost(
+    replica: GroupReplica,
+    initialState: InitialState | undefined,
+    knownTerm: Term,
+  ): { replica: GroupReplica; start: CoreStart } | undefined {
+    const { replicaId, membership } = replica;
+    const lostTerm = this.#options.termAfterLoss?.(replicaId, initialState?.term);
+    if (lostTerm === undefined) return undefined;
+    const hardState: HardState = { currentTerm: Math.max(lostTerm, knownTerm + 1) as Term, votedFor: 0 };
+    this.#context.storage.setHardState(replicaId, hardState);
+    this.#context.storage.lose(replicaId, WAL_LOST);
+    return this.#restoreNothing(replica, hardState, membership, WAL_LOST);
   }
 
   #register(replica: GroupReplica): void {
@@ -211,6 +238,9 @@ export class ReplicaLifecycle {
     replica.commitIndexAtStart = logIndex(Math.max(checkpointIndex, recovered.commitHint));
     this.#register(replica);
     replica.attach(this.#options.createStateMachine(replica, descriptor));
+    const isBlank = checkpoint === undefined && damage === undefined && lastIndex === 0;
+    const lost = isBlank ? this.#markLost(replica, initialState, recovered.hardState.currentTerm) : undefined;
+    if (lost !== undefined) return lost;
     // A replica that lost its state must not return to the initial one: a leader has the later entries.
     if (checkpoint === undefined && damage === undefined) replica.initialState = initialState;
     const hardState = this.#enterInitialTerm(replica, recovered.hardState);
@@ -317,6 +347,29 @@ export class ReplicaLifecycle {
         (error: unknown) => this.#context.fail(error),
       );
     });
+  }
+
+  /** Within a pass. The replica stays quarantined, and knows no member but itself until a leader is appointed. */
+  adopt(replicaId: ReplicaId, checkpoint: StateCheckpoint, done: (isAdopted: boolean) => void): void {
+    const context = this.#context;
+    const replica = context.replicasById.get(replicaId);
+    if (replica?.stateLost !== WAL_LOST || replica.core?.leaderId !== 0) return done(false);
+    replica.stateLost = undefined;
+    const voters = [{ replicaId, brokerId: context.brokerId, storeId: context.storeId }];
+    const install = (): void => {
+      this.#restoring.delete(replica);
+      if (replica.removed) return done(false);
+      installState(context, replica, checkpoint, { voters, votersOutgoing: [], learners: [] }, () => {
+        replica.frozen = false;
+        done(true);
+      });
+    };
+    const restored = replica.stateMachine.restore(checkpoint);
+    this.#restoring.set(replica, restored);
+    restored.then(
+      () => context.enqueue(install),
+      (error: unknown) => context.fail(error),
+    );
   }
 
   #replay(replica: GroupReplica, commitIndex: LogIndex): Promise<void> {

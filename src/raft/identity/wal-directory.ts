@@ -13,6 +13,8 @@ import { isIgnored, META_FILE, type Store, type StoredIdentity, someNames, store
 import { directoryId } from './store-claim.ts';
 import { isShortage, recordedLsn } from './wal-marker.ts';
 
+/** `flotilla recover --without-wal` leaves this in the data directory, which may then start with a new WAL. */
+export const PENDING_SALVAGE_FILE = 'salvage.pending';
 /** Where the WAL is in a data directory, unless `wal.dir` is set. */
 export const WAL_FOLDER = 'wal';
 export const WAL_OWNER_FILE = 'wal.properties';
@@ -48,6 +50,7 @@ export async function checkWalDirectory(data: ReadableDisk, wal: ReadableDisk): 
     );
   }
   if (owner !== undefined) await refuseOlderData(data, store, owner);
+  if ((await data.sizeOf(PENDING_SALVAGE_FILE)) !== undefined) return;
   if (store.isBound && !names.some(isSegment) && !(await data.list(WAL_FOLDER)).some(isSegment)) {
     throw new IdentityError(
       `The WAL directory (wal.dir) has no WAL, but the data directory (log.dirs) belongs to a cluster. Mount the volume of wal.dir, or set wal.dir to the directory that has the WAL. If the WAL is lost for good, ${START_EMPTY}`,

@@ -2,10 +2,12 @@
 
 import type { Finding } from '../../../src/admin-api/finding.ts';
 import type { EndedTransactions, RecoveryPlan } from '../../../src/admin-api/recovery.ts';
+import { type SalvagedDirectory, salvageDirectory } from '../../../src/broker/salvage/salvage-directory.ts';
 import type { CommandApi } from '../../../src/kafka-protocol/command-api.ts';
 import { doctorApi, recoveryApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { Violation } from '../raft-oracle.ts';
+import type { SimulatedNode } from './simulated-node.ts';
 import type { VirtualClient } from './virtual-client.ts';
 
 const ANSWER_MS = 20_000;
@@ -36,6 +38,16 @@ export async function endOrphanedTransactions(client: VirtualClient): Promise<nu
     if (ended !== null) return ended;
     await client.sleep(PAUSE_MS);
   }
+}
+
+/** Destroys the WAL of a stopped broker, and does what `flotilla recover --without-wal --execute` does. */
+export async function loseWal(node: SimulatedNode): Promise<SalvagedDirectory> {
+  node.walDisk &&= node.newDisk();
+  for (const path of node.disk.paths()) if (path.startsWith('wal/')) node.disk.loseFile(path);
+  const salvaged = await salvageDirectory(node.disk.mount(), { isDryRun: false });
+  node.disk.kill(node.disk.random);
+  if (salvaged === undefined) throw new Violation(`Broker ${node.brokerId} has no copy of its checkpoints`);
+  return salvaged;
 }
 
 /** One broker's findings. Empty if it does not respond. */

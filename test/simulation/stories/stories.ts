@@ -27,7 +27,6 @@ import { GROUP_STORIES } from './groups/group-stories.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { holeInBackup } from './hole-in-backup.ts';
 import { idleProducers } from './idle-producers.ts';
-import { interruptedRecovery } from './interrupted-recovery.ts';
 import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
 import {
   idleSeed,
@@ -68,6 +67,9 @@ import { pointsBesideCompaction } from './points-beside-compaction.ts';
 import { rackReturns } from './rack-returns.ts';
 import { recoveredMarker } from './recovered-marker.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
+import { interruptedRecovery } from './recovery/interrupted-recovery.ts';
+import * as lostMajorities from './recovery/lost-majorities.ts';
+import * as lostWals from './recovery/lost-wals.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { refilledTieredReplica } from './refilled-tiered-replica.ts';
 import { removedReplica } from './removed-replica.ts';
@@ -143,6 +145,8 @@ export const STORIES = {
   idleProducers,
   interruptedFill,
   interruptedRecovery,
+  ...lostMajorities,
+  ...lostWals,
   grownAndShrunk,
   holeInBackup,
   compactedAbort,

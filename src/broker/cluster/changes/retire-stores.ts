@@ -8,7 +8,7 @@ import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
 /** Far more ids than the lost metadata entries can have allocated. */
-const IDS_SKIPPED = 1_000_000;
+export const IDS_SKIPPED = 1_000_000;
 
 /**
  * Retires data directories that an operator declared lost. Their brokers stay registered, so that they can return with

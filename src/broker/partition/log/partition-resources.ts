@@ -33,6 +33,8 @@ export interface PartitionResources {
   /** A snapshot transfer is aborted if it would leave less free space than this. */
   readonly catchUpFreeBytesMin: number;
   readonly catchUpPace: CatchUpPace;
+  /** Calls back once the data directory's copy of the checkpoints has the durable ones. */
+  readonly whenCopied: (done: () => void) => void;
 }
 
 export interface PartitionResourceOptions {
@@ -42,6 +44,7 @@ export interface PartitionResourceOptions {
   readonly stampMs: () => number | undefined;
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
+  readonly whenCopied?: PartitionResources['whenCopied'];
   /** The tail cache's budget. */
   readonly tailBytesMax?: number;
   /** The index cache's budget. */
@@ -63,6 +66,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     onFailure,
     onDamage,
     catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
+    whenCopied: options.whenCopied ?? ((done) => done()),
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024),
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),

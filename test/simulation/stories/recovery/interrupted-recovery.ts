@@ -4,19 +4,13 @@
  * still end up at the first new record.
  */
 
-import { RECOVERY } from '../../../src/admin-api/recovery.ts';
-import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
-import { KafkaClient } from '../../../src/client/kafka-client.ts';
-import { type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
-import { runCommand } from '../../../src/client/run-command.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
-import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
-import { Violation } from '../raft-oracle.ts';
-import { StoryCluster } from './story-cluster.ts';
+import { commitOffsets, committedOffsets } from '../../../../src/client/group-positions.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-topics.ts';
+import { alterPartitionReassignmentsApi } from '../../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
+import { Violation } from '../../raft-oracle.ts';
+import { StoryCluster } from '../story-cluster.ts';
+import { clientOf, execute, GROUP, STEP_MS, TOPIC } from './recovery-stage.ts';
 
-const TOPIC = 'orders';
-const GROUP = 'billing';
-const STEP_MS = 120_000;
 const KEPT = 5;
 const LOST_BROKERS = [4, 5];
 
@@ -59,7 +53,8 @@ export async function interruptedRecovery(seed: number): Promise<void> {
   if (isBlocked) {
     await cluster.step(slow!.stop());
     await time.runFor(5_000);
-    if ((await cluster.step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not wait');
+    if ((await cluster.step(execute(clientOf(cluster), LOST_BROKERS))).isDone)
+      throw new Violation('The recovery does not wait');
     slow!.start();
   } else {
     const killed = clientOf(cluster);
@@ -67,28 +62,13 @@ export async function interruptedRecovery(seed: number): Promise<void> {
       await cluster.client.sleep(1_000);
       if (cluster.leaderOf(TOPIC) !== undefined) throw new Error('Killed');
     };
-    await cluster.step(recover(killed).catch(() => undefined));
+    await cluster.step(execute(killed, LOST_BROKERS).catch(() => undefined));
   }
   await time.runFor(8_000);
-  if (!(await cluster.step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not end');
+  if (!(await cluster.step(execute(clientOf(cluster), LOST_BROKERS))).isDone)
+    throw new Violation('The recovery does not end');
   const { offset } = (await cluster.step(committedOffsets(clientOf(cluster), GROUP))).find(
     ({ topic }) => topic === TOPIC,
   )!;
   if (offset !== KEPT) throw new Violation(`The group is at offset ${offset}, and new records begin at ${KEPT}`);
-}
-
-async function recover(client: KafkaClient): Promise<RecoveryOutcome> {
-  await client.metadata([]);
-  return recoverCluster(client, await runCommand(client, RECOVERY.plan, { brokers: LOST_BROKERS }), () => undefined);
-}
-
-function clientOf({ nodes, clients, time }: StoryCluster): KafkaClient {
-  return new KafkaClient({
-    bootstrap: [{ host: '127.0.0.1', port: nodes[0]!.port }],
-    connect: ({ port }) => clients.connect(port),
-    timers: time,
-    clock: time,
-    clientId: 'cli',
-    timeoutMs: 30_000,
-  });
 }

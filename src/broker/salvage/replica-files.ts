@@ -1,0 +1,101 @@
+/** Reads the partition files of a data directory without a running broker. */
+import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { type ReplicaId, replicaId } from '../../std/brands.ts';
+import { crc32c } from '../../std/crc32c.ts';
+import type { Disk } from '../../std/disk.ts';
+import { STORED_BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
+import { LogSegment } from '../partition/log/log-segment.ts';
+import { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
+import { BATCH_HEADER_BYTES, storedBatchFlaw, storedSizeBytes } from '../partition/log/stored-batch.ts';
+import {
+  decodePartitionState,
+  type PartitionCheckpoint,
+  type PartitionState,
+} from '../partition/partition-checkpoint.ts';
+import { readFile } from './checkpoint-copy.ts';
+
+const READ_BYTES = 2 ** 20;
+
+export interface ReplicaFolder {
+  readonly topic: string;
+  readonly partition: number;
+  readonly replicaId: ReplicaId;
+  readonly directory: string;
+}
+
+export async function replicaFolders(disk: Disk): Promise<ReplicaFolder[]> {
+  return (await disk.list(PARTITIONS_DIRECTORY)).flatMap((name) => {
+    const [, topic, partition, id] = /^(.+)-(\d+)\.(\d+)$/.exec(name) ?? [];
+    if (topic === undefined) return [];
+    return {
+      topic,
+      partition: Number(partition),
+      replicaId: replicaId(Number(id)),
+      directory: `${PARTITIONS_DIRECTORY}/${name}`,
+    };
+  });
+}
+
+export interface LogFile {
+  readonly path: string;
+  readonly baseOffset: number;
+  readonly generation: number;
+  readonly sizeBytes: number;
+}
+
+/** In the order of their offsets. Of two that start together, the older generation comes first. */
+export async function logFiles(disk: Disk, directory: string): Promise<LogFile[]> {
+  const files: LogFile[] = [];
+  for (const name of await disk.list(directory)) {
+    const [, baseOffset, generation = 0] = /^(\d{20})(?:\.(\d+))?\.log$/.exec(name) ?? [];
+    if (baseOffset === undefined) continue;
+    const path = `${directory}/${name}`;
+    files.push({
+      path,
+      baseOffset: Number(baseOffset),
+      generation: Number(generation),
+      sizeBytes: (await disk.sizeOf(path)) ?? 0,
+    });
+  }
+  return files.sort((a, b) => a.baseOffset - b.baseOffset || a.generation - b.generation);
+}
+
+/** Ends at the first batch that is torn or corrupt. */
+export async function* intactBatches(disk: Disk, { path, sizeBytes }: LogFile, from = 0): AsyncGenerator<RecordBatch> {
+  const file = await disk.openFile(path);
+  try {
+    let bytes: Uint8Array = new Uint8Array(0);
+    for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes; ) {
+      if (bytes.length < BATCH_HEADER_BYTES) bytes = await file.read(position, READ_BYTES);
+      const batchBytes = storedSizeBytes(bytes, 0);
+      if (batchBytes > STORED_BATCH_BYTES_MAX) return;
+      if (bytes.length < batchBytes) bytes = await file.read(position, Math.max(batchBytes, READ_BYTES));
+      if (storedBatchFlaw(bytes, 0, bytes.length) !== undefined) return;
+      yield RecordBatch.at(bytes, 0)!;
+      bytes = bytes.subarray(batchBytes);
+      position += batchBytes;
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns the damage if a file that the checkpoint names is missing or short, or if its state is corrupt. */
+export async function checkedState(
+  disk: Disk,
+  directory: string,
+  { state: stored }: PartitionCheckpoint,
+): Promise<PartitionState | PartitionDamageError> {
+  const bytes = stored.kind === 'inline' ? stored.bytes : await readFile(disk, `${directory}/${stored.name}`);
+  if (stored.kind === 'file' && (bytes === undefined || crc32c(bytes) !== stored.checksum)) {
+    return new PartitionDamageError(`${directory}/${stored.name}`, 'the file is missing or has changed');
+  }
+  const state = decodePartitionState(bytes!);
+  for (const segment of state.segments) {
+    const { logPath } = new LogSegment(directory, segment);
+    if (((await disk.sizeOf(logPath)) ?? -1) < segment.sizeBytes)
+      return new PartitionDamageError(logPath, 'the file is missing or truncated');
+  }
+  return state;
+}
