@@ -2,28 +2,8 @@
 # Set the image (built from deploy/Containerfile) and the volume size. Set storageClassName if the default class is not
 # a local or block device.
 # To give the WAL a volume of its own, remove every "#wal# ". For a running cluster, see docs/deployment.md first.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: flotilla
-  labels: { app.kubernetes.io/name: flotilla }
-data:
-  broker.properties: |
-    node.id=${env:POD_INDEX}
-    # A subdirectory, because root owns the volume.
-    log.dirs=/var/lib/flotilla/data
-    #wal# wal.dir=/var/lib/flotilla-wal/wal
-    controller.quorum.voters=0@flotilla-0.flotilla:9192,1@flotilla-1.flotilla:9192,2@flotilla-2.flotilla:9192
-    raft.listener=0.0.0.0:9192
-    raft.advertised.listener=${env:POD_NAME}.flotilla:9192
-    listeners=PLAINTEXT://0.0.0.0:9092
-    advertised.listeners=PLAINTEXT://${env:POD_NAME}.flotilla.${env:POD_NAMESPACE}.svc:9092
-    http.listener=0.0.0.0:9292
-    # Only the NetworkPolicy below protects these ports. See docs/security.md if your network plugin ignores policies,
-    # or if some pods in this namespace must not have full access.
-    network.trusted=true
-    raft.network.trusted=true
----
+# To serve the schema registry, remove every "#registry# ".
+
 # Gives each broker a DNS name. Clients bootstrap from flotilla:9092.
 apiVersion: v1
 kind: Service
@@ -39,6 +19,7 @@ spec:
     - { name: kafka, port: 9092 }
     - { name: raft, port: 9192 }
     - { name: http, port: 9292 }
+    #registry# - { name: registry, port: 8081 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -55,6 +36,24 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: flotilla }
+      annotations:
+        # The properties are part of the template, so a pod never sees those that are meant for its successor.
+        broker.properties: |
+          node.id=${env:POD_INDEX}
+          # A subdirectory, because root owns the volume.
+          log.dirs=/var/lib/flotilla/data
+          #wal# wal.dir=/var/lib/flotilla-wal/wal
+          controller.quorum.voters=0@flotilla-0.flotilla:9192,1@flotilla-1.flotilla:9192,2@flotilla-2.flotilla:9192
+          raft.listener=0.0.0.0:9192
+          raft.advertised.listener=${env:POD_NAME}.flotilla:9192
+          listeners=PLAINTEXT://0.0.0.0:9092
+          advertised.listeners=PLAINTEXT://${env:POD_NAME}.flotilla.${env:POD_NAMESPACE}.svc:9092
+          http.listener=0.0.0.0:9292
+          #registry# schema.registry.listener=0.0.0.0:8081
+          # Only the NetworkPolicy below protects these ports. See docs/security.md if your network plugin ignores policies,
+          # or if some pods in this namespace must not have full access.
+          network.trusted=true
+          raft.network.trusted=true
     spec:
       # The broker hands over its leaderships and exits within 30 seconds.
       terminationGracePeriodSeconds: 45
@@ -87,7 +86,8 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: raft, containerPort: 9192 }
             - { name: http, containerPort: 9292 }
-          # Gates rolling updates and the PodDisruptionBudget.
+            #registry# - { name: registry, containerPort: 8081 }
+          # Gates rolling updates and the PodDisruptionBudget. With brokers.per.host, use /readyz/host.
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
@@ -113,7 +113,10 @@ spec:
             - { name: config, mountPath: /etc/flotilla, readOnly: true }
       volumes:
         - name: config
-          configMap: { name: flotilla }
+          downwardAPI:
+            items:
+              - path: broker.properties
+                fieldRef: { fieldPath: "metadata.annotations['broker.properties']" }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -147,7 +150,10 @@ spec:
   ingress:
     - from:
         - podSelector: {}
-      ports: [{ port: 9092 }, { port: 9292 }]
+      ports:
+        - port: 9092
+        - port: 9292
+        #registry# - port: 8081
     - from:
         - namespaceSelector:
             matchLabels: { kubernetes.io/metadata.name: monitoring }

@@ -21,13 +21,14 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   iceberg: ['std', 'kafka-protocol'],
   modules: ['std', 'admin-api', 'kafka-protocol', 'raft', 'broker', 'schemas', 'parquet', 'iceberg'],
   server: ['std', 'admin-api', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'modules', 'iceberg'],
+  storage: ['std', 'node', 'wal', 'raft', 'broker', 'server'],
   console: ['std', 'admin-api', 'kafka-protocol', 'client'],
   kafkajs: ['kafka-protocol'],
-  cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'schemas', 'client'],
+  cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'schemas', 'client', 'storage'],
   testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],
   local: ['std', 'admin-api', 'node', 'kafka-protocol', 'raft', 'broker', 'client', 'cli'],
   host: ['std', 'node', 'raft', 'broker'],
-  bin: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'server', 'cli', 'console', 'local', 'host'],
+  bin: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'server', 'cli', 'console', 'local', 'host', 'storage'],
 };
 /** Module → the modules that it may import. One that is not listed imports no other. */
 const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
@@ -59,6 +60,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
 const TOUCHES_THE_MACHINE = [
   /^src\/node\//,
   /^src\/local\//,
+  /^src\/storage\//,
   /^src\/host\/node\//,
   /^src\/raft\/grpc\//,
   /^src\/bin\/main\.ts$/,

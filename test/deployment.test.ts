@@ -35,6 +35,15 @@ test('the Kubernetes pods have wal.dir only on request, on a volume that they cl
   expect(manifest).toContain(`#wal# - metadata: { name: ${volume} }`);
 });
 
+test('the Kubernetes pods serve the schema registry on request, on a port that clients may reach', () => {
+  const pod = { POD_INDEX: '0', POD_NAME: 'flotilla-0', POD_NAMESPACE: 'default' };
+  const { config, warnings } = parse(kubernetesProperties().replaceAll('#registry# ', ''), pod);
+  expect(warnings).toEqual([]);
+  const manifest = readFileSync(new URL('../deploy/kubernetes.yaml', import.meta.url), 'utf8');
+  const port = `${config['schema.registry.listener']?.port}`;
+  expect(manifest.match(/(?<=#registry# .*port: )\d+/gi)).toEqual([port, port, port]);
+});
+
 test('the Kubernetes pods form one cluster under their DNS names', () => {
   const voters = ['0', '1', '2'].map((index) => {
     const { config, warnings } = parse(kubernetesProperties(), {

@@ -6,7 +6,8 @@
  * says why.
  */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
@@ -14,6 +15,7 @@ import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { EXIT } from '../host/exit-codes.ts';
 import { checkHost } from '../host/node/check-host.ts';
+import { readinessOfHost } from '../host/node/host-readiness.ts';
 import { superviseHost } from '../host/node/supervise-host.ts';
 import { linkToSupervisor, supervisedIndex } from '../host/node/supervisor-link.ts';
 import { feedWatchdog } from '../host/node/watchdog.ts';
@@ -30,7 +32,7 @@ import { LogFile } from '../node/log-file.ts';
 import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
-import { IdentityError } from '../raft/identity/identity-error.ts';
+import { DirectoryError, IdentityError } from '../raft/identity/identity-error.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
@@ -39,6 +41,8 @@ import { openNodeMachine } from '../server/node/node-machine.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
+import { relativePaths, withAdvice } from '../storage/directory-advice.ts';
+import { volatileDirectories } from '../storage/volatile-directories.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
@@ -67,32 +71,55 @@ async function main(): Promise<void> {
     case 'check':
       await check(command.path);
       return;
-    case 'run':
-      await run(command.path);
+    case 'run': {
+      const { config, warnings } = readConfig(command.path);
+      await run(command.path, config, warnings).catch((error: unknown) => {
+        throw advised(error, config, command.path);
+      });
+    }
   }
 }
 
-async function check(path: string): Promise<void> {
+async function check(given: string): Promise<void> {
+  const path = resolve(given);
   const { config, warnings } = readConfig(path);
+  warnings.push(...enterBrokerFolder(config, path));
   warnings.push(...(await checkKeys(config, path)), ...checkHost(config));
   const brokers: string[] = [];
   for (let index = 0; index < config['brokers.per.host']; index++) {
-    brokers.push(await checkBroker(index === 0 ? config : readConfig(path, index).config, warnings));
+    brokers.push(await checkBroker(index === 0 ? config : readConfig(path, index).config, path, warnings));
   }
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
   const host = brokers.length === 1 ? [] : [`${brokers.length} brokers on host ${config['broker.host']}`];
-  process.stdout.write(`${path} is valid: ${[...host, ...brokers].join('\n  ')}\n`);
+  process.stdout.write(`${given} is valid: ${[...host, ...brokers].join('\n  ')}\n`);
+}
+
+/** A broker's relative paths start at its working directory, which is usually the folder of its properties. */
+function enterBrokerFolder(config: BrokerConfig, path: string): string[] {
+  const relative = relativePaths(config);
+  const areIn = (folder: string): boolean => relative.every((each) => existsSync(resolve(folder, each)));
+  if (areIn('.') || !areIn(dirname(path))) return [];
+  process.chdir(dirname(path));
+  return [
+    `Relative paths were resolved from ${dirname(path)}, which has ${relative.join(' and ')}. The broker must run in that folder`,
+  ];
 }
 
 /** Adds to `warnings`, and returns a description of the broker. */
-async function checkBroker(config: BrokerConfig, warnings: string[]): Promise<string> {
+async function checkBroker(config: BrokerConfig, path: string, warnings: string[]): Promise<string> {
   const directories = new BrokerDirectories(config);
   // Only warnings, because the broker may run as another user.
   try {
     await directories.check();
+    await directories.checkOwnWal();
+    warnings.push(...volatileDirectories(config));
     for (const directory of directories.all) warnings.push(...unwritable(directory.path, directory.property));
   } catch (error) {
-    if (error instanceof IdentityError) throw error;
+    if (error instanceof IdentityError) {
+      // The broker may be running well in another folder, so this is no time for a last resort.
+      const mayBeElsewhere = relativePaths(config).some((each) => !existsSync(each));
+      throw advised(mayBeElsewhere ? new IdentityError(error.message) : error, config, path);
+    }
     const preface =
       error instanceof DataDirectoryError ? '' : `The data directory ${directories.data} was not checked: `;
     warnings.push(preface + messageOf(error));
@@ -112,8 +139,7 @@ function unwritable(directory: string, property: DirectoryProperty): string[] {
   }
 }
 
-async function run(path: string): Promise<void> {
-  const { config, warnings } = readConfig(path);
+async function run(path: string, config: BrokerConfig, warnings: readonly string[]): Promise<void> {
   if (supervisedIndex() === undefined) {
     const hostWarnings = checkHost(config);
     if (config['brokers.per.host'] > 1) return superviseHost(path, config, hostWarnings);
@@ -158,6 +184,8 @@ async function run(path: string): Promise<void> {
   );
   for (const { warning } of locks) if (warning !== undefined) log.warn(warning);
   for (const warning of runtimeWarnings()) log.warn(warning);
+  const volatile = volatileDirectories(config);
+  for (const warning of volatile) log.warn({ event: 'volatile-storage' }, warning);
   let isEnding = false;
   const end = (code: number, fields: object, message: string): void => {
     if (isEnding) return;
@@ -169,7 +197,7 @@ async function run(path: string): Promise<void> {
     process.exit(code);
   };
   const fail = (error: unknown): void =>
-    end(exitCodeOf(error), factsOf(error), `The broker is stopping: ${messageOf(error)}`);
+    end(exitCodeOf(error), factsOf(error), `The broker is stopping: ${messageOf(advised(error, config, path))}`);
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
 
@@ -183,11 +211,14 @@ async function run(path: string): Promise<void> {
     processFacts: () => ({
       ...nodeProcessFacts(),
       descriptorsMax: descriptorLimit,
+      volatileDirectories: volatile,
       isLogBlocked: output.isBlocked,
       logLinesDropped: output.dropped + (auditFile?.dropped ?? 0),
     }),
   });
-  const broker = new BrokerInstance(config, machine, fail);
+  const reasonHostNotReady =
+    supervisedIndex() === undefined ? undefined : readinessOfHost(async () => broker.reasonNotReady());
+  const broker: BrokerInstance = new BrokerInstance(config, { ...machine, reasonHostNotReady }, fail);
   ({ checkCertificates } = machine);
   reloadUsers = (changed) => broker.reloadUsers(changed);
   let isStopping = false;
@@ -272,6 +303,12 @@ function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger):
     );
   }
   return shares;
+}
+
+/** The error keeps its class, which decides the exit code. */
+function advised(error: unknown, config: BrokerConfig, path: string): unknown {
+  if (error instanceof DirectoryError) error.message = withAdvice(error, config, path);
+  return error;
 }
 
 function exitCodeOf(error: unknown): number {

@@ -1,4 +1,4 @@
-/** The `flotilla` command. Except for `check` and `broker`, it acts as an ordinary client of the cluster. */
+/** The `flotilla` command. Except for `check`, `broker` and `storage`, it acts as an ordinary client of the cluster. */
 
 import { Command, Help, type HelpConfiguration, type ParseOptionsResult } from 'commander';
 import { COMMIT, VERSION } from '../std/version.ts';
@@ -20,6 +20,7 @@ import { addProfileCommands } from './profiles.ts';
 import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
 import { addSchemaCommands } from './schemas/schemas.ts';
+import { addStorageCommands } from './storage.ts';
 import { printError } from './terminal.ts';
 import { addTopicCommands } from './topics.ts';
 import { addTransactionCommands } from './transactions.ts';
@@ -54,6 +55,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addRecoverCommand(program);
   addRestoreCommand(program);
   addBackupCommands(program);
+  addStorageCommands(program);
   addProfileCommands(program);
   program
     .command('check')

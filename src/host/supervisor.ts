@@ -4,7 +4,6 @@
  * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the
  * others, its refusal stands for all: a wrong file or a second start then leaves no trace.
  */
-import { hostedFolder } from '../broker/config/host-layout.ts';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import { EXIT } from './exit-codes.ts';
@@ -169,10 +168,7 @@ export class Supervisor {
       }
     } else if (ending === EXIT.refused) {
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
-      log.error(
-        fields,
-        `Broker ${id} cannot run as configured, for the reason above${next}. ${this.#whatToEmpty(slot)}`,
-      );
+      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}`);
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](
@@ -183,14 +179,6 @@ export class Supervisor {
       slot.delayMs = Math.min(2 * slot.delayMs, RESTART_MS_MAX);
     }
     this.#exitIfEmpty();
-  }
-
-  /** The remedy for a refusal is often to empty log.dirs, which in the file names the directory of all brokers. */
-  #whatToEmpty({ index, id }: Slot): string {
-    const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
-    const rule =
-      index === 0 ? `keep those of the other brokers: ${others}` : `empty only the folders ${hostedFolder(id)}`;
-    return `If you empty its directories, ${rule}`;
   }
 
   #isEmpty(): boolean {

@@ -22,7 +22,7 @@ export function makeCerts(options: CertsOptions): string {
   const brokers = options.brokers.map((names) => names.split(','));
   refuseNames(brokers.flat(), options.clients);
   if (existsSync(join(directory, 'ca.pem'))) {
-    throw new ClusterError(`${directory} already contains a CA. Delete it, or choose another directory with --out`);
+    throw new ClusterError(`${directory} already contains a CA. Choose another directory with --out`);
   }
   const authority = new TestAuthority();
   mkdirSync(directory, { recursive: true, mode: 0o700 });

@@ -8,6 +8,7 @@
 
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { commandHandlers } from '../broker/handlers/command-handlers.ts';
+import { readinessReply } from '../broker/http/admin-http.ts';
 import { httpAddress, rejectUnauthenticated } from '../broker/http/http-access.ts';
 import { ownNamesOf, refuseHttpRequest } from '../broker/http/refuse-http-request.ts';
 import { createProcessRegistry } from '../broker/metrics/broker-metrics.ts';
@@ -70,7 +71,7 @@ export class BrokerInstance {
       process: () => ({ ...machine.processFacts(), eventLoopDelayMs: this.#eventLoop.delayMs }),
       disk: () => space,
       walDisk: () => walVolume?.facts,
-      isReady: () => this.#observer !== undefined && this.#observer.admin.reasonNotReady() === undefined,
+      isReady: () => this.reasonNotReady() === undefined,
     };
     const shutdown = new Shutdown();
     this.#context = { config, machine, rawDisk, space, walVolume, isDiskFull, front, processSources, shutdown, fail };
@@ -114,6 +115,12 @@ export class BrokerInstance {
     const parts = await takePart(context, assembly);
     await untilMetadataIsCurrent(context, assembly);
     if (!shutdown.hasBegun) await this.#serve(assembly, parts, http);
+  }
+
+  /** Undefined if the broker is ready. */
+  reasonNotReady(): string | undefined {
+    if (this.#observer !== undefined) return this.#observer.admin.reasonNotReady();
+    return this.#membership?.formation.obstacle ?? 'The broker is starting';
   }
 
   /** Applies the PLAIN users of a configuration that was read again. */
@@ -162,20 +169,17 @@ export class BrokerInstance {
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpReply> {
-    const { config, processSources } = this.#context;
+    const { config, machine, processSources } = this.#context;
     const refusal = refuseHttpRequest(request, ownNamesOf(config)) ?? rejectUnauthenticated(request, config);
     if (refusal !== undefined) return refusal;
     const { path } = request;
+    if (path === '/readyz/host') return readinessReply(await (machine.reasonHostNotReady?.() ?? this.reasonNotReady()));
     if (this.#observer !== undefined) return this.#observer.admin.answer(path, request.lastEventId);
     if (path === '/healthz') return { status: 200, contentType: 'text/plain', body: 'ok\n' };
     if (path === '/metrics') {
       const registry = createProcessRegistry(processSources);
       return { status: 200, contentType: registry.contentType, body: await registry.metrics() };
     }
-    return {
-      status: 503,
-      contentType: 'text/plain',
-      body: `${this.#membership?.formation.obstacle ?? 'The broker is starting'}\n`,
-    };
+    return readinessReply(this.reasonNotReady());
   }
 }

@@ -46,6 +46,8 @@ export interface BrokerMachine extends Environment {
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;
   /** Lets a test cluster watch and fail the requests of clients. */
   wrapHandler?(handler: AnyHandler): AnyHandler;
+  /** Why one of the supervisor's brokers is not ready. It is absent without a supervisor. */
+  readonly reasonHostNotReady?: (() => Promise<string | undefined>) | undefined;
   processFacts(): Omit<ProcessFacts, 'eventLoopDelayMs'>;
 }
 

@@ -8,6 +8,7 @@ import { EventLog } from '../broker/events/event-log.ts';
 import type { PartitionsOptions } from '../broker/replicas/partitions.ts';
 import { Partitions } from '../broker/replicas/partitions.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
+import { DirectoryError } from '../raft/identity/identity-error.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
 import { releasedEntryBytesMax } from '../std/size-limits.ts';
@@ -15,8 +16,8 @@ import { COMMIT, VERSION } from '../std/version.ts';
 import type { Member } from './membership.ts';
 import type { StartContext } from './start-context.ts';
 
-/** The data directory must not be used as it is. The message is the line to print. */
-export class StoreError extends Error {
+/** The data directory must not be used as it is. */
+export class StoreError extends DirectoryError {
   override name = 'StoreError';
 }
 
@@ -55,7 +56,7 @@ export function createReplicas(
     acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => driver.liveStoreOf(broker)),
     refuseRollback: (peer) => walMarker.refuseRollback(peer),
     ownStoreIsStale: (reason) => {
-      membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason))), fail);
+      membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason), 'replace')), fail);
     },
     fatal: fail,
   });

@@ -34,10 +34,10 @@ test('finishes an mv that was interrupted while it deleted, and leaves foreign f
 });
 
 test.each([
-  ['an older copy', { 'volume/1.wal': 'old' }, 'empty wal.dir', 'volume'],
-  ['a leftover', { 'volume/2.wal': 'b', 'volume/wal.properties': '' }, 'delete the folder wal', 'data/wal'],
-])('refuses to choose between a WAL and %s, until its advice is followed', async (_, files, advice, removed) => {
-  await expect(move({ 'data/wal/1.wal': 'new', ...files })).rejects.toThrow(advice);
+  ['an older copy', { 'volume/1.wal': 'old' }, 'volume'],
+  ['a leftover', { 'volume/2.wal': 'b', 'volume/wal.properties': '' }, 'data/wal'],
+])('refuses to choose between a WAL and %s, until one is gone', async (_, files, removed) => {
+  await expect(move({ 'data/wal/1.wal': 'new', ...files })).rejects.toMatchObject({ lastResort: 'choose-wal' });
   expect(names('data/wal')).toEqual(['1.wal']);
   rmSync(join(root, removed), { recursive: true });
   await move({});

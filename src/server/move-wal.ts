@@ -35,7 +35,7 @@ export async function moveWal({ data, wal, beforeCopy, commit }: WalMove): Promi
   let sizeBytes = 0;
   for (const name of segments) {
     const state = await compare(data, wal, name);
-    if (state === 'different' || (state === 'partial' && wasCommitted)) throw twoWals(name, wasCommitted);
+    if (state === 'different' || (state === 'partial' && wasCommitted)) throw twoWals(name);
     if (state === 'partial') missing.push(name);
     sizeBytes += (await data.sizeOf(`${WAL_FOLDER}/${name}`)) ?? 0;
   }
@@ -62,12 +62,10 @@ export async function moveWal({ data, wal, beforeCopy, commit }: WalMove): Promi
   return segments.length;
 }
 
-function twoWals(name: string, wasCommitted: boolean): IdentityError {
-  const remedy = wasCommitted
-    ? `If the broker last ran with this wal.dir, delete the folder ${WAL_FOLDER} in log.dirs. Otherwise empty wal.dir`
-    : 'If the broker last ran without wal.dir, empty wal.dir';
+function twoWals(name: string): IdentityError {
   return new IdentityError(
-    `Both wal.dir and the folder ${WAL_FOLDER} in log.dirs hold a WAL, and they differ in ${name}. ${remedy}; the broker then moves its WAL there`,
+    `Both wal.dir and the folder ${WAL_FOLDER} in log.dirs hold a WAL, and they differ in ${name}`,
+    'choose-wal',
   );
 }
 

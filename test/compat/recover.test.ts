@@ -192,7 +192,8 @@ test('a broker restored from a disk snapshot of its last run is rejected, and re
 
   await cluster.startBroker(1);
   await until(() => cluster.failures.length > 0);
-  expect(String(cluster.failures[0])).toMatch(/restored from a snapshot.*Use an empty directory/);
+  expect(String(cluster.failures[0])).toMatch(/restored from a snapshot/);
+  expect(cluster.failures[0]).toMatchObject({ lastResort: 'replace' });
   await loseDisk(cluster, 1);
   await cluster.startBroker(1);
   await cluster.untilReady(1);

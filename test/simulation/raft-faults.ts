@@ -1,4 +1,6 @@
 /** Injects faults into brokers, disks, links and groups, and handles corruption as an operator would. */
+
+import { DirectoryError } from '../../src/raft/identity/identity-error.ts';
 import type { Channel } from '../../src/raft/transport.ts';
 import type { BrokerId } from '../../src/std/brands.ts';
 import { Violation } from './raft-oracle.ts';
@@ -117,7 +119,7 @@ export class RaftFaults {
       return;
     }
     log(`broker ${broker.brokerId} stops: ${error.message}`);
-    if (/Restart this broker with an empty data directory/.test(error.message)) this.#replaceStore(broker);
+    if (error instanceof DirectoryError) this.#replaceStore(broker);
     else {
       // Found while running: the next start deals with it.
       broker.crash(random, false);

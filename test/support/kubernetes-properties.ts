@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url';
 
 const MANIFEST = fileURLToPath(new URL('../../deploy/kubernetes.yaml', import.meta.url));
 
-/** The broker.properties embedded in the Kubernetes manifest. */
+/** The broker.properties embedded in the pod template of the Kubernetes manifest. */
 export function kubernetesProperties(): string {
-  const [, block] = /^ {2}broker\.properties: \|\n((?: {4}.*\n)+)/m.exec(readFileSync(MANIFEST, 'utf8'))!;
-  return block!.replaceAll(/^ {4}/gm, '');
+  const [, block] = /^ {8}broker\.properties: \|\n((?: {10}.*\n)+)/m.exec(readFileSync(MANIFEST, 'utf8'))!;
+  return block!.replaceAll(/^ {10}/gm, '');
 }

@@ -35,6 +35,7 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
   for (const find of [
     diskFindings,
     walDiskFindings,
+    volatileFindings,
     damageFindings,
     clockFindings,
     certificateFindings,
@@ -81,7 +82,8 @@ function* walDiskFindings({ disk, walDisk }: Sources, broker: number): Generator
       problem: `The WAL volume (wal.dir) of broker ${broker} is full`,
       cause: `${sizeText(volume.freeBytes)} of ${sizeText(volume.totalBytes)} are free, less than the WAL may still need`,
       consequence: 'The broker hands over its leaderships. If a second disk fills up, writes are rejected',
-      remedy: 'Delete other files on that volume, or enlarge it. Retention and deleting topics free no space there',
+      remedy:
+        'Enlarge that volume, or free space on it outside wal.dir. Retention and deleting topics free no space there',
     };
   } else if (volume?.isTooSmall === true) {
     yield {
@@ -93,6 +95,19 @@ function* walDiskFindings({ disk, walDisk }: Sources, broker: number): Generator
       remedy: 'Enlarge the volume to twice wal.max.bytes or more, or lower wal.max.bytes. Then restart the broker',
     };
   }
+}
+
+function* volatileFindings({ process }: Sources, broker: number): Generator<Finding> {
+  const { volatileDirectories = [] } = process();
+  if (volatileDirectories.length === 0) return;
+  yield {
+    code: 'volatile-storage',
+    severity: 'warning',
+    problem: `Broker ${broker} keeps acknowledged records on storage that does not last`,
+    cause: volatileDirectories.join('. '),
+    consequence: 'If that happens to a majority of the brokers at once, acknowledged records are lost',
+    remedy: 'Give it a durable volume, one broker at a time: see docs/deployment.md#durable-volumes',
+  };
 }
 
 /**

@@ -76,15 +76,16 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
 function absenceRemedy({ cluster, raft }: Sources, absent: readonly BrokerId[]): Advice {
   const { image, controllerId } = cluster;
   const broker = absent[0]!;
-  const empty =
+  const fresh =
     absent.length === 1
-      ? `a broker with node.id=${broker} and an empty directory`
-      : 'its brokers with the same ids and empty directories';
-  const replace = `start ${empty}, and its data is re-replicated`;
+      ? `a broker with node.id=${broker} on a new disk`
+      : 'its brokers with the same ids on new disks';
+  const replace = `start ${fresh}, and its data is re-replicated`;
   const words = absent.length === 1 ? [broker] : ['--host', hostsOf(image).nameOf(broker)!];
   const decommission = mayLeave({ cluster, raft }, absent) ? flotillaCommand('decommission', ...words) : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
-    const remedy = `Its data was declared lost. ${capital(replace)}`;
+    const remedy =
+      'Its data was declared lost. Move what is left of it aside with flotilla storage set-aside, and start it';
     return decommission === undefined ? { remedy } : advise(`${remedy}. Or`, decommission);
   }
   // Without a leader nothing can be re-replicated, and an empty directory would only lose the broker's votes.

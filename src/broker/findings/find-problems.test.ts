@@ -124,6 +124,7 @@ describe('findProblems()', () => {
     ['disk-nearly-full', { disk: () => ({ freeBytes: 9 * GB, totalBytes: 100 * GB, refusesProduce: false }) }],
     ['wal-disk-full', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, refusesProduce: true }) as never }],
     ['wal-disk-small', { walDisk: () => ({ freeBytes: 1, totalBytes: GB, isTooSmall: true }) as never }],
+    ['volatile-storage', { process: () => ({ volatileDirectories: ['It is on tmpfs'] }) as never }],
     ['damaged-files', { scrub: () => ({ damagedReplicas: 1 }) as ScrubFacts }],
     ['barred-replicas', { quarantinedReplicas: () => 2 }],
     ['clock-off', { time: { disagreementMs: () => 0, ownOffsetMs: () => -20_000 } }],

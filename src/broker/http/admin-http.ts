@@ -47,10 +47,8 @@ export class AdminHttp {
         return { status: 200, contentType: this.#options.metricsContentType, body: await this.#options.metrics() };
       case '/healthz':
         return plain(200, 'ok');
-      case '/readyz': {
-        const reason = this.reasonNotReady();
-        return reason === undefined ? plain(200, 'ready') : plain(503, reason);
-      }
+      case '/readyz':
+        return readinessReply(this.reasonNotReady());
       case '/status':
         return json(this.status());
       case '/events': {
@@ -64,7 +62,10 @@ export class AdminHttp {
         return json(path === '/scrub/now' ? await scrub.scrubNow() : scrub.report);
       }
       default:
-        return plain(404, 'Not found. Available paths: /metrics, /healthz, /readyz, /status, /events and /scrub');
+        return plain(
+          404,
+          'Not found. Available paths: /metrics, /healthz, /readyz, /readyz/host, /status, /events and /scrub',
+        );
     }
   }
 
@@ -148,6 +149,10 @@ export function groupName({ topics }: MetadataImage, groupId: GroupId): string {
     if (placement !== undefined) return `Partition ${placement.partition} of topic ${name}`;
   }
   return `Group ${groupId}, whose topic is not known here,`;
+}
+
+export function readinessReply(reason: string | undefined): HttpReply {
+  return reason === undefined ? plain(200, 'ready') : plain(503, reason);
 }
 
 function json(content: object): HttpReply {

@@ -8,7 +8,7 @@ import { tlsSettingsOf } from '../config/listener-tls.ts';
 import { httpClientAuth } from '../config/open-listeners.ts';
 
 /** Always open, for load balancers and process supervisors. */
-const FREE: ReadonlySet<string> = new Set(['/healthz', '/readyz']);
+const FREE: ReadonlySet<string> = new Set(['/healthz', '/readyz', '/readyz/host']);
 
 export function httpAddress(config: BrokerConfig): ListenerAddress {
   const address = config['http.listener'];

@@ -40,6 +40,8 @@ export interface ProcessFacts {
   /** Absent if the log output cannot drop lines. */
   readonly logLinesDropped?: number;
   readonly isLogBlocked?: boolean;
+  /** A sentence for each of the broker's directories that is not on a durable volume. */
+  readonly volatileDirectories?: readonly string[];
   /** Unix time. */
   readonly startTimeSeconds?: number;
   readonly descriptorsMax?: number;

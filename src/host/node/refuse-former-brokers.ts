@@ -26,7 +26,7 @@ export function refuseFormerBrokers(first: Pick<BrokerConfig, 'node.id' | 'broke
     'brokers.per.host',
     `${count}`,
     `Broker ${last.id} would not start, but its data is in ${join(directory, last.name)}`,
-    `at least ${last.index + 1}. To remove that broker, run "flotilla decommission ${last.id}" while it runs, and then delete ${last.name} from log.dirs and wal.dir`,
+    `at least ${last.index + 1}. To remove that broker, run "flotilla decommission ${last.id}" while it runs, and then move its files aside with "flotilla storage set-aside FILE --broker ${last.id}"`,
   );
 }
 

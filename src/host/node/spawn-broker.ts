@@ -13,10 +13,15 @@ export interface BrokerCommand {
   /** The arguments of Node that run a broker. */
   readonly args: readonly string[];
   readonly output: Pick<LogOutput, 'write' | 'isBlocked'>;
+  spawned(index: number, child: ChildProcess): void;
 }
 
 /** The broker stays in this process group, so that Ctrl-Z and a kill of the group reach it. */
-export function spawnBroker({ args, output }: BrokerCommand, index: number, events: ProcessEvents): BrokerProcess {
+export function spawnBroker(
+  { args, output, spawned }: BrokerCommand,
+  index: number,
+  events: ProcessEvents,
+): BrokerProcess {
   const env = {
     ...process.env,
     ...Object.fromEntries(missingAllocatorSettings()),
@@ -35,6 +40,7 @@ export function spawnBroker({ args, output }: BrokerCommand, index: number, even
     if (pid === undefined) events.exited(error.message);
   });
   if (pid === undefined) return { pid, signal: () => {} };
+  spawned(index, child);
   forwardLines(child.stdout!, output, () => child.exitCode === null && child.signalCode === null);
   child.on('message', (message) => {
     if (message === LOCKED_MESSAGE) events.locked();

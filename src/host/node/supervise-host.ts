@@ -13,6 +13,7 @@ import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { EXIT } from '../exit-codes.ts';
 import { Supervisor } from '../supervisor.ts';
+import { collectReadiness } from './host-readiness.ts';
 import { spawnBroker } from './spawn-broker.ts';
 import { feedWatchdog, watchdogMs } from './watchdog.ts';
 
@@ -29,7 +30,7 @@ export function superviseHost(path: string, first: BrokerConfig, warnings: reado
   // Its few lines are written at any log.level, because they explain the gaps in the brokers' logs.
   const log = pino({ base: { supervisor: first['broker.host'] }, timestamp: pino.stdTimeFunctions.isoTime }, output);
   const ids = Array.from({ length: first['brokers.per.host'] }, (_, index) => hostedId(first['node.id'], index));
-  const command = { args: [...process.execArgv, brokerProgram(), '--', path], output };
+  const command = { args: [...process.execArgv, brokerProgram(), '--', path], output, spawned: collectReadiness(ids) };
   const lockOnce = (): void => {
     try {
       if (!hasLock) lock(directory);

@@ -31,7 +31,7 @@ function isInside(path: string, parent: string): boolean {
 }
 
 /** The inode reveals a bind mount, which the path does not. */
-function isSame(some: string, other: string): boolean {
+export function isSame(some: string, other: string): boolean {
   if (!existsSync(some) || !existsSync(other)) return realPath(some) === realPath(other);
   const [first, second] = [statSync(some, { bigint: true }), statSync(other, { bigint: true })];
   return first.dev === second.dev && first.ino === second.ino;

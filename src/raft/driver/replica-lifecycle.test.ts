@@ -50,7 +50,10 @@ function driverWith(group: number, kind: 'entries' | 'identity') {
 describe('A broker with a corrupt WAL', () => {
   it('does not start if its metadata replica may have lost a vote, because no successor could be assigned', async () => {
     const { driver, restored } = driverWith(METADATA_GROUP_ID, 'identity');
-    await expect(driver.start()).rejects.toThrow(/cluster metadata may have forgotten a vote.*empty data directory/);
+    await expect(driver.start()).rejects.toMatchObject({
+      message: expect.stringContaining('cluster metadata may have forgotten a vote'),
+      lastResort: 'replace',
+    });
     expect(restored).toEqual([]);
   });
 

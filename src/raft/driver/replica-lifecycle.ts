@@ -18,6 +18,7 @@ import type { Random } from '../../std/environment.ts';
 import type { HardState, RecoveredReplica } from '../../wal/replica-storage.ts';
 import { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Membership, RaftCoreOptions, ReplicationLimits } from '../core/types.ts';
+import { DirectoryError } from '../identity/identity-error.ts';
 import type { CreateGroup, RaftGroup } from '../raft-group.ts';
 import { StateDamageError } from '../state-damage-error.ts';
 import type { StateMachine } from '../state-machine.ts';
@@ -143,16 +144,15 @@ export class ReplicaLifecycle {
     const { storeDamage } = this.#context.storage;
     // No replica of this store may run, even if it looks intact.
     if (storeDamage !== undefined) {
-      throw new Error(
-        `The WAL is corrupt and may have lost votes. Restart this broker with an empty data directory to rejoin the cluster: ${storeDamage}`,
-      );
+      throw new DirectoryError(`The WAL is corrupt and may have lost votes: ${storeDamage}`, 'replace');
     }
     const recovered = [...this.#context.storage.recovered];
     for (const { damage, descriptor } of recovered) {
       if (damage?.kind !== 'identity' || decodeReplicaDescriptor(descriptor).groupId !== METADATA_GROUP_ID) continue;
       // Nothing can replace a metadata replica, and without it this broker would act on stale metadata forever.
-      throw new Error(
-        `The replica of cluster metadata may have forgotten a vote. Restart this broker with an empty data directory to rejoin the cluster: ${damage.reason}`,
+      throw new DirectoryError(
+        `The replica of cluster metadata may have forgotten a vote: ${damage.reason}`,
+        'replace',
       );
     }
     const starts: { readonly replica: GroupReplica; readonly start: CoreStart }[] = [];

@@ -309,7 +309,7 @@ export class ClusterFormation {
       if (++this.#undecided === UNDECIDED_MAX) this.#waitFor(UNDECIDED);
       return;
     }
-    if (claim.verdict === 'retired') throw new StoreRetiredError(problem);
+    if (claim.verdict === 'retired') throw new StoreRetiredError(problem, 'replace');
     if (claim.verdict !== 'absent') throw new StoreRefusedError(problem);
     this.#waitFor(problem);
   }
@@ -393,7 +393,7 @@ export class ClusterFormation {
     if (clusterId === store.cluster?.clusterId || !initialVoters.some((each) => each.brokerId === store.brokerId))
       return;
     this.#warnOnce(
-      `Broker ${from} expects broker ${store.brokerId} of cluster ${clusterId} at this address, but this broker belongs to cluster ${store.cluster?.clusterId}. If the data directory (log.dirs) was replaced, restart this broker with an empty one while broker ${from} is running`,
+      `Broker ${from} expects broker ${store.brokerId} of cluster ${clusterId} at this address, but this broker belongs to cluster ${store.cluster?.clusterId}. If the data directory (log.dirs) was replaced and has no records that you need, move it aside with flotilla storage set-aside --force, and start this broker while broker ${from} is running`,
     );
   }
 

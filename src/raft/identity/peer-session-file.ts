@@ -9,7 +9,7 @@ export const PEER_SESSION_FILE = 'peer-sessions.properties';
 
 /** A corrupt, too high counter would make this broker reject and condemn a healthy store. */
 const REMEDY =
-  'Delete it, unless a data directory of this cluster was restored from a copy. The broker rebuilds the file as peers connect, but until then it cannot detect an outdated copy';
+  'Move it aside, unless a data directory of this cluster was restored from a copy. The broker rebuilds the file as peers connect, but until then it cannot detect an outdated copy';
 
 export class PeerSessionFile implements PeerSessions {
   readonly #disk: Disk;

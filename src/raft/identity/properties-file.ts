@@ -31,7 +31,7 @@ export async function readProperties(
     properties?.delete(CHECKSUM);
     if (properties !== undefined && stored === checksumOf(properties)) return properties;
     const what = properties === undefined ? 'it is not a properties file' : mismatch(properties, stored);
-    throw new IdentityError(`${path} in ${place} is corrupt: ${what}. ${remedy}`);
+    throw new IdentityError(`${path} in ${place} is corrupt: ${what}. ${remedy}`, 'replace');
   } finally {
     await file.close();
   }

@@ -48,10 +48,10 @@ export function claimProblem(own: BrokerId, { verdict, ownerStoreId, address }: 
     case 'examining':
       return undefined;
     case 'taken':
-      return `node.id=${own} is taken: broker ${own} of this cluster is running at ${place} (raft.listener). Give this broker a unique node.id and an empty data directory (log.dirs)`;
+      return `node.id=${own} is taken: broker ${own} of this cluster is running at ${place} (raft.listener). Give this broker a unique node.id and set log.dirs to a new directory`;
     case 'absent':
-      return `node.id=${own} belongs to a broker with another data directory (directory.id=${directory}), which was at ${place} and is not responding. If the id is a mistake, give this broker a unique node.id and an empty data directory (log.dirs). If that directory is lost for good, start this broker with replaced.directory.id=${directory}`;
+      return `node.id=${own} belongs to a broker with another data directory (directory.id=${directory}), which was at ${place} and is not responding. If the id is a mistake, give this broker a unique node.id and set log.dirs to a new directory. If that directory is lost for good, start this broker with replaced.directory.id=${directory}`;
     case 'retired':
-      return `The data directory (log.dirs) of broker ${own} is not part of the cluster any more: it was replaced or declared lost, or the broker was unregistered. Use an empty directory, and a new node.id if another broker has this one`;
+      return `The data directory (log.dirs) of broker ${own} is not part of the cluster any more: it was replaced or declared lost, or the broker was unregistered. It needs a new node.id if another broker has this one`;
   }
 }

@@ -140,7 +140,7 @@ describe('Store', () => {
           expect([opened.storeId, opened.cluster]).toEqual([store.storeId, store.cluster]);
         } catch (error) {
           expect(`${error}`).toMatch(
-            /meta\.properties in the data directory \(log\.dirs\) is corrupt: .* Otherwise use an empty directory; the broker then gets its data from its peers/,
+            /meta\.properties in the data directory \(log\.dirs\) is corrupt: .* Correct that line/,
           );
         }
       }
@@ -254,7 +254,7 @@ describe('PeerSessionFile', () => {
     await m.time.settle(sessions.record(A, start(3)));
     await put(m, PEER_SESSION_FILE, m.text(PEER_SESSION_FILE).replace('3 aaaa', '7 aaaa'));
     await expect(m.time.settle(PeerSessionFile.open(m.disk))).rejects.toThrow(
-      /peer-sessions\.properties in the data directory \(log\.dirs\) is corrupt: .* Delete it/,
+      /peer-sessions\.properties in the data directory \(log\.dirs\) is corrupt: .* Move it aside/,
     );
   });
 });

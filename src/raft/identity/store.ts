@@ -21,8 +21,7 @@ import { readProperties, writeProperties } from './properties-file.ts';
 
 export const META_FILE = 'meta.properties';
 /** An older copy of the file would not help: peers reject a store whose start counter went back. */
-const REMEDY =
-  'Correct that line if you can find it (node.id must match the configuration). Otherwise use an empty directory; the broker then gets its data from its peers';
+const REMEDY = 'Correct that line if you can find it (node.id must match the configuration)';
 const FORMAT_VERSION = '1';
 const STORE_ID_BYTES = 16;
 const INCARNATION_BYTES = 8;
@@ -41,7 +40,8 @@ const KEY = {
 /** Files that say nothing about whether the directory holds data of a broker. `broker-N` is another broker's folder. */
 const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$|^broker-\d{4,5}$/;
 
-const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
+/** The folders of a data directory that may be volumes of their own. */
+export const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
 
 export interface StoredIdentity {
   readonly storeId: string;
@@ -162,7 +162,8 @@ async function refuseForeignData(disk: Disk): Promise<void> {
   }
   if (found.length === 0) return;
   throw new IdentityError(
-    `The data directory (log.dirs) has no ${META_FILE} but holds ${someNames(found)}. The owner of this data is unknown, and formatting would discard it. Restore ${META_FILE} or use an empty directory`,
+    `The data directory (log.dirs) has no ${META_FILE} but holds ${someNames(found)}. The owner of this data is unknown, and formatting would discard it. Restore ${META_FILE}, or correct log.dirs`,
+    'replace',
   );
 }
 
@@ -185,11 +186,11 @@ function refuseOther(properties: ReadonlyMap<string, string>, brokerId: BrokerId
     );
   }
   const reason = properties.get(KEY.refused);
-  if (reason !== undefined) throw new IdentityError(refusedStoreMessage(reason));
+  if (reason !== undefined) throw new IdentityError(refusedStoreMessage(reason), 'replace');
 }
 
 export function refusedStoreMessage(reason: string): string {
-  return `The data directory (log.dirs) must not be used: ${reason}. Use an empty directory; the broker then gets its data from its peers`;
+  return `The data directory (log.dirs) must not be used: ${reason}`;
 }
 
 function storeIdIn(properties: ReadonlyMap<string, string>): string {

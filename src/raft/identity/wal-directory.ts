@@ -19,8 +19,8 @@ export const WAL_OWNER_FILE = 'wal.properties';
 
 const KEY = { nodeId: 'node.id', directoryId: 'directory.id', session: 'session', lsn: 'recorded.lsn' } as const;
 const PLACE = 'the WAL directory (wal.dir)';
-const CORRUPT_REMEDY = 'Delete it if log.dirs and wal.dir are the directories that this broker last ran with';
-const START_EMPTY = 'empty both log.dirs and wal.dir; the broker then gets its data from its peers';
+const CORRUPT_REMEDY =
+  'Move it aside, but only if log.dirs and wal.dir are the directories that this broker last ran with';
 
 export type ReadableDisk = Pick<Disk, 'list' | 'sizeOf' | 'openFile'>;
 
@@ -37,7 +37,8 @@ export async function checkWalDirectory(data: ReadableDisk, wal: ReadableDisk): 
   if (store === undefined) {
     if (owners.size === 0) return;
     throw new IdentityError(
-      `The data directory (log.dirs) has no ${META_FILE}, but ${PLACE} holds the WAL of ${whose}. Mount the volume of log.dirs, or correct the two properties: each broker needs its own wal.dir. If that broker's data directory is lost for good, ${START_EMPTY}`,
+      `The data directory (log.dirs) has no ${META_FILE}, but ${PLACE} holds the WAL of ${whose}. Mount the volume of log.dirs, or correct the two properties: each broker needs its own wal.dir`,
+      'replace',
     );
   }
   const own = directoryId(store.storeId);
@@ -50,16 +51,17 @@ export async function checkWalDirectory(data: ReadableDisk, wal: ReadableDisk): 
   if (owner !== undefined) await refuseOlderData(data, store, owner);
   if (store.isBound && !names.some(isSegment) && !(await data.list(WAL_FOLDER)).some(isSegment)) {
     throw new IdentityError(
-      `The WAL directory (wal.dir) has no WAL, but the data directory (log.dirs) belongs to a cluster. Mount the volume of wal.dir, or set wal.dir to the directory that has the WAL. If the WAL is lost for good, ${START_EMPTY}`,
+      'The WAL directory (wal.dir) has no WAL, but the data directory (log.dirs) belongs to a cluster. Mount the volume of wal.dir. If you have changed wal.dir, bring the WAL there with flotilla storage move-wal',
+      'salvage',
     );
   }
 }
 
-function isSegment(name: string): boolean {
+export function isSegment(name: string): boolean {
   return name.endsWith(SEGMENT_SUFFIX);
 }
 
-function refuseForeignFiles(names: readonly string[]): void {
+export function refuseForeignFiles(names: readonly string[]): void {
   if (names.includes(META_FILE)) {
     throw new IdentityError(
       `The WAL directory (wal.dir) has a ${META_FILE}, so it is a data directory. If log.dirs and wal.dir or their volumes are swapped, swap them back. Otherwise set wal.dir to a directory of its own`,
@@ -80,11 +82,12 @@ async function refuseOlderData(
   owner: ReadonlyMap<string, string>,
 ): Promise<void> {
   const [knownSession, knownLsn] = [Number(owner.get(KEY.session)), Number(owner.get(KEY.lsn))];
-  // An operator deletes the position to start from snapshots.
+  // `flotilla storage accept-snapshot` moves the position aside.
   const lsn = (await recordedLsn(data)) ?? knownLsn;
   if (session >= knownSession && lsn >= knownLsn) return;
   throw new IdentityError(
-    `The data directory (log.dirs) is older than ${PLACE}: it is from start ${session} at WAL frame ${lsn}, but had reached start ${knownSession} at frame ${knownLsn}. Mount the current volume of log.dirs. If that is lost for good, ${START_EMPTY}`,
+    `The data directory (log.dirs) is older than ${PLACE}: it is from start ${session} at WAL frame ${lsn}, but had reached start ${knownSession} at frame ${knownLsn}. Mount the current volume of log.dirs`,
+    'replace',
   );
 }
 

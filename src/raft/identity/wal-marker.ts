@@ -14,7 +14,7 @@ export const WAL_POSITION_FILE = 'wal-position.properties';
 const FLUSHED_LSN = 'flushed.lsn';
 /** `peer.STORE_ID=SESSION LSN` */
 const PEER_PREFIX = 'peer.';
-const REMEDY = 'Delete it if the wal directory is the one that this broker last ran with';
+const REMEDY = 'Move it aside, but only if the wal directory is the one that this broker last ran with';
 /** The recorded position is only a lower bound, so a broker that is short of these skips the write. */
 const SHORTAGES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE']);
 
@@ -26,6 +26,13 @@ export function isShortage(error: unknown): boolean {
 export async function recordedLsn(disk: Pick<Disk, 'sizeOf' | 'openFile'>): Promise<number | undefined> {
   const properties = await readProperties(disk, WAL_POSITION_FILE, REMEDY);
   return properties && Number(properties.get(FLUSHED_LSN));
+}
+
+export function lostWal(how = 'is gone (the wal directory has no segment)'): IdentityError {
+  return new IdentityError(
+    `The data directory (log.dirs) belongs to a cluster but its write-ahead log ${how}, so its votes and acknowledgements are lost. If the WAL is on a separate volume, mount the right one and check wal.dir. If you have removed wal.dir, bring the WAL back with flotilla storage move-wal`,
+    'salvage',
+  );
 }
 
 type PeerStart = Pick<LinkInfo, 'storeId' | 'session' | 'openedLsn'>;
@@ -72,13 +79,8 @@ export class WalMarker {
   check(lastLsn: number): void {
     this.openedLsn = lastLsn;
     if (lastLsn >= this.#flushedLsn) return;
-    const what =
-      lastLsn === 0
-        ? 'its write-ahead log is gone (the wal directory has no segment)'
-        : `its write-ahead log is older than the rest (it ends at frame ${lastLsn}, and had reached frame ${this.#flushedLsn})`;
-    throw new IdentityError(
-      `The data directory (log.dirs) belongs to a cluster but ${what}, so its votes and acknowledgements are lost. If the WAL is on a separate volume, mount the right one and check wal.dir. Otherwise use an empty directory, also for wal.dir if it is set; the broker then gets its data from its peers`,
-    );
+    if (lastLsn === 0) throw lostWal();
+    throw lostWal(`is older than the rest (it ends at frame ${lastLsn}, and had reached frame ${this.#flushedLsn})`);
   }
 
   /** A peer has flushed its WAL up to `flushedLsn`. */

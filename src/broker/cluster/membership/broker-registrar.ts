@@ -5,6 +5,7 @@
 
 import { allMembers } from '../../../raft/core/membership.ts';
 import type { Membership } from '../../../raft/core/types.ts';
+import { DirectoryError } from '../../../raft/identity/identity-error.ts';
 import { claimProblem, StoreRefusedError } from '../../../raft/identity/store-claim.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { BackgroundTask } from '../../../std/background-task.ts';
@@ -25,7 +26,7 @@ const TIMEOUT_MS = 5_000;
 const INTERVAL_MS = 250;
 
 /** This data directory is permanently excluded from the cluster. */
-export class StoreReplacedError extends Error {
+export class StoreReplacedError extends DirectoryError {
   override name = 'StoreReplacedError';
 }
 
@@ -109,7 +110,11 @@ export class BrokerRegistrar {
     if (executed.kind === 'timedOut') return this.#warnOfFailure(executed.reason);
     this.#failure = undefined;
     const { metadataReplicaId, claim } = executed.result;
-    if (claim !== undefined) throw new StoreRefusedError(claimProblem(broker.brokerId, claim));
+    if (claim !== undefined)
+      throw new StoreRefusedError(
+        claimProblem(broker.brokerId, claim),
+        claim.verdict === 'retired' ? 'replace' : undefined,
+      );
     if (metadataReplicaId === undefined) throw this.#replaced();
     if (!hasReplica) await this.#join(metadataReplicaId);
   }
@@ -145,7 +150,8 @@ export class BrokerRegistrar {
   #replaced(): StoreReplacedError {
     const { brokerId, storeId } = this.#options.broker;
     return new StoreReplacedError(
-      `Data directory ${storeId} of broker ${brokerId} was replaced and is no longer part of the cluster. Start the broker with an empty directory`,
+      `Data directory ${storeId} of broker ${brokerId} was replaced and is no longer part of the cluster`,
+      'replace',
     );
   }
 
@@ -157,7 +163,8 @@ export class BrokerRegistrar {
     const brokers = (await this.#askLeader())?.brokers;
     if (brokers === undefined || brokers.includes(broker.brokerId)) return;
     throw new StoreReplacedError(
-      `The cluster's metadata was recovered from a time before broker ${broker.brokerId} joined, so its data is no longer part of the cluster. Start the broker with an empty directory`,
+      `The cluster's metadata was recovered from a time before broker ${broker.brokerId} joined, so its data is no longer part of the cluster`,
+      'replace',
     );
   }
 
