@@ -4,11 +4,18 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { BrokerProcess, FROM_SOURCES, withFewThreads } from '../support/broker-process.ts';
+import { build } from '../support/build.ts';
 import { kubernetesProperties } from '../support/kubernetes-properties.ts';
+import { manual } from '../support/manual.ts';
 import { until } from '../support/until.ts';
+import { Kubelet } from './kubelet.ts';
 import { Kubernetes } from './kubernetes.ts';
+import { Ledger } from './runbooks/ledger.ts';
+import { shellEnvironment } from './runbooks/machine.ts';
+import { startScript } from './runbooks/shell.ts';
+import { claimSubnet } from './runbooks/site.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));
 
@@ -54,18 +61,18 @@ test("the Containerfile's steps, replayed in local folders, build a working brok
   const path = join(DEPLOY, 'Containerfile');
   expect(execFileSync('dockerfile-utils', ['lint', path], { encoding: 'utf8' })).toBe('');
   const [, building, final] = readFileSync(path, 'utf8').split(/^FROM .*$/m);
-  const [build, image] = [join(folder, 'build'), join(folder, 'image')];
-  mkdirSync(build);
+  const [stage, image] = [join(folder, 'build'), join(folder, 'image')];
+  mkdirSync(stage);
   for (const [, step, words] of building!.matchAll(/^(COPY|RUN) (.*)$/gm)) {
-    if (step === 'RUN') execFileSync('sh', ['-c', words!], { cwd: build, stdio: 'pipe' });
+    if (step === 'RUN') execFileSync('sh', ['-c', words!], { cwd: stage, stdio: 'pipe' });
     else
       for (const name of words!.split(' ').slice(0, -1))
-        cpSync(join(DEPLOY, '..', name), join(build, name), { recursive: true });
+        cpSync(join(DEPLOY, '..', name), join(stage, name), { recursive: true });
   }
   for (const [, name] of final!.matchAll(/^COPY --from=build \/opt\/flotilla\/(\S+)/gm)) {
-    cpSync(join(build, name!), join(image, name!), { recursive: true });
+    cpSync(join(stage, name!), join(image, name!), { recursive: true });
   }
-  rmSync(build, { recursive: true });
+  rmSync(stage, { recursive: true });
   const [flotilla, file] = [join(image, 'dist/src/flotilla.cjs'), join(folder, 'broker.properties')];
   writeFileSync(file, singleBroker('127.0.92.8').join('\n'));
   execFileSync(flotilla, ['check', file]);
@@ -102,6 +109,44 @@ test('Kubernetes starts all brokers before one is ready, and updates one after t
   } finally {
     await kubernetes.stop();
   }
+});
+
+test.each([1, 2])('the Kubernetes steps add a WAL volume and a pod, with brokers.per.host=%i', async (count) => {
+  build();
+  const kubernetes = new Kubernetes();
+  onTestFinished(() => kubernetes.stop());
+  await kubernetes.start();
+  const kubelet = new Kubelet(kubernetes, await claimSubnet());
+  onTestFinished(() => kubelet.stop());
+  const addresses = [0, 1, 2].map((index) => `${kubelet.addressOf(index)}:9092`);
+  const environment = { ...shellEnvironment(addresses), KUBECONFIG: kubernetes.accessFile };
+  const run = (script: string): Promise<string> => startScript(script, folder, environment).ends();
+  const manifest = readFileSync(join(DEPLOY, 'kubernetes.yaml'), 'utf8')
+    .replace('path: /readyz', count === 1 ? '$&' : '$&/host')
+    .replace(/^( *)node\.id=.*\n/m, (line, indent) =>
+      count === 1 ? line : `${line}${indent}broker.host=pod-\${env:POD_INDEX}\n${indent}brokers.per.host=${count}\n`,
+    );
+  mkdirSync(join(folder, 'deploy'));
+  writeFileSync(join(folder, 'deploy/kubernetes.yaml'), manifest);
+  await run(manual('deployment.md#in-kubernetes', 'kubectl apply', 'rollout status'));
+  const orders = new Ledger('orders', addresses, run);
+  await orders.create();
+
+  await orders.during(async () => {
+    writeFileSync(join(folder, 'deploy/kubernetes.yaml'), manifest.replaceAll(/#(wal|registry)# /g, ''));
+    await run(manual('deployment.md#a-wal-volume-in-kubernetes', '--cascade=orphan', 'kubectl apply'));
+    await kubelet.restartContainer('flotilla-1');
+    await run(manual('deployment.md#a-wal-volume-in-kubernetes', 'for pod in'));
+  });
+  expect(kubelet.readyAfterDeletions).toEqual([2, 2, 2]);
+  expect(kubelet.output.match(/"wal-moved"/g)).toHaveLength(3 * count);
+  expect(await (await fetch(`http://${kubelet.addressOf(0)}:8081/subjects`)).json()).toEqual([]);
+
+  await orders.during(async () => {
+    await run(manual('deployment.md#in-kubernetes', 'kubectl scale'));
+    await run(manual('deployment.md#in-kubernetes', 'rollout status'));
+    expect(await run('flotilla rebalance')).toContain('Broker 3 holds');
+  });
 });
 
 test('the brokers of the manifest wait for each other and become ready together', async () => {

@@ -10,6 +10,7 @@ const TOKEN = 'administrator';
 
 export class Kubernetes {
   readonly #directory = mkdtempSync(join(tmpdir(), 'flotilla-kubernetes-'));
+  readonly accessFile = join(this.#directory, 'access.json');
   readonly #processes: ChildProcess[] = [];
   #claimed: ClaimedPorts | undefined;
 
@@ -53,15 +54,15 @@ export class Kubernetes {
     this.#write('access.json', JSON.stringify(access));
     await until(() => this.#answers());
     this.#run('kube-controller-manager', [
-      `--kubeconfig=${join(this.#directory, 'access.json')}`,
-      '--controllers=statefulset,disruption',
+      `--kubeconfig=${this.accessFile}`,
+      '--controllers=statefulset,disruption,garbagecollector',
       '--leader-elect=false',
       '--secure-port=0',
     ]);
   }
 
   kubectl(...args: readonly string[]): string {
-    return execFileSync('kubectl', [`--kubeconfig=${join(this.#directory, 'access.json')}`, ...args], {
+    return execFileSync('kubectl', [`--kubeconfig=${this.accessFile}`, ...args], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'pipe'],
     });

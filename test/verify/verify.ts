@@ -134,7 +134,12 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['nestjs.verify.ts'],
     programs: { 'nestjs-modules': 'test/verify/nestjs/install.sh' },
   },
-  /** Two minutes. Needs micromamba, openssl and systemd's tools. */
+  /** A quarter of an hour. Linux only. Needs curl, and what `security` needs. */
+  runbooks: {
+    tests: ['test/verify/runbooks/'],
+    programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  /** Five minutes. Needs micromamba, openssl and systemd's tools. */
   deployment: {
     tests: ['deployment.verify.ts', 'watchdog.verify.ts'],
     programs: {

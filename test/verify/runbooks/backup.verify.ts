@@ -1,0 +1,43 @@
+import { describe, expect, test } from 'vitest';
+import { manual, manualProperties } from '../../support/manual.ts';
+import { SOON } from './machine.ts';
+import { LAYOUTS, Site } from './site.ts';
+
+describe.each(LAYOUTS)('with $name', ({ properties }) => {
+  test('a deleted topic is restored, and then the whole cluster', async () => {
+    const site = await Site.start(properties + manualProperties('backup.md#backup'));
+    const payments = site.ledger('payments');
+    await payments.create();
+    await site.orders.during(async () => {
+      await site.run(manual('backup.md#backup', 'backup now', 'backup status', 'backup verify'));
+      await site.run(manual('backup.md#restore-a-topic', 'topics delete', 'backup topics', 'restore --topic'));
+      await payments.expectAll();
+    });
+    await site.run(manual('backup.md#backup', 'backup now'));
+    for (const machine of site.machines) await machine.loseDisks();
+    await site.onAll('systemctl start flotilla');
+    await site.ready();
+    await site.run(manual('backup.md#restore-a-cluster', 'restore --from'));
+    await site.orders.during(() => site.run(manual('backup.md#the-old-cluster-is-gone-for-good', 'backup take-over')));
+    await payments.expectAll();
+  });
+
+  test('a topic is tiered, moves to another bucket, and stops tiering', async () => {
+    const quick = 'remote.log.manager.task.interval.ms=500\nlog.retention.check.interval.ms=500\n';
+    const site = await Site.start(properties + quick + manualProperties('tiered-storage.md#tiered-storage'));
+    const events = site.ledger('events');
+    await site.run(manual('tiered-storage.md#tiered-storage', 'topics create'));
+    await events.write();
+    await site.run('flotilla topics alter events local.retention.ms=1000');
+    const localFiles = (): Promise<string> => site.run("find .. -path '*/events-[012].*/*.log' -size +0 || true");
+    await expect.poll(() => site.run("find ../my-bucket -type f -path '*events*'"), SOON).not.toBe('');
+    await expect.poll(localFiles, SOON).toBe('');
+    await site.run(manual('tiered-storage.md#tiered-storage', 'remote.log.copy.disable'));
+    await events.during(async () => {
+      await site.run('flotilla backup now; cp -a ../my-bucket ../other-bucket');
+      await site.roll('remote.storage.url=s3://other-bucket/flotilla');
+      await site.run('rm -r ../my-bucket');
+    });
+    await site.orders.during(() => site.run(manual('tiered-storage.md#tiered-storage', 'delete.on.disable')));
+  });
+});
