@@ -88,7 +88,7 @@ test('restarts back off up to a limit, until a broker has run for long or has st
 test('a broker that refuses to run waits for SIGHUP, while the others go on', async () => {
   const { time, supervisor, done, end, messages } = runningHost();
   end(1, 2);
-  expect(messages).toEqual([expect.stringMatching(/SIGHUP.*only the folders broker-1001$/)]);
+  expect(messages).toEqual([expect.stringMatching(/^Broker 1001 .*SIGHUP to start it$/)]);
   await time.runFor(STABLE_MS);
   expect(done()).toEqual([]);
   supervisor.reload();

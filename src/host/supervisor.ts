@@ -4,6 +4,7 @@
  * The first broker starts alone. Until it has checked and locked its data directory, which contains those of the
  * others, its refusal stands for all: a wrong file or a second start then leaves no trace.
  */
+import { hostedFolder } from '../broker/config/host-layout.ts';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import { EXIT } from './exit-codes.ts';
@@ -167,8 +168,10 @@ export class Supervisor {
         log.error(fields, `Broker ${id} ${how} instead of stopping gracefully`);
       }
     } else if (ending === EXIT.refused) {
+      const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
+      const shared = slot.index === 0 ? `. Its directories also hold the data of the other brokers: ${others}` : '';
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
-      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}`);
+      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}${shared}`);
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](

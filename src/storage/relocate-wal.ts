@@ -3,7 +3,7 @@
  * whole one, so a file in the data directory keeps the broker from starting until the move is complete.
  */
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { isSame, walPath } from '../node/disk/wal-path.ts';
 import { writeProperties } from '../raft/identity/properties-file.ts';
@@ -86,7 +86,7 @@ async function planMove(
     if (isOutdated) await retire(target);
     await writeProperties(data, UNFINISHED_MOVE_FILE, new Map(Object.entries({ from, to })));
     for (const name of segments) await copyDurably(join(from, name), join(to, name));
-    await (await NodeDisk.at(to)).syncDirectory('..');
+    await (await NodeDisk.at(dirname(to))).syncDirectory('.');
     for (const name of [`${UNFINISHED_MOVE_FILE}.tmp`, UNFINISHED_MOVE_FILE]) await data.removeFile(name);
     await data.syncDirectory('.');
     await retire(source);

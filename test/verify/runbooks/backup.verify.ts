@@ -28,9 +28,12 @@ describe.each(LAYOUTS)('with $name', ({ properties }) => {
     const events = site.ledger('events');
     await site.run(manual('tiered-storage.md#tiered-storage', 'topics create'));
     await events.write();
-    await site.run('flotilla topics alter events local.retention.ms=1000');
+
     const localFiles = (): Promise<string> => site.run("find .. -path '*/events-[012].*/*.log' -size +0 || true");
-    await expect.poll(() => site.run("find ../my-bucket -type f -path '*events*'"), SOON).not.toBe('');
+    // A graceful stop writes the records to their files.
+    await site.run('systemctl restart flotilla');
+    expect(await localFiles()).not.toBe('');
+    await site.run('flotilla topics alter events local.retention.ms=1000');
     await expect.poll(localFiles, SOON).toBe('');
     await site.run(manual('tiered-storage.md#tiered-storage', 'remote.log.copy.disable'));
     await events.during(async () => {

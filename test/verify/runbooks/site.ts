@@ -92,7 +92,7 @@ export class Site {
     const machine = new Machine(id, this.#folder, this.#subnet, this.#brokers);
     onTestFinished(({ task }) => {
       machine.powerOff();
-      if (task.result?.state === 'fail') console.log(`Machine ${id}: ${machine.journal.slice(-2_500)}`);
+      if (task.result?.state === 'fail') console.log(`Machine ${id}: ${machine.journal.slice(-1_500)}`);
     });
     return machine;
   }
