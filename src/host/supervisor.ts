@@ -168,11 +168,10 @@ export class Supervisor {
         log.error(fields, `Broker ${id} ${how} instead of stopping gracefully`);
       }
     } else if (ending === EXIT.refused) {
+      const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
+      const shared = slot.index === 0 ? `. Its directories also hold the data of the other brokers: ${others}` : '';
       const next = this.#isEmpty() ? '' : '. The other brokers keep running. Fix the cause and send SIGHUP to start it';
-      log.error(
-        fields,
-        `Broker ${id} cannot run as configured, for the reason above${next}. ${this.#whatToEmpty(slot)}`,
-      );
+      log.error(fields, `Broker ${id} cannot run as configured, for the reason above${next}${shared}`);
     } else {
       if (ranMs >= STABLE_MS || ending === EXIT.stopped) slot.delayMs = RESTART_MS_MIN;
       log[ending === EXIT.stopped ? 'info' : 'error'](
@@ -183,14 +182,6 @@ export class Supervisor {
       slot.delayMs = Math.min(2 * slot.delayMs, RESTART_MS_MAX);
     }
     this.#exitIfEmpty();
-  }
-
-  /** The remedy for a refusal is often to empty log.dirs, which in the file names the directory of all brokers. */
-  #whatToEmpty({ index, id }: Slot): string {
-    const others = this.#options.ids.slice(1).map(hostedFolder).join(', ');
-    const rule =
-      index === 0 ? `keep those of the other brokers: ${others}` : `empty only the folders ${hostedFolder(id)}`;
-    return `If you empty its directories, ${rule}`;
   }
 
   #isEmpty(): boolean {
