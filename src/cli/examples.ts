@@ -101,6 +101,7 @@ export const EXAMPLES: readonly string[] = [
   'flotilla lake replay orders',
   'flotilla lake verify orders',
   'flotilla recover --lost 2,3',
+  'flotilla recover --without-wal /etc/flotilla/broker.properties',
   'flotilla restore --topic orders --as orders-before --as-of 2h',
   'flotilla restore --from s3://backups/flotilla --dry-run',
   'flotilla backup now',

@@ -1,4 +1,4 @@
-/** The text that `flotilla recover` prints for a running cluster. */
+/** The text that `flotilla recover` prints. */
 import type { GroupRecovery, PartitionRecovery } from '../admin-api/recovery.ts';
 import type { RewoundGroup } from '../client/group-rewind.ts';
 import { isLossy, isRecovery, type RecoveryOutcome } from '../client/recover-cluster.ts';
@@ -7,6 +7,7 @@ import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/inter
 import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
 import { groupBy } from '../std/group-by.ts';
+import { sizeText } from '../std/size-text.ts';
 import { brokers, type Column, printable, table } from './terminal.ts';
 
 export interface Outcome extends RecoveryOutcome {
@@ -26,7 +27,9 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
     ...(metadata === null
       ? []
       : [{ ...metadata, name: '(cluster metadata)', endOffset: null, stableOffset: null, damagedOn: [] }]),
-    ...partitionRows(partitions),
+    ...mergeInternal(partitions.toSorted(byName), (each) => `${planOf(each)} ${each.isComplete} ${each.damagedOn}`).map(
+      (each) => (isInternalTopic(each.topic) ? { ...each, endOffset: null } : each),
+    ),
   ];
   if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
     return [`Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`];
@@ -74,19 +77,17 @@ function groupNote({ group, partitions, members, isRewound }: RewoundGroup): str
   return `Group ${printable(group)} may have read lost records. It ${isRewound ? 'resumes' : 'would resume'} at ${where || 'its committed offsets'}${rejoin}.`;
 }
 
-/** Partitions of an internal topic share a row if they share their fate. Their offsets say nothing about their state. */
-function partitionRows(partitions: readonly PartitionRecovery[]): Row[] {
-  const fateOf = (each: PartitionRecovery): string =>
-    `${each.topic} ${planOf(each)} ${each.isComplete} ${each.damagedOn}`;
-  const alike = groupBy(partitions.toSorted(byName), (each) =>
-    isInternalTopic(each.topic) ? fateOf(each) : nameOf(each),
-  );
+/** Partitions of an internal topic share a row, with their earliest time, if they share their fate. */
+export function mergeInternal<Each extends Pick<PartitionRecovery, 'topic' | 'partition' | 'lastWriteMs'>>(
+  partitions: readonly Each[],
+  fateOf: (each: Each) => string,
+): (Each & { readonly name: string })[] {
+  const alike = groupBy(partitions, (each) => (isInternalTopic(each.topic) ? `${each.topic} ${fateOf(each)}` : each));
   return Array.from(alike.values(), (some) => {
     const first = some[0]!;
-    if (!isInternalTopic(first.topic)) return { ...first, name: nameOf(first) };
     const times = some.flatMap(({ lastWriteMs }) => lastWriteMs ?? []);
     const name = some.length === 1 ? nameOf(first) : `${first.topic} (${some.length} partitions)`;
-    return { ...first, name, endOffset: null, lastWriteMs: times.length === 0 ? null : Math.min(...times) };
+    return { ...first, name, lastWriteMs: times.length === 0 ? null : Math.min(...times) };
   });
 }
 
@@ -105,11 +106,36 @@ function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, dama
   }
   if (action !== 'continue') return '-';
   if (isComplete) return 'nothing';
-  const since = lastWriteMs === null ? '' : ` after ${new Date(lastWriteMs).toISOString().slice(0, 19)}Z`;
-  if (endOffset === 0) return 'offsets from 0: the survivor has no records';
-  if (endOffset === null) return `what was written${since}`;
+  return endOffset === null
+    ? `what was written${afterText(lastWriteMs)}`
+    : lossText({ endOffset, stableOffset, lastWriteMs });
+}
+
+export function lossText({
+  endOffset,
+  stableOffset,
+  lastWriteMs,
+}: Pick<Row, 'stableOffset' | 'lastWriteMs'> & { readonly endOffset: number }): string {
   const open = (stableOffset ?? endOffset) < endOffset ? `, and open transactions from offset ${stableOffset}` : '';
-  return `offsets from ${endOffset}${since && `, written${since}`}${open}`;
+  return `offsets from ${endOffset}${lastWriteMs === null ? '' : `, written${afterText(lastWriteMs)}`}${open}`;
+}
+
+export function afterText(timeMs: number | null): string {
+  return timeMs === null ? '' : ` after ${new Date(timeMs).toISOString().slice(0, 19)}Z`;
+}
+
+export function offsetsText({
+  startOffset,
+  endOffset,
+}: {
+  readonly startOffset: number;
+  readonly endOffset: number;
+}): string {
+  return startOffset < endOffset ? `offsets ${startOffset} to ${endOffset - 1}` : 'no records';
+}
+
+export function unusableText({ unusableBytes }: { readonly unusableBytes: number }): string {
+  return unusableBytes === 0 ? '' : `, and ${sizeText(unusableBytes)} that cannot be read`;
 }
 
 const COLUMNS: readonly Column<Row>[] = [

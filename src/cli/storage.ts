@@ -9,7 +9,7 @@ import { addConnectionOptions, type ConnectionOptions, withClient } from './conn
 import { wholeNumber } from './option-values.ts';
 import { print } from './terminal.ts';
 
-const withStopped: typeof withStoppedBrokers = async (...args) =>
+export const withStopped: typeof withStoppedBrokers = async (...args) =>
   (await import('../storage/stopped-brokers.ts')).withStoppedBrokers(...args);
 
 export function addStorageCommands(program: Command): void {

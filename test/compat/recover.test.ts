@@ -90,8 +90,9 @@ test('recovers from one of three brokers that lacks the last records, and table,
 
   const blocked = await runFlotilla(cluster, 'recover', '--execute');
   expect(blocked).toMatchObject({ code: 1, output: expect.stringContaining('flotilla recover --lost 2,3') });
+  expect(blocked.output).not.toContain('--execute');
   await expect(runFlotilla(cluster, 'recover', '--lost', '1')).rejects.toThrow('Broker 1 is running');
-  const dryRun = await runFlotilla(cluster, 'recover', '--lost', '2,3');
+  const dryRun = await runFlotilla(cluster, 'recover', '--lost', '2', '--lost', '3');
   expect(dryRun.output).toMatch(/orders-0 +continues from broker 1 +offsets from 2, written after 2\d{3}-/);
   expect(await flotillaJson(cluster, 'recover', '--lost', '2,3', '--execute')).toMatchObject({
     isDone: true,
@@ -199,3 +200,35 @@ test('a broker restored from a disk snapshot of its last run is rejected, and re
   await cluster.untilReady(1);
   expect(await read(cluster)).toEqual(['before', 'after']);
 });
+
+test('copies the committed records of bare partition files once, and never after other records', async () => {
+  const cluster = await startCluster({});
+  await runFlotilla(cluster, 'topics', 'create', topic);
+  const [plain, transactional] = [await producerOf(cluster), await producerOf(cluster, { transactionalId: 'billing' })];
+  await send(plain, 'first');
+  await untilReplicated(cluster);
+  const [short, long] = [folder(), folder()];
+  const copyFiles = async (to: string) => {
+    await cluster.stopBroker(1);
+    cpSync(join(cluster.dataDirectory(1), 'topics'), join(to, 'topics'), { recursive: true });
+    await cluster.startBroker(1);
+  };
+  await copyFiles(short);
+  for (const end of ['abort', 'commit', undefined] as const) {
+    const transaction = await transactional.transaction();
+    await send(transaction, end ?? 'open');
+    if (end !== undefined) await transaction[end]();
+  }
+  await untilReplicated(cluster);
+  await copyFiles(long);
+
+  const copy = (...words: string[]) => runFlotilla(cluster, 'recover', '--from-files', ...words);
+  expect((await copy(short, long)).output).toMatch(/orders-0 +offsets 0 to 5 +offsets from 6/);
+  expect((await copy(short, '--prefix', 'old-', '--execute')).output).toContain('1 record');
+  expect((await copy(long, short, '--prefix', 'old-', '--execute')).output).toContain('1 record');
+  expect((await copy(short, '--prefix', 'old-', '--execute')).output).toContain('0 records');
+  expect(await read(cluster, 'old-orders')).toEqual(['first', 'commit']);
+  await plain.send({ topic: 'used-orders', messages: [{ value: 'other' }] });
+  expect(await copy(long, '--prefix', 'used-', '--execute')).toMatchObject({ code: 1 });
+  expect(await read(cluster, 'used-orders')).toEqual(['other']);
+}, 60_000);

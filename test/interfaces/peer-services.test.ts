@@ -15,7 +15,7 @@ import { WALL_CLOCK } from '../../src/broker/cluster/time/cluster-clock.ts';
 import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts';
 import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
 import * as scrub from '../../src/broker/partition/scrub/scrub-peers.ts';
-import { APPOINT, SURVEY } from '../../src/broker/recovery/replica-survey.ts';
+import { ADOPT, APPOINT, SURVEY } from '../../src/broker/recovery/replica-survey.ts';
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
 import { BACKUP_SERVICES } from '../../src/modules/remote/cluster-backup.ts';
@@ -107,6 +107,7 @@ golden(
 );
 golden(
   APPOINT,
+  ADOPT,
   [
     [
       {

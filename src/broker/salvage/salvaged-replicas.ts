@@ -117,6 +117,6 @@ export async function readSalvage(disk: Disk, name: string): Promise<CheckpointC
   const copy = await readCopy(disk, name);
   if (copy !== undefined) return copy;
   throw new IdentityError(
-    `${name} in the data directory (log.dirs) is corrupt. Move the WAL aside if there is one, and run flotilla recover --without-wal again`,
+    `${name} in the data directory (log.dirs) is corrupt. Repeat flotilla recover --without-wal, with --set-wal-aside`,
   );
 }

@@ -18,8 +18,8 @@ import type { Random } from '../../std/environment.ts';
 import type { HardState, RecoveredReplica } from '../../wal/replica-storage.ts';
 import { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Membership, RaftCoreOptions, ReplicationLimits } from '../core/types.ts';
-import type { CreateGroup, InitialState, RaftGroup } from '../raft-group.ts';
 import { DirectoryError } from '../identity/identity-error.ts';
+import type { CreateGroup, InitialState, RaftGroup } from '../raft-group.ts';
 import { StateDamageError } from '../state-damage-error.ts';
 import type { StateCheckpoint, StateMachine } from '../state-machine.ts';
 import type { ApplyLoop } from './apply-loop.ts';
@@ -257,7 +257,7 @@ export class ReplicaLifecycle {
       if (!(error instanceof StateDamageError) || checkpoint === undefined) throw error;
       return this.#restoreNothing(replica, hardState, membership, error.message);
     }
-    if (damage !== undefined)
+    if (damage !== undefined && damage.reason !== WAL_LOST)
       this.#context.log.error(
         { event: 'replica-data-lost', groupId, replicaId, ...damage },
         'A replica lost data to disk corruption',
@@ -307,12 +307,13 @@ export class ReplicaLifecycle {
     replica.appliedTerm = 0 as Term;
     replica.checkpointIndex = none;
     replica.membershipHistory.reset(none, membership);
-    this.#context.log.error(
-      { event: 'replica-state-lost', groupId, replicaId, reason },
-      membership.voters.length + membership.votersOutgoing.length > 1
-        ? 'A replica lost its state to disk corruption, and is quarantined until a leader has re-replicated it'
-        : 'The only replica of a group lost its state to disk corruption, so the group is offline',
-    );
+    if (reason !== WAL_LOST)
+      this.#context.log.error(
+        { event: 'replica-state-lost', groupId, replicaId, reason },
+        membership.voters.length + membership.votersOutgoing.length > 1
+          ? 'A replica lost its state to disk corruption, and is quarantined until a leader has re-replicated it'
+          : 'The only replica of a group lost its state to disk corruption, so the group is offline',
+      );
     if (replica.damage.kind === 'identity') return undefined;
     return {
       replica,

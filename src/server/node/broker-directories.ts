@@ -7,7 +7,13 @@ import { NodeDisk } from '../../node/disk/node-disk.ts';
 import { type WalPath, walPath } from '../../node/disk/wal-path.ts';
 import { IdentityError } from '../../raft/identity/identity-error.ts';
 import { Store, storedIdentity } from '../../raft/identity/store.ts';
-import { checkWalDirectory, isSegment, WAL_FOLDER, WAL_OWNER_FILE } from '../../raft/identity/wal-directory.ts';
+import {
+  checkWalDirectory,
+  isSegment,
+  PENDING_SALVAGE_FILE,
+  WAL_FOLDER,
+  WAL_OWNER_FILE,
+} from '../../raft/identity/wal-directory.ts';
 import { lostWal } from '../../raft/identity/wal-marker.ts';
 import { type BrokerId, brokerId } from '../../std/brands.ts';
 import { DiskError } from '../../std/disk.ts';
@@ -64,6 +70,7 @@ export class BrokerDirectories {
   async checkOwnWal(): Promise<void> {
     const data = await existingDisk(this.data, 'log.dirs');
     if (this.wal !== undefined || (await data.list(WAL_FOLDER)).some(isSegment)) return;
+    if ((await data.sizeOf(PENDING_SALVAGE_FILE)) !== undefined) return;
     if ((await storedIdentity(data))?.isBound) throw lostWal();
   }
 

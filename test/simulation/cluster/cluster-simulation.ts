@@ -596,12 +596,22 @@ export class ClusterSimulation {
     if (core.length < this.#nodes.length || isDamaged || !isUpgraded) return;
     const disaster = new LostMajority(this.#seed, core);
     const victims = disaster.chooseVictims();
+    if (victims.length === 0 && disaster.choosesWals()) return this.#loseWals(disaster, core);
     if (victims.length === 0 || !(await this.#runUntil(this.#time.now + QUIET_MS, () => disaster.isEven()))) return;
     this.#log(`brokers ${victims.map(({ brokerId }) => brokerId)} lose their disks`);
     for (const node of victims) this.#collect(node);
     this.#coverage['recovery.lostMajorities'] = 1;
     this.#faults.restartsCore = false;
     await this.#settle(disaster.loseAndRecover(victims, this.#workload.adminClient()), CONVERGE_MS, 'The recovery');
+    await this.#becomeQuiet(core);
+  }
+
+  async #loseWals(disaster: LostMajority, core: readonly SimulatedNode[]): Promise<void> {
+    this.#log('all brokers lose their WALs');
+    for (const node of core) this.#collect(node);
+    this.#coverage['recovery.lostWals'] = 1;
+    this.#faults.restartsCore = false;
+    await this.#settle(disaster.loseWalsAndRecover(this.#workload.adminClient()), CONVERGE_MS, 'The salvage');
     await this.#becomeQuiet(core);
   }
 

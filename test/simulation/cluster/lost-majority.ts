@@ -2,15 +2,17 @@
  * Destroys the disks of a majority of brokers at a moment when every replica has everything, and recovers the cluster.
  * Nothing may be lost then, so all checks that follow hold as in any other seed.
  */
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
 import { newestImage } from './node-image.ts';
-import { findingsOf, recover } from './recovery-operator.ts';
+import { findingsOf, loseWal, recover } from './recovery-operator.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { VirtualClient } from './virtual-client.ts';
 
 /** The share among seeds that end with three or more undamaged brokers. */
 const SHARE = 0.2;
+const WALS_SHARE = 0.15;
 /** Longer than a broker takes to notice that another one is gone. */
 const NOTICE_MS = 3_000;
 
@@ -42,6 +44,19 @@ export class LostMajority {
         return ends.get(groupId) === appliedIndex && appliedIndex === lastIndex;
       }),
     );
+  }
+
+  /** In some of the other seeds, all brokers stop gracefully and lose only their WALs. */
+  choosesWals(): boolean {
+    return this.#random.chance(WALS_SHARE) && newestImage(this.#nodes)!.featureLevel >= LEVEL.checkpointCopy;
+  }
+
+  async loseWalsAndRecover(client: VirtualClient): Promise<void> {
+    await Promise.all(this.#nodes.map((node) => node.stop()));
+    for (const node of this.#nodes) await loseWal(node);
+    for (const node of this.#nodes) node.start();
+    await recover(client, []);
+    client.close();
   }
 
   async loseAndRecover(victims: readonly SimulatedNode[], client: VirtualClient): Promise<void> {

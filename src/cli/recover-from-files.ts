@@ -1,0 +1,86 @@
+/** `flotilla recover --from-files`: the last resort, which produces the records of bare partition files again. */
+import { appendMissing } from '../client/append-missing.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { byName, nameOf, partitionsOf } from '../client/topic-partition.ts';
+import { createTopic } from '../client/topics.ts';
+import { counted } from '../std/counted.ts';
+import { groupBy } from '../std/group-by.ts';
+import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
+import type { BarePartition } from '../storage/bare-partitions.ts';
+import { type ConnectionOptions, withClient } from './connection-options.ts';
+import { offsetsText, unusableText } from './recovery-report.ts';
+import { type Column, print, printable, progress, table } from './terminal.ts';
+
+export interface FromFilesOptions extends ConnectionOptions {
+  readonly topic?: readonly string[];
+  readonly prefix?: string;
+  readonly execute?: boolean;
+  readonly json?: boolean;
+}
+
+/** `copied` is null if the target has other records. */
+type Row = BarePartition & { readonly copied?: number | null };
+
+/** The original configs are unknown, and the defaults could reject records or delete old ones at once. */
+const CONFIGS = Object.entries({
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'cleanup.policy': 'delete',
+  'message.timestamp.type': 'CreateTime',
+  'max.message.bytes': `${BATCH_BYTES_MAX}`,
+}).map(([name, value]) => ({ name, value }));
+
+export async function recoverFromFiles(directories: readonly string[], options: FromFilesOptions): Promise<void> {
+  const { barePartitions } = await import('../storage/bare-partitions.ts');
+  const found = (await barePartitions(directories, options.topic)).sort(byName);
+  if (found.length === 0)
+    throw new Error(`No files of ${options.topic?.join(', ') ?? 'any topic'} are in ${directories.join(', ')}`);
+  const outcome = options.execute
+    ? await withClient(options, (client) => copyAll(client, found, options.prefix))
+    : undefined;
+  const isDone = outcome?.partitions.every(({ copied }) => copied !== null) ?? false;
+  if (outcome !== undefined && !isDone) process.exitCode = 1;
+  if (options.json) return print(JSON.stringify({ partitions: found, ...outcome, isDone }));
+  print(`${table(outcome === undefined ? COLUMNS : [...COLUMNS, COPIED], outcome?.partitions ?? found)}\n`);
+  if (outcome === undefined)
+    print('With --execute, these records are produced to the cluster. Offsets, configs and groups are not kept.');
+  else if (isDone)
+    print(
+      `Done: cluster ${outcome.clusterId} has these records. Topics that were created keep records forever, so set their configs.`,
+    );
+  else print('Some partitions have other records. Copy their topics under another name with --topic and --prefix.');
+}
+
+async function copyAll(
+  client: KafkaClient,
+  found: readonly BarePartition[],
+  prefix = '',
+): Promise<{ clusterId: string | null; partitions: Row[] }> {
+  const { clusterId, topics } = await client.metadata(null);
+  for (const [topic, own] of groupBy(found, (each) => prefix + each.topic)) {
+    const { partition: last } = own.at(-1)!;
+    if (topics.some(({ name }) => name === topic)) await partitionsOf(client, topic, [last]);
+    else await createTopic(client, topic, { partitions: last + 1, configs: CONFIGS });
+  }
+  const partitions: Row[] = [];
+  for (const each of found) {
+    progress(`Copying ${printable(nameOf(each))}`);
+    const copied = await appendMissing(
+      client,
+      { topic: prefix + each.topic, partition: each.partition },
+      each.records(),
+    );
+    partitions.push({ ...each, copied: copied ?? null });
+  }
+  return { clusterId, partitions };
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  { title: 'PARTITION', text: nameOf },
+  { title: 'IN THE FILES', text: offsetsText },
+  { title: 'MAY BE LOST', text: (row) => `offsets from ${row.endOffset}${unusableText(row)}` },
+];
+const COPIED: Column<Row> = {
+  title: 'COPIED',
+  text: ({ copied }) => (typeof copied === 'number' ? counted(copied, 'record') : 'stopped: it has other records'),
+};
