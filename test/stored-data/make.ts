@@ -1,9 +1,10 @@
 /**
  * `npx tsx test/stored-data/make.ts BUILD LEVEL` makes fixtures for stored-data.test.ts with the broker built in the
  * directory BUILD, whose highest feature level is LEVEL. version-LEVEL.br is its data directory after kill -9, .bucket
- * is its backup and tiered records, and .json is what clients read from it.
+ * is its backup and tiered records, and .json is what clients read from it. .without-wal is the directory after a graceful
+ * stop.
  */
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -122,7 +123,9 @@ const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
-await cluster.broker(1).end('SIGKILL');
+await cluster.broker(1).end('SIGTERM');
+rmSync(join(cluster.dataDirectory(1), 'wal'), { recursive: true });
+if (level >= SINCE.checkpointCopy) writeFileSync(`${name}.without-wal`, packDirectory(cluster.dataDirectory(1)));
 // One record per line.
 writeFileSync(
   `${name}.json`,

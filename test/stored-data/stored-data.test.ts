@@ -6,9 +6,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { salvageDirectory } from '../../src/broker/salvage/salvage-directory.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { brokerHosts } from '../../src/client/broker-hosts.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
+import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
@@ -71,7 +73,7 @@ describe.each(levels)('version %i', (level) => {
     schemas?: unknown[];
   };
 
-  async function start(prepare?: (dataDirectory: string) => void) {
+  async function start(prepare?: (dataDirectory: string) => unknown, recover?: (cluster: InspectedCluster) => unknown) {
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
     const bucket = `file://${folder}`;
     const hasBucket = level >= SINCE.bucket;
@@ -80,11 +82,15 @@ describe.each(levels)('version %i', (level) => {
       ...(hasBucket && { 'remote.storage.url': bucket, 'remote.log.manager.task.interval.ms': 100 }),
       ...(security && SECURED),
     };
-    const cluster = await InspectedCluster.start(1, properties, prepare);
+    const cluster = await InspectedCluster.create(1, properties);
     onTestFinished(async () => {
       await cluster.close();
       rmSync(folder, { recursive: true });
     });
+    await prepare?.(cluster.dataDirectory(1));
+    await cluster.startBroker(1);
+    await recover?.(cluster);
+    await cluster.untilReady(1);
     return { cluster, bucket };
   }
 
@@ -123,6 +129,20 @@ describe.each(levels)('version %i', (level) => {
     // The fixture's highest id belongs to a deleted schema.
     expect(id).toBe(schemas ? 13 : 1);
   });
+
+  if (level >= SINCE.checkpointCopy) {
+    test('all data is readable without the WAL', async () => {
+      const { cluster } = await start(
+        async (directory) => {
+          unpackDirectory(stored('without-wal'), directory);
+          await salvageDirectory(await NodeDisk.at(directory), { isDryRun: false });
+        },
+        (started) => runFlotilla(started, 'recover', '--execute'),
+      );
+      await expectEverything(cluster);
+      expect(await sendBatch(cluster.kafkaPort(1), sent)).toBe(sent.offset);
+    });
+  }
 
   if (level < SINCE.bucket) return;
   test('all data is restored from its backup', async () => {

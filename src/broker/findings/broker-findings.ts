@@ -156,7 +156,7 @@ function* damageFindings({ scrub, quarantinedReplicas }: Sources, broker: number
       cause: 'They lost data on disk, so they can neither vote nor lead',
       consequence:
         'They are being re-replicated from their leaders. Until then, losing another broker can take these partitions offline',
-      remedy: 'Do not restart another broker until they are repaired',
+      remedy: 'Do not restart another broker until they are repaired. Those without a leader need flotilla recover',
     };
   }
 }

@@ -259,7 +259,8 @@ function whatHelps(membership: Membership, sources: Sources): Advice {
   const isThere = isLive(sources);
   const absent = absentVoters(membership, isThere);
   const first = capital(electionAdvice(membership, isThere));
-  if (absent.length === 0) return advise(`${first}. If no leader is elected, replicas are corrupt`, 'flotilla recover');
+  if (absent.length === 0)
+    return advise(`${first}. If no leader is elected, replicas are corrupt or have lost their WAL`, 'flotilla recover');
   // A recovery waits for every broker that may have a replica, and not only for this group's voters.
   const { brokers, retiredStores } = sources.cluster.image;
   const offline = [...brokers.values()].filter((each) => !isThere(each.brokerId) && !retiredStores.has(each.storeId));

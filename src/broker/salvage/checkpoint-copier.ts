@@ -71,7 +71,8 @@ export class CheckpointCopier {
 
   /** Calls `done` once the copy needs no file of a checkpoint that has been replaced by now, or cannot be written. */
   whenCopied(done: () => void): void {
-    if (this.#options.hasWalVolume && this.#isAllowed) this.#waiting.push(done);
+    const { hasWalVolume, image } = this.#options;
+    if (hasWalVolume && image().featureLevel >= LEVEL.checkpointCopy) this.#waiting.push(done);
     else done();
   }
 
@@ -82,6 +83,7 @@ export class CheckpointCopier {
     const acknowledged = Array.from(driver.replicas.values(), (replica) => ({ replica, index: replica.appliedIndex }));
     await driver.close();
     await this.#ticking;
+    this.#encoded = undefined;
     const isFinal = acknowledged.every(
       ({ replica, index }) =>
         replica.checkpointIndex >= index && !replica.stateLost && replica.core?.quarantined === false,
