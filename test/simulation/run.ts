@@ -103,8 +103,11 @@ function run(): Promise<number> {
     refuseClusterOptions();
     return runPlain({ ...range, scenario, name });
   }
-  const isWanted = (seed: number): boolean =>
-    options.require?.every((name) => featuresOf(drawPlan(seed)).has(name)) ?? true;
+  const isWanted = (seed: number): boolean => {
+    if (options.require === undefined) return true;
+    const features = featuresOf(drawPlan(seed));
+    return options.require.every((name) => features.has(name));
+  };
   for (let seed = first; !isWanted(seed); seed++) {
     if (seed === Math.min(last, first + SEARCHED_MAX))
       command.error(`error: no seed of ${first}..${seed} has ${options.require}`);
