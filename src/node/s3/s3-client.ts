@@ -72,16 +72,20 @@ interface Problem {
   readonly status: number;
   readonly code: string;
   readonly message: string;
+  /** The server closed an established connection. */
+  readonly isReset?: boolean;
 }
 
 export class S3Error extends ObjectStoreError {
   readonly status: number;
   readonly code: string;
+  readonly isReset: boolean;
 
-  constructor(kind: ObjectStoreErrorKind, message: string, { status, code }: Problem) {
+  constructor(kind: ObjectStoreErrorKind, message: string, { status, code, isReset = false }: Problem) {
     super(kind, message, { isFull: isFull({ status, code }) });
     this.status = status;
     this.code = code;
+    this.isReset = isReset;
   }
 }
 
@@ -194,7 +198,8 @@ export class S3Client {
       if (error instanceof UntrustedServerError && call.attempt === 1) {
         throw new ObjectStoreError('refused', `${address.host}: ${error.message}`);
       }
-      return { status: 0, code: '', message: messageOf(error) };
+      const { code } = error as NodeJS.ErrnoException;
+      return { status: 0, code: '', message: messageOf(error), isReset: code === 'ECONNRESET' || code === 'EPIPE' };
     }
   }
 

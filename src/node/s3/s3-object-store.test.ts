@@ -56,6 +56,14 @@ describe('S3ObjectStore', () => {
     expect(server.objects.size).toBe(0);
   });
 
+  it('learns the outcome of a conditional upload whose connection is reset at every attempt', async () => {
+    const store = openStore();
+    server.onRequest = ({ method }) => (method === 'PUT' ? 'loseAnswer' : undefined);
+    expect([await store.create('a', CONTENT), await store.create('a', CONTENT)]).toEqual(['created', 'exists']);
+    server.onRequest = ({ method }) => (method === 'PUT' ? 'break' : undefined);
+    await expect(store.create('b', CONTENT)).rejects.toEqual(failure('unavailable', 'PUT'));
+  });
+
   describe('with multipart objects', () => {
     const limits = { singleBytesMax: 10, partBytes: 7 };
     const large = [Buffer.from('0123456789'), Buffer.from('abcdefghij')];

@@ -130,9 +130,17 @@ export class S3ObjectStore implements ObjectStore {
       ...(await checksumHeaders(body, upload.checksum)),
     };
     const expects = isNew ? [412] : [];
-    const answer = await this.#client.send({ method: 'PUT', key, headers, body, expects }, deadline);
-    if (answer.status !== 412) return 'created';
-    return answer.attempts > 1 && (await isWrittenBy(this.#client, upload, deadline)) ? 'created' : 'exists';
+    try {
+      const answer = await this.#client.send({ method: 'PUT', key, headers, body, expects }, deadline);
+      if (answer.status !== 412) return 'created';
+      return answer.attempts > 1 && (await isWrittenBy(this.#client, upload, deadline)) ? 'created' : 'exists';
+    } catch (error) {
+      if (!isNew || !(error instanceof S3Error) || !error.isReset) throw error;
+      // Some servers send 100 Continue, then 412, and close with the body unread. The reset can overtake the 412.
+      const found = await this.#client.send({ method: 'HEAD', key, expects: [404] }, deadline);
+      if (found.status === 404) throw error;
+      return found.headers[WRITE_ID] === writeId ? 'created' : 'exists';
+    }
   }
 
   #misread(key: string, what: string): ObjectStoreError {
