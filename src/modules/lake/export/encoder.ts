@@ -70,6 +70,12 @@ export interface Reject {
   readonly value: Uint8Array | null;
 }
 
+/** An undecodable batch. Only its first offset gets a reject, in this task or an earlier one. */
+export interface UnreadableBatch {
+  readonly partition: number;
+  readonly otherOffsets: number;
+}
+
 export type EncodeResult =
   /** Nothing was written. Change the schema, then retry the task. */
   | { readonly kind: 'schema'; readonly changes: readonly NewColumn[] }
@@ -87,6 +93,7 @@ export type EncodeResult =
       readonly rejects: readonly Reject[];
       /** The number of offsets in control batches. */
       readonly skipped: number;
+      readonly unreadable: readonly UnreadableBatch[];
     };
 
 export interface PickedRows {

@@ -124,6 +124,7 @@ export class ExportRun {
       if (written === 'overtaken') return written;
       this.#files.push(...written.files);
       this.#rejects?.add(written.rejects);
+      for (const { partition, otherOffsets } of written.unreadable) cursor.countWithoutRows(partition, otherOffsets);
     }
     this.#cursor = cursor;
     const isBehind = cursor.lag(positions) > 0;

@@ -436,6 +436,22 @@ describe('TableExporter', () => {
     expect((await time.settle(exporter.verify()))[0]).toMatchObject({ rows: 8, empty: 0, duplicates: 3, missing: 0 });
   });
 
+  it('does not count the offsets of an undecodable batch as missing', async () => {
+    topic.write(0, 5);
+    const compression = { codec: 1, compress: () => Buffer.from('no gzip') } as const;
+    const bytes = encodeRecordBatch(
+      upTo(5).map((timestamp) => ({ timestamp })),
+      { compression, leaderEpoch: 1 },
+    );
+    Object.assign(topic.partitions[0]!.batches[0]!, { bytes });
+    const exporter = start();
+    await time.runFor(12_000);
+    const counts = { rows: 0, rejects: 1, empty: 4, missing: 0 };
+    expect((await time.settle(exporter.verify()))[0]).toMatchObject(counts);
+    await time.settle(exporter.replay());
+    expect((await time.settle(exporter.verify()))[0]).toMatchObject(counts);
+  });
+
   it('replays a compacted batch that an older version rejected as a whole', async () => {
     topic.write(0, 5);
     await topic.remove(0, [1, 2]);
@@ -450,6 +466,7 @@ describe('TableExporter', () => {
       files: [],
       rejects: [reject],
       skipped: 0,
+      unreadable: [],
     });
     const exporter = start();
     await time.runFor(12_000);

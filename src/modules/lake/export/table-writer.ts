@@ -4,7 +4,7 @@ import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
 import { assert } from '../../../std/assert.ts';
 import type { Random } from '../../../std/environment.ts';
-import type { EncodedFile, EncodeResult, Encoder, RecordSlice, RowFormat } from './encoder.ts';
+import type { EncodedFile, EncodeResult, Encoder, RecordSlice, RowFormat, UnreadableBatch } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import { newFilePath } from './own-file.ts';
 import type { RejectsTable } from './rejects-table.ts';
@@ -24,6 +24,7 @@ export interface TableWriterOptions {
 export interface WrittenFiles {
   readonly files: readonly DataFile[];
   readonly rejects: readonly DataFile[];
+  readonly unreadable: readonly UnreadableBatch[];
 }
 
 export interface CreatedFiles {
@@ -68,16 +69,21 @@ export class TableWriter {
     const result = await this.encode(slices, (await rejects?.fingerprintsIn(slices)) ?? new Set());
     if (result.kind === 'files') {
       if (result.rejects.length > 0 && rejects === undefined) return 'needsRejects';
+      const { unreadable } = result;
       const files = await this.#create(table, result.files, created);
-      if (result.rejects.length === 0 || rejects === undefined) return { files, rejects: [] };
+      if (result.rejects.length === 0 || rejects === undefined) return { files, unreadable, rejects: [] };
       const file = await encoder.encodeRejects(rejects.table.schema, result.rejects);
-      return { files, rejects: await this.#create(rejects.table, [file], created) };
+      return { files, unreadable, rejects: await this.#create(rejects.table, [file], created) };
     }
     const [first, second] = halves(slices);
     const some = await this.#write(first, rejects, created);
     const others = some === 'needsRejects' ? some : await this.#write(second, rejects, created);
     if (some === 'needsRejects' || others === 'needsRejects') return 'needsRejects';
-    return { files: [...some.files, ...others.files], rejects: [...some.rejects, ...others.rejects] };
+    return {
+      files: [...some.files, ...others.files],
+      rejects: [...some.rejects, ...others.rejects],
+      unreadable: [...some.unreadable, ...others.unreadable],
+    };
   }
 
   async #create(

@@ -123,12 +123,16 @@ export class TopicCursor {
         const range = { from: slice?.from ?? from, to: next.offset, hasGaps: hasGaps || slice?.hasGaps === true };
         slices.set(partition, { partition, ...range, batches: pieces });
         this.next.set(partition, next);
-        if (withoutRows > 0) this.withoutRows.set(partition, (this.withoutRows.get(partition) ?? 0) + withoutRows);
+        this.countWithoutRows(partition, withoutRows);
         if (next.offset < endOffset) still.push(position);
       }
       waiting = still;
     }
     return [...slices.values()];
+  }
+
+  countWithoutRows(partition: number, offsets: number): void {
+    if (offsets > 0) this.withoutRows.set(partition, (this.withoutRows.get(partition) ?? 0) + offsets);
   }
 
   #offsetOf(partition: number): number {

@@ -50,7 +50,7 @@ function encodeRaw(task: EncodeTask): EncodeResult {
   if (columns.length === 0) throw unsupported('The table has none of the columns that records are written to');
 
   const output = new TaskOutput({ columns, sortedBy, partitionSpec });
-  const skipped = walkRecords(task, {
+  const walked = walkRecords(task, {
     visit(partition, offset, timestampMs, record) {
       const file = output.fileFor(timestampMs);
       recordColumns.write(file, partition, offset, timestampMs, record);
@@ -59,7 +59,7 @@ function encodeRaw(task: EncodeTask): EncodeResult {
     reject: (reject) => output.reject(reject),
     endBatch: (sizeBytes) => output.endBatch(sizeBytes),
   });
-  return output.finish(skipped);
+  return output.finish(walked);
 }
 
 /** JSON mode: a row has the record's own columns, and one column for each field of its value. */
@@ -73,7 +73,7 @@ export function encodeJson(task: EncodeTask): EncodeResult {
 
   const columns = [...ofRecord.columns, ...ofValue.columns];
   const output = new TaskOutput({ columns, sortedBy: ofRecord.sortedBy, partitionSpec });
-  const skipped = walkRecords(task, {
+  const walked = walkRecords(task, {
     visit(partition, offset, timestampMs, record) {
       const reason = ofValue.stage(record.value);
       if (reason !== undefined) {
@@ -90,7 +90,7 @@ export function encodeJson(task: EncodeTask): EncodeResult {
     reject: (reject) => output.reject(reject),
     endBatch: (sizeBytes) => output.endBatch(sizeBytes),
   });
-  return ofValue.needsChanges ? { kind: 'schema', changes: ofValue.changes } : output.finish(skipped);
+  return ofValue.needsChanges ? { kind: 'schema', changes: ofValue.changes } : output.finish(walked);
 }
 
 /** Writes a data file for the dead-letter table. */

@@ -2,12 +2,14 @@
  * Collects a task's output: one file per table partition, and the rejects. A few small batches can produce many of
  * both, so limits bound the memory.
  */
+
 import type { ParquetFile } from '../../../../parquet/assemble-file.ts';
 import { type Column, leavesOf } from '../../../../parquet/columns.ts';
 import { ParquetWriter } from '../../../../parquet/parquet-writer.ts';
 import type { EncodedFile, EncodeResult, PartitionSpec, Reject } from '../encoder.ts';
 import { pageCompression } from './page-codec.ts';
 import { timeUnitOf } from './time-unit.ts';
+import type { Walked } from './walk-records.ts';
 
 /** Each file costs an upload and a manifest entry, and a producer can give every record a different day. */
 export const FILES_MAX = 1000;
@@ -85,9 +87,9 @@ export class TaskOutput {
     this.#waitingBytes = 0;
   }
 
-  finish(skipped: number): EncodeResult {
+  finish(walked: Walked): EncodeResult {
     const files = [...this.#writers].map(([unit, writer]) => encodedFile(writer.finish(), this.#partitionOf(unit)));
-    return { kind: 'files', files, rejects: this.#rejects, skipped };
+    return { kind: 'files', files, rejects: this.#rejects, ...walked };
   }
 
   #newFile(unit: number | null): ParquetWriter {

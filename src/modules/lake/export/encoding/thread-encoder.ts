@@ -2,10 +2,20 @@
  * Both sides of the encoder that runs in a worker thread. Batches, files and rejected records are sent as bytes, and
  * everything else as small objects.
  */
+
 import { TableError, type TableErrorKind } from '../../../../iceberg/table-error.ts';
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { Thread, ThreadMessage } from '../../../../std/thread.ts';
-import type { EncodedFile, EncodeResult, Encoder, EncodeTask, PickedRows, RecordSlice, Reject } from '../encoder.ts';
+import type {
+  EncodedFile,
+  EncodeResult,
+  Encoder,
+  EncodeTask,
+  PickedRows,
+  RecordSlice,
+  Reject,
+  UnreadableBatch,
+} from '../encoder.ts';
 
 type SentFile = Omit<EncodedFile, 'content'> & { readonly pieces: number };
 type SentReject = Omit<Reject, 'key' | 'headers' | 'value'> & {
@@ -31,6 +41,7 @@ type Answer =
       readonly files: readonly SentFile[];
       readonly rejects: readonly SentReject[];
       readonly skipped: number;
+      readonly unreadable: readonly UnreadableBatch[];
     }
   | { readonly kind: 'file'; readonly file: SentFile }
   /** Sent explicitly, so that the error keeps its class across threads. */
@@ -115,13 +126,14 @@ async function work(
   const slices = question.slices.map(({ pieces: count, ...slice }) => ({ ...slice, batches: pieces.takeMany(count) }));
   const result = await encoder.encode({ ...question.task, slices });
   if (result.kind !== 'files') return { body: result, bytes: [] };
-  const { files, rejects, skipped } = result;
+  const { files, rejects, skipped, unreadable } = result;
   return {
     body: {
       kind: 'files',
       files: files.map(sendFile),
       rejects: rejects.map(sendReject),
       skipped,
+      unreadable,
     },
     bytes: [...files.flatMap(({ content }) => content), ...bytesOf(rejects)],
   };

@@ -4,12 +4,13 @@
  * Every offset is accounted for: it is visited, already rejected, in a control batch, compacted away, or in an
  * undecodable batch. Corrupt or missing data throws, so that it is read again instead of being skipped.
  */
+
 import { canDecompress, decompress } from '../../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../../kafka-protocol/protocol-error.ts';
 import { boundedTime, RECORD_BATCH_HEADER_BYTES, RecordBatch } from '../../../../kafka-protocol/record-batch.ts';
 import { RecordCursor } from '../../../../kafka-protocol/record-cursor.ts';
 import { BATCH_BYTES_MAX } from '../../../../std/size-limits.ts';
-import type { EncodeTask, OffsetRange, RecordSlice, Reject } from '../encoder.ts';
+import type { EncodeTask, OffsetRange, RecordSlice, Reject, UnreadableBatch } from '../encoder.ts';
 import { rejectFingerprint } from '../reject-fingerprint.ts';
 import { boundedTableTime } from './time-unit.ts';
 
@@ -31,24 +32,29 @@ export interface RecordVisitor {
   endBatch(sizeBytes: number): void;
 }
 
-/** Returns the number of offsets in control batches. */
-export function walkRecords(task: EncodeTask, visitor: RecordVisitor): number {
+/** The offsets that became neither a row nor a reject. */
+export interface Walked {
+  /** The number of offsets in control batches. */
+  skipped: number;
+  readonly unreadable: UnreadableBatch[];
+}
+
+export function walkRecords(task: EncodeTask, visitor: RecordVisitor): Walked {
   const slices = [...task.slices].sort((a, b) => a.partition - b.partition || a.from - b.from);
-  let controlOffsets = 0;
+  const walked: Walked = { skipped: 0, unreadable: [] };
   let previous: RecordSlice | undefined;
   for (const slice of slices) {
     if (previous?.partition === slice.partition && previous.to > slice.from) {
       throw new Error(`Two slices of partition ${slice.partition} have offset ${slice.from}`);
     }
     previous = slice;
-    controlOffsets += walkSlice(slice, task.rejected, visitor);
+    walkSlice(slice, task.rejected, visitor, walked);
   }
-  return controlOffsets;
+  return walked;
 }
 
-function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor: RecordVisitor): number {
+function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor: RecordVisitor, walked: Walked): void {
   const { partition, from, to } = slice;
-  let controlOffsets = 0;
   let next = from;
   for (const batch of batchesOf(slice)) {
     if (next >= to) break;
@@ -64,11 +70,12 @@ function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor
     }
     const range = { from: next, to: Math.min(end, to) };
     next = range.to;
-    if (batch.isControl) controlOffsets += range.to - range.from;
-    else walkBatch(batch, { partition, range, rejected }, visitor);
+    if (batch.isControl) walked.skipped += range.to - range.from;
+    else if (!walkBatch(batch, { partition, range, rejected }, visitor)) {
+      walked.unreadable.push({ partition, otherOffsets: range.to - range.from - 1 });
+    }
   }
   if (next < to) throw new Error(`Offset ${next} of partition ${partition} is missing from its slice`);
-  return controlOffsets;
 }
 
 interface BatchPlace {
@@ -78,7 +85,8 @@ interface BatchPlace {
   readonly rejected: EncodeTask['rejected'];
 }
 
-function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlace, visitor: RecordVisitor): void {
+/** Returns false if the batch cannot be decoded. */
+function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlace, visitor: RecordVisitor): boolean {
   // Not a reject: the batch is valid, and a broker with the codec can read it.
   if (!canDecompress(batch.codec)) throw new Error(`Compression codec ${batch.codec} is not available on this machine`);
   let records: Uint8Array;
@@ -97,7 +105,7 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
       value: batch.bytes,
     };
     if (!rejected.has(rejectFingerprint(reject))) visitor.reject(reject);
-    return;
+    return false;
   }
   const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime } = batch;
   const cursor = new RecordCursor(records, batch.recordCount);
@@ -117,6 +125,7 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
     } else visitor.visit(partition, offset, timestampMs, cursor);
   }
   visitor.endBatch(records.length);
+  return true;
 }
 
 /** The result has views of the record, not copies. */

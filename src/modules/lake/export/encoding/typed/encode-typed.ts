@@ -72,7 +72,7 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
     sortedBy: ofRecord.sortedBy,
     partitionSpec,
   });
-  const skipped = walkRecords(task, {
+  const walked = walkRecords(task, {
     visit(partition, offset, timestampMs, record) {
       const { value } = record;
       const reject = (reason: string): void =>
@@ -104,7 +104,7 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
   });
   if (reader.missing.size > 0) return { kind: 'missing', schemas: [...reader.missing] };
   const { plan } = layout;
-  return plan === undefined ? output.finish(skipped) : { kind: 'columns', plan };
+  return plan === undefined ? output.finish(walked) : { kind: 'columns', plan };
 }
 
 function valueColumnsOf({ schema }: EncodeTask, ofRecord: readonly Column[]): Column[] {
