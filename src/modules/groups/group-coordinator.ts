@@ -15,6 +15,7 @@ import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
 import { type GroupConfig, groupConfigOf } from './group-config.ts';
 import { GroupShard } from './group-shard.ts';
 import { GroupTransactions } from './group-transactions.ts';
+import { mayBeDeleted } from './may-be-deleted.ts';
 
 const REFRESH_TIMEOUT_MS = 2000;
 
@@ -70,6 +71,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       timesOf: (groupId) => consumerGroupTimes(groupId, cluster.image, config),
       events: log,
       onMemberFound: () => this.onClientFound(),
+      mayBeDeleted: (partition) => mayBeDeleted(this.core, partition),
       refreshTopics: () => this.refreshTopics(),
     });
   }

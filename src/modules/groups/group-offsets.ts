@@ -22,6 +22,7 @@ export interface OffsetsOptions {
   readonly image: () => MetadataImage;
   /** Brings {@link image} up to date with the controller. Returns false on timeout. */
   readonly refreshTopics: () => Promise<boolean>;
+  readonly mayBeDeleted?: (partition: Pick<OffsetAnswer, 'topic' | 'partition'>) => boolean;
 }
 
 export interface OffsetQuery {
@@ -59,6 +60,7 @@ export class GroupOffsets {
     const unavailable = this.#log.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
     if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+    if (this.#hasDoubtfulTopic(request.offsets)) return done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     const group = this.#groups.find(request.groupId);
     if (group === undefined && request.generation >= 0) {
       const unknown = request.knowsMemberEpochs ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION;
@@ -82,6 +84,7 @@ export class GroupOffsets {
     const unavailable = this.#log.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
     if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+    if (this.#hasDoubtfulTopic(request.offsets)) return done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     const { groupId, generation, memberId, groupInstanceId, offsets } = request;
     // Without these fields, only the producer epoch fences the commit.
     const isMember = generation >= 0 || memberId !== '' || groupInstanceId !== null;
@@ -95,6 +98,11 @@ export class GroupOffsets {
     const timestampMs = this.#commitStampMs();
     const commit = { groupId, generation, memberId, groupInstanceId, timestampMs, offsets };
     this.#options.transactions.write(request, encodeGroupCommand({ kind: 'commitPending', ...commit }), done);
+  }
+
+  /** With an outdated topic id, a new topic would inherit the old one's offsets and lose its own. */
+  #hasDoubtfulTopic(partitions: NonNullable<OffsetQuery['wanted']>): boolean {
+    return partitions.some((partition) => this.#options.mayBeDeleted?.(partition));
   }
 
   /** The replicated state has no expiry time, so a custom retention shifts the commit timestamp instead. */
@@ -117,6 +125,7 @@ export class GroupOffsets {
         [...committed].flatMap(([topic, partitions]) =>
           [...partitions.keys()].map((partition) => ({ topic, partition })),
         );
+      if (this.#hasDoubtfulTopic(keys)) return done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, []);
       const pending = new Set(this.#state.pending(groupId).map(({ topic, partition }) => `${partition}/${topic}`));
       const found = keys.map((key) => ({
         ...key,

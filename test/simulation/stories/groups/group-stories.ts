@@ -2,6 +2,7 @@ import { churningConsumers } from './churning-consumers.ts';
 import { deposedAssigner } from './deposed-assigner.ts';
 import { handedOverPartitions } from './handed-over-partitions.ts';
 import { migratingConsumers } from './migrating-consumers.ts';
+import { unheardDeletion } from './unheard-deletion.ts';
 import { uninformedAssigner } from './uninformed-assigner.ts';
 
 export const GROUP_STORIES = {
@@ -9,5 +10,6 @@ export const GROUP_STORIES = {
   deposedAssigner,
   handedOverPartitions,
   migratingConsumers,
+  unheardDeletion,
   uninformedAssigner,
 };
