@@ -107,6 +107,7 @@ function createServices(
       },
       allowsTopicDeletion: config['delete.topic.enable'],
       fileValues: config.fileValues,
+      limits: config,
       hasLake: hasLake(config),
       hasBucket: config['remote.storage.url'] !== undefined,
       isRestoreExpected: config['restore.expected'],

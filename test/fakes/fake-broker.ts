@@ -50,6 +50,7 @@ import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
 import { fakeQuorum } from './fake-quorum.ts';
 import { fakeTransactions } from './fake-transactions.ts';
+import { NO_LIMITS } from './no-limits.ts';
 
 export class FakePartition implements PartitionLog {
   readonly group: RaftGroup;
@@ -392,7 +393,7 @@ export class FakeBroker {
       featureLevel: HIGHEST_FEATURE_LEVEL,
       security: this.security,
     });
-    return { state, random: new SeededRandom(1), isAllowed: () => true } as unknown as PlanContext;
+    return { state, limits: NO_LIMITS, random: new SeededRandom(1), isAllowed: () => true } as unknown as PlanContext;
   }
 
   #cluster(): Cluster {

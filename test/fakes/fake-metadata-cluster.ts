@@ -22,6 +22,7 @@ import { type SimulatedMachineTime, SimulatedTime } from '../simulation/simulate
 import { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import { fakePartition, NullStateMachine } from './fake-partition.ts';
 import { type FakeRaftGroups, FakeRaftNetwork } from './fake-raft-groups.ts';
+import { NO_LIMITS } from './no-limits.ts';
 
 export interface FakeBroker {
   readonly id: BrokerId;
@@ -186,6 +187,7 @@ export class FakeMetadataCluster {
         replicationFactor: 3,
         allowsTopicDeletion: true,
         fileValues: new Map(),
+        limits: NO_LIMITS,
         hasLake: true,
         isRestoreExpected: false,
         hasBucket: true,

@@ -188,6 +188,24 @@ export const BROKER_PROPERTIES = {
     documentation: 'Creates a topic when a client asks for its metadata.',
   }),
   'delete.topic.enable': boolean({ default: true, documentation: 'Allows DeleteTopics.' }),
+  'max.topics': int({
+    default: 50_000,
+    min: 1,
+    documentation: "Maximum topics in the cluster, without internal ones. The controller's value applies.",
+  }),
+  'max.partitions': int({
+    default: 200_000,
+    min: 1,
+    documentation:
+      "Maximum partitions in the cluster, without replicas and internal topics. The controller's value applies.",
+  }),
+  'max.metadata.bytes': int({
+    default: 48 * 2 ** 20,
+    min: 1024,
+    max: 56 * 2 ** 20,
+    documentation:
+      "Maximum size of all topics, partitions, configs, users, ACLs, quotas and schemas in the cluster metadata, which a restore must fit into one Raft entry. The controller's value applies.",
+  }),
   'message.max.bytes': MESSAGE_BYTES_MAX,
   'compression.type': COMPRESSION_TYPE,
   ...compressionLevels(LEVEL.recompression),

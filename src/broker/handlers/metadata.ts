@@ -148,9 +148,9 @@ async function createTopics(
   holdBackFor(context, outcomes);
   const created = outcomes.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map(({ name }) => name);
   if (created.length > 0) audit.changed(context, 'topics', { created });
-  for (const { name, errorCode } of outcomes) {
+  for (const { name, errorCode, limit } of outcomes) {
     if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) await cluster.refresh(REFRESH_TIMEOUT_MS);
-    else if (NOT_YET.has(errorCode)) failures.set(name, ErrorCode.LEADER_NOT_AVAILABLE);
+    else if (NOT_YET.has(errorCode) && limit === undefined) failures.set(name, ErrorCode.LEADER_NOT_AVAILABLE);
     else if (errorCode !== ErrorCode.NONE) failures.set(name, errorCode);
   }
 }

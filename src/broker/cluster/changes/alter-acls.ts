@@ -1,4 +1,5 @@
 /** Creates and deletes ACLs. The command lists ACLs rather than filters, so that every broker gets the same result. */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Acl, aclKey, readAcl, writeAcl } from '../../security/acl.ts';
 import { type AclFilter, findAcls, isExact } from '../../security/acl-filter.ts';
@@ -8,8 +9,10 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { aclBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import type { PlanContext } from './plan.ts';
 
 /** As in Kafka. */
@@ -66,6 +69,7 @@ export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterA
     if (refusal !== undefined) return { command: undefined, finish: () => acls.map(() => refusal) };
     const known = context.state.security.acls;
     const added = new Map<string, Acl>();
+    const room = new MetadataRoom(context);
     const outcomes = acls.map((acl): Outcome => {
       const problem = aclProblem(acl);
       if (problem !== undefined) return refuse(ErrorCode.INVALID_REQUEST, problem);
@@ -74,8 +78,9 @@ export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterA
       if (known.size + added.size >= ACLS_MAX) {
         return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${ACLS_MAX} ACLs`);
       }
-      added.set(key, acl);
-      return OK;
+      const excess = room.takeBytes(aclBytes(acl));
+      if (excess === undefined) added.set(key, acl);
+      return excess ?? OK;
     });
     const command = { kind: 'alterAcls', added: [...added.values()], removed: [] } as const;
     return { command: added.size === 0 ? undefined : command, finish: () => outcomes };

@@ -19,8 +19,10 @@ import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { type ConfigEntries, readConfigs, sortedConfigs, writeConfigs } from '../metadata/config-entries.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
+import { resourceBytes } from '../metadata/metadata-usage.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import { nextGroupConfigs } from './next-group-configs.ts';
 import type { PlanContext } from './plan.ts';
 import { unsupportedConfig } from './unsupported-config.ts';
@@ -48,6 +50,8 @@ export interface AlterConfigsChange {
 const RESOURCES = ['topic', 'broker', 'group'] as const;
 /** Broker properties that became dynamic at a later feature level. */
 const DYNAMIC_SINCE = { [EXEMPT_CLIENT_IDS]: LEVEL.gateway, [ASSIGNMENT_INTERVAL]: LEVEL.consumerGroups };
+/** A topic or broker always has this much room, so that an operator can shorten a retention or set a throttle. */
+const CONFIG_BYTES_FREE = 512;
 
 export const alterConfigs: CommandDefinition<AlterConfigs> &
   ChangeDefinition<AlterConfigsChange, readonly Outcome[], AlterConfigs> = {
@@ -71,6 +75,12 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
     const timesNamed = countBy(change.changes, ({ resource, resourceName }) => `${resource} ${resourceName}`);
     const resources: ResourceConfigs[] = [];
     const bounds = groupTimeProperties(context.defaults.fileValues);
+    const room = new MetadataRoom(context);
+    const accept = (next: ResourceConfigs): Outcome | undefined => {
+      const excess = room.takeBytes(growthOf(context.state, next));
+      if (excess === undefined) resources.push(next);
+      return excess;
+    };
     let addedGroups = 0;
     const refusals = change.changes.map((item): Outcome | undefined => {
       if ((timesNamed.get(`${item.resource} ${item.resourceName}`) ?? 0) > 1) {
@@ -86,13 +96,10 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
         if ('errorCode' in group) return group;
         if (group.configs.size === 0 && !context.state.groupConfigs.has(item.resourceName)) return OK;
         if (group.isAdded) addedGroups++;
-        resources.push({ resource: 'group', name: item.resourceName, configs: [...group.configs] });
-        return undefined;
+        return accept({ resource: 'group', name: item.resourceName, configs: [...group.configs] });
       }
       const next = nextConfigs(context, item);
-      if ('errorCode' in next) return next;
-      resources.push(next);
-      return undefined;
+      return 'errorCode' in next ? next : accept(next);
     });
     const nothing = change.validateOnly || resources.length === 0;
     return {
@@ -122,6 +129,13 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
     return { state: next, result: { kind: 'items', outcomes } };
   },
 };
+
+function growthOf(state: MetadataState, { resource, name, configs }: ResourceConfigs): number {
+  const bytes = resourceBytes(name, configs);
+  if (resource !== 'group' && bytes <= CONFIG_BYTES_FREE) return 0;
+  const old = resource === 'topic' ? state.topicById(name)?.configs : state[`${resource}Configs`].get(name);
+  return bytes - (old === undefined ? 0 : resourceBytes(name, old));
+}
 
 function withGroupConfigs(state: MetadataState, resources: readonly ResourceConfigs[]): MetadataState {
   const groups = resources.filter(({ resource }) => resource === 'group');

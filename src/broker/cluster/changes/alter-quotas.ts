@@ -1,4 +1,5 @@
 /** Sets quotas for users, client ids and IP addresses. */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type ClientQuota, type QuotaEntity, quotaKey, readQuota, writeQuota } from '../../security/client-quota.ts';
 import { entityProblem, limitProblem } from '../../security/quota-rules.ts';
@@ -7,8 +8,10 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { quotaBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 
 const QUOTAS_MAX = 100_000;
 
@@ -47,10 +50,12 @@ export const alterQuotas: CommandDefinition<AlterQuotas> = {
 
 export const alterClientQuotas: ChangeDefinition<AlterClientQuotas, readonly Outcome[], AlterQuotas> = {
   kind: 'alterClientQuotas',
-  plan({ state, isAllowed }, { changes, validateOnly }) {
+  plan(context, { changes, validateOnly }) {
+    const { state, isAllowed } = context;
     const known = state.security.quotas;
     const next = new Map<string, ClientQuota>();
     const refusal = isAllowed(CLUSTER.alterConfigs) ? securityLevelRefusal(state) : notAllowed(CLUSTER.alterConfigs);
+    const room = new MetadataRoom(context);
     const outcomes = changes.map(({ entity: asked, limits }): Outcome => {
       if (refusal !== undefined) return refusal;
       const entity = [...asked].sort(([one], [other]) => (one < other ? -1 : 1));
@@ -67,8 +72,10 @@ export const alterClientQuotas: ChangeDefinition<AlterClientQuotas, readonly Out
       if (!known.has(key) && known.size + next.size >= QUOTAS_MAX) {
         return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${QUOTAS_MAX} quotas`);
       }
-      next.set(key, { entity, limits: [...after].sort(([one], [other]) => (one < other ? -1 : 1)) });
-      return OK;
+      const quota = { entity, limits: [...after].sort(([one], [other]) => (one < other ? -1 : 1)) };
+      const excess = known.has(key) ? undefined : room.takeBytes(quotaBytes(quota));
+      if (excess === undefined) next.set(key, quota);
+      return excess ?? OK;
     });
     const nothing = validateOnly || next.size === 0;
     return {

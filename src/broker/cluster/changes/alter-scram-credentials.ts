@@ -1,4 +1,5 @@
 /** Creates, changes and deletes SCRAM credentials, atomically per user (Kafka: `ScramControlManager`). */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { toHex } from '../../../std/hex.ts';
 import { CLUSTER } from '../../security/rights.ts';
@@ -13,8 +14,10 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { countBy, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { credentialBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import type { PlanContext } from './plan.ts';
 
 const CREDENTIALS_MAX = 100_000;
@@ -87,7 +90,7 @@ export const alterScramCredentials: CommandDefinition<AlterScramCredentials> &
 
 /** By user. */
 function refusalsOf(
-  { state, isRepeat, isAllowed }: PlanContext,
+  { state, limits, isRepeat, isAllowed }: PlanContext,
   { deletions, upsertions }: AlterScramCredentialsChange,
 ): ReadonlyMap<string, Outcome> {
   const refusal = isAllowed(CLUSTER.alter) ? securityLevelRefusal(state) : notAllowed(CLUSTER.alter);
@@ -95,6 +98,7 @@ function refusalsOf(
   const refusals = new Map<string, Outcome>();
   const { credentials } = state.security;
   const times = countBy([...deletions, ...upsertions], credentialKey);
+  const room = new MetadataRoom({ state, limits });
   const isFull = credentials.size + upsertions.length > CREDENTIALS_MAX;
   for (const item of [...deletions, ...upsertions]) {
     if (times.get(credentialKey(item))! > 1) refusals.set(item.user, TWICE);
@@ -107,7 +111,10 @@ function refusalsOf(
     if (refusals.has(upsertion.user)) continue;
     const flaw = userFlaw(upsertion);
     if (flaw !== undefined) refusals.set(upsertion.user, refuse(ErrorCode.UNACCEPTABLE_CREDENTIAL, flaw));
-    else if (isFull && !credentials.has(credentialKey(upsertion))) refusals.set(upsertion.user, TOO_MANY);
+    else if (!credentials.has(credentialKey(upsertion))) {
+      const excess = isFull ? TOO_MANY : room.takeBytes(credentialBytes(upsertion));
+      if (excess !== undefined) refusals.set(upsertion.user, excess);
+    }
   }
   return refusals;
 }

@@ -9,6 +9,7 @@ import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../pla
 import type { ItemOutcome } from './applied.ts';
 import { brokersForNew } from './brokers-for-new.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import { newPlacements } from './new-placements.ts';
 import { type PartitionBrokers, readPartitionBrokers, writePartitionBrokers } from './partition-brokers.ts';
 import { brokersRefusal, PARTITIONS_PER_REQUEST_MAX, tooManyPartitions } from './placement-refusals.ts';
@@ -60,6 +61,7 @@ export const createPartitions: CommandDefinition<CreatePartitions> &
   plan(context, change) {
     const load = loadOf(context.state);
     const budget = { partitionsLeft: PARTITIONS_PER_REQUEST_MAX };
+    const room = new MetadataRoom(context);
     const timesNamed = countBy(change.topics, (topic) => topic.name);
     const planned: PlacedPartitions[] = [];
     const refusals = change.topics.map((topic): Outcome | undefined => {
@@ -69,8 +71,9 @@ export const createPartitions: CommandDefinition<CreatePartitions> &
       if (!context.isAllowed(TOPIC.alter, topic.name)) return notAllowed(TOPIC.alter);
       const placed = placeMorePartitions(context, topic, load, budget);
       if ('errorCode' in placed) return placed;
-      planned.push(placed);
-      return undefined;
+      const excess = room.takePartitions(placed.partitions);
+      if (excess === undefined) planned.push(placed);
+      return excess;
     });
     const nothing = change.validateOnly || planned.length === 0;
     return {

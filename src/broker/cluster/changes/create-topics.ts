@@ -11,6 +11,7 @@ import { loadOf } from '../placement/placement.ts';
 import type { ItemOutcome } from './applied.ts';
 import { awaitsRestore, RESTORE_AWAITED } from './awaits-restore.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import { newPlacements } from './new-placements.ts';
 import { readPartitionBrokers, writePartitionBrokers } from './partition-brokers.ts';
 import { assignmentRefusal, type NamedTopic, type PlacedTopic, placeTopic } from './place-topic.ts';
@@ -59,6 +60,7 @@ export const createTopics: CommandDefinition<CreateTopics> &
     const load = loadOf(context.state);
     const collisions = new CollisionCheck(context.state);
     const budget = { partitionsLeft: PARTITIONS_PER_REQUEST_MAX };
+    const room = new MetadataRoom(context);
     const timesNamed = countBy(change.topics, (topic) => topic.name);
     for (const topic of change.topics) {
       const existing = context.state.topics.get(topic.name);
@@ -82,6 +84,11 @@ export const createTopics: CommandDefinition<CreateTopics> &
       const placed = refusal ?? placeTopic(context, topic, load, budget);
       if ('errorCode' in placed) {
         answers.push({ kind: 'final', outcome: refusedTopic(topic, placed) });
+        continue;
+      }
+      const excess = room.takeTopic(placed);
+      if (excess !== undefined) {
+        answers.push({ kind: 'final', outcome: refusedTopic(topic, excess) });
         continue;
       }
       planned.push(placed);

@@ -1,4 +1,5 @@
 /** Changes the schema registry. The controller plans the edits, and apply only checks that their state is unchanged. */
+
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { sizeText } from '../../../std/size-text.ts';
@@ -9,6 +10,7 @@ import { denial, rightsFor } from '../schemas/schema-rights.ts';
 import { DONE } from './applied.ts';
 import { awaitsRestore, RESTORE_AWAITED } from './awaits-restore.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import type { PlanContext } from './plan.ts';
 
 /** After compression. A restore puts the whole metadata into one entry, which can have twice this size. */
@@ -23,6 +25,8 @@ export interface EditSchemas {
 export interface ChangeSchemas {
   readonly kind: 'changeSchemas';
   readonly request: SchemaRequest;
+  /** The schemas belong to a restored topic, which has already passed the check of max.metadata.bytes. */
+  readonly isRestore?: boolean;
 }
 
 export type SchemasChanged =
@@ -47,9 +51,10 @@ export const editSchemas: CommandDefinition<EditSchemas> = {
 
 export const changeSchemas: ChangeDefinition<ChangeSchemas, SchemasChanged, EditSchemas> = {
   kind: 'changeSchemas',
-  plan(context, { request }) {
+  plan(context, change) {
+    const { request } = change;
     try {
-      const { edits, ...result } = allowedEdits(context, request);
+      const { edits, ...result } = allowedEdits(context, change);
       const isNeeded = edits.length > 0 && !(request.kind === 'import' && request.isDryRun);
       return {
         command: isNeeded ? { kind: 'editSchemas', revision: context.state.schemas.revision, edits } : undefined,
@@ -63,7 +68,7 @@ export const changeSchemas: ChangeDefinition<ChangeSchemas, SchemasChanged, Edit
   },
 };
 
-function allowedEdits(context: PlanContext, request: SchemaRequest): PlannedEdits {
+function allowedEdits(context: PlanContext, { request, isRestore }: ChangeSchemas): PlannedEdits {
   const { schemas, featureLevel } = context.state;
   refuseBelowSchemaLevel(featureLevel);
   for (const [right, name] of rightsFor(schemas, request)) {
@@ -72,6 +77,8 @@ function allowedEdits(context: PlanContext, request: SchemaRequest): PlannedEdit
   if (awaitsRestore(context)) throw new RegistryError(REGISTRY_ERROR.notPermitted, RESTORE_AWAITED);
   const planned = planSchemas(schemas, request);
   const { sizeBytes } = schemas.withEdits(planned.edits);
+  const excess = isRestore ? undefined : new MetadataRoom(context).takeBytes(sizeBytes - schemas.sizeBytes);
+  if (excess !== undefined) throw new RegistryError(REGISTRY_ERROR.tooLarge, excess.errorMessage!);
   if (sizeBytes <= Math.max(SCHEMA_STATE_BYTES_MAX, schemas.sizeBytes)) return planned;
   throw new RegistryError(
     REGISTRY_ERROR.tooLarge,

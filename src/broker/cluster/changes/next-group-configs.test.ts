@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { NO_LIMITS } from '../../../../test/fakes/no-limits.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { logIndex, term } from '../../../std/brands.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
@@ -30,7 +31,7 @@ class Controller {
 
   alter(...changes: ConfigChange[]): number[] {
     const { state, fileValues, isAllowed } = this;
-    const context = { state, isAllowed, defaults: { fileValues } } as unknown as PlanContext;
+    const context = { state, isAllowed, limits: NO_LIMITS, defaults: { fileValues } } as unknown as PlanContext;
     const { command, finish } = alterConfigs.plan(context, { kind: 'alterConfigs', changes, validateOnly: false });
     const payload = command && Buffer.concat(encodeMetadataCommand(command, state.featureLevel));
     const applied = payload && applyMetadataCommand(state, decodeMetadataCommand(payload));

@@ -4,6 +4,7 @@ import type { Random } from '../../../std/environment.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Right } from '../../security/rights.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
+import type { MetadataAmounts } from '../metadata/metadata-usage.ts';
 import type { PlacementBroker } from '../placement/placement.ts';
 import type { ApplyResult } from './applied.ts';
 
@@ -23,6 +24,7 @@ export interface PlanContext {
     readonly replicationFactor: number;
     readonly fileValues: BrokerConfig['fileValues'];
   };
+  readonly limits: MetadataAmounts;
   /** delete.topic.enable */
   readonly allowsTopicDeletion: boolean;
   /** The Iceberg export is configured. */

@@ -7,6 +7,7 @@ import { readTopicSource, type TopicSource, writeTopicSource } from '../metadata
 import { loadOf } from '../placement/placement.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { createTopics } from './create-topics.ts';
+import { MetadataRoom } from './metadata-room.ts';
 import { type NamedTopic, type PlacedTopic, placeTopic } from './place-topic.ts';
 import { PARTITIONS_PER_REQUEST_MAX, restoredFactorRefusal } from './placement-refusals.ts';
 import { CollisionCheck, topicNameRefusal } from './topic-name-refusal.ts';
@@ -53,6 +54,10 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
       restoredFactorRefusal(context, source.name, topic.replicationFactor) ??
       placeTopic(context, topic, loadOf(state), { partitionsLeft: PARTITIONS_PER_REQUEST_MAX });
     if ('errorCode' in placed) return done(placed);
+    // Even a cluster above a limit can undo a deletion.
+    const isReturning = source.origin.clusterId === state.clusterId && source.name === topic.name;
+    const excess = isReturning ? undefined : new MetadataRoom(context).takeTopic(placed);
+    if (excess !== undefined) return done(excess);
     if (validateOnly) return done(OK);
     return {
       command: { kind: 'restoreTopic', topic: placed, source },

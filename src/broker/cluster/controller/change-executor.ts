@@ -19,6 +19,7 @@ import type { Plan, PlanContext } from '../changes/plan.ts';
 import { encodeMetadataCommand, type MetadataCommand } from '../metadata/metadata-command.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
+import type { MetadataAmounts } from '../metadata/metadata-usage.ts';
 import type { PlacementBroker } from '../placement/placement.ts';
 import {
   CHANGES_QUEUED_MAX,
@@ -35,6 +36,7 @@ export interface ClusterDefaults {
   readonly partitionCount: number;
   /** default.replication.factor */
   readonly replicationFactor: number;
+  readonly limits: MetadataAmounts;
   /** delete.topic.enable */
   readonly allowsTopicDeletion: boolean;
   /** Topic defaults from the properties file. */
@@ -178,6 +180,7 @@ export class ChangeExecutor {
       highestLevelOf: (broker) => this.#options.highestLevelOf(broker),
       defaults,
       allowsTopicDeletion: defaults.allowsTopicDeletion,
+      limits: defaults.limits,
       hasLake: defaults.hasLake,
       hasBucket: defaults.hasBucket,
       isAllowed: (right, name) => asker === undefined || authorizer.rightsOf(asker).has(right, name),

@@ -12,6 +12,8 @@ export interface NewTopic {
 }
 
 export interface NewTopicOutcome extends Outcome {
+  /** The property whose limit the topic would exceed. */
+  readonly limit?: string;
   readonly name: string;
   readonly topicId: string;
   readonly partitionCount: number;

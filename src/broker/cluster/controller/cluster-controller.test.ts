@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluster.ts';
+import { NO_LIMITS } from '../../../../test/fakes/no-limits.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { NewTopic, NewTopicOutcome } from './change-requests.ts';
@@ -106,6 +107,7 @@ describe('ClusterController.createTopics()', () => {
         hasLake: true,
         hasBucket: true,
         isRestoreExpected: false,
+        limits: NO_LIMITS,
       },
     });
     const topic = newTopic('orders', { partitionCount: -1, replicationFactor: -1 });
@@ -242,6 +244,7 @@ describe('ClusterController.deleteTopics()', () => {
         hasLake: true,
         hasBucket: true,
         isRestoreExpected: false,
+        limits: NO_LIMITS,
       },
     });
     await create(fixed, [newTopic('orders')]);

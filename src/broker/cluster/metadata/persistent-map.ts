@@ -25,6 +25,22 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
     return PersistentMap.empty<K, V>().withChanges(entries);
   }
 
+  /** Returns a function that sums `measure` over a map, and measures each shard only once. */
+  static summing<K extends string | number, V>(
+    measure: (value: V, key: K) => number,
+  ): (map: PersistentMap<K, V>) => number {
+    const sums = new WeakMap<ReadonlyMap<K, V>, number>();
+    const sumOf = (shard: ReadonlyMap<K, V>): number => {
+      if (!sums.has(shard))
+        sums.set(
+          shard,
+          [...shard].reduce((sum, [key, value]) => sum + measure(value, key), 0),
+        );
+      return sums.get(shard)!;
+    };
+    return (map) => map.#shards.reduce((sum, shard) => sum + (shard === undefined ? 0 : sumOf(shard)), 0);
+  }
+
   get(key: K): V | undefined {
     return this.#shards[shardOf(key)]?.get(key);
   }
