@@ -35,6 +35,13 @@ export const RESTORE = {
   checkTopic: defineCommand({ ...ALTERS, name: 'checkTopic', options: TOPIC, result: as<FoundTopic>() }),
   startTopic: defineCommand({ ...ALTERS, name: 'startTopic', options: TOPIC, result: as<FoundTopic>() }),
   topicStatus: defineCommand({ ...READS, name: 'topicStatus', options: { topic: text }, result: as<RestoreStatus>() }),
+  /** Confirms, and optionally skips, the damage that has stalled the restore of the cluster or of `topic`. */
+  damage: defineCommand({
+    ...ALTERS,
+    name: 'damage',
+    options: { topic: optional(text), skipDamaged: flag },
+    result: as<FoundDamage>(),
+  }),
   topicGroups: defineCommand({
     ...ALTERS,
     name: 'topicGroups',
@@ -79,6 +86,15 @@ interface TopicContent extends Content {
   readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
   /** Older brokers do not send it. */
   readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
+  /** Older brokers do not send it. */
+  readonly schemas?: RestoredSchemas;
+}
+
+export interface RestoredSchemas {
+  /** The subjects that get versions from the backup. */
+  readonly subjects: readonly string[];
+  /** The schemas that the topic's records may use, but that are not restored. */
+  readonly leftOut: readonly { readonly id: number; readonly reason: string }[];
 }
 
 export type FoundCluster = Found<ClusterContent>;
@@ -95,6 +111,15 @@ export interface NamedHole {
   /** A coordinator's partition has nothing but its state, such as the offsets of its groups. */
   readonly isStateLost: boolean;
   readonly problem: string;
+  /** Older brokers do not send it. */
+  readonly unknownOutcomes?: readonly UnknownOutcome[] | undefined;
+}
+
+/** Offsets with transactional records whose outcome was lost with the partition's state. `to` is exclusive. */
+export interface UnknownOutcome {
+  readonly from: number;
+  readonly to: number;
+  readonly restoredAs: 'committed' | 'aborted';
 }
 
 export interface RestoreStatus {
@@ -118,6 +143,25 @@ export interface Left {
   /** Those of them that serve already, and read from the backup what they lack. */
   readonly copying?: number;
   readonly problem?: string | undefined;
+  /** Older brokers do not send it. */
+  readonly stalled?: readonly StalledReplica[] | undefined;
+}
+
+/** A replica that needs a missing or corrupt object of the backup. */
+export interface StalledReplica {
+  readonly topicId: string;
+  readonly partition: number;
+  /** The log start. */
+  readonly from: number;
+  /** The offset after the damaged records. Undefined if the partition's state is damaged. */
+  readonly to: number | undefined;
+  readonly problem: string;
+}
+
+export interface FoundDamage {
+  readonly isDone: true;
+  readonly skipped: readonly NamedHole[];
+  readonly remaining: readonly NamedHole[];
 }
 
 export interface GroupPositions {

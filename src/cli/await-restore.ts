@@ -1,19 +1,30 @@
-import type { Left } from '../admin-api/restore.ts';
+import type { Left, NamedHole } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
+import { describeStall, printHoles } from './print-holes.ts';
 import { print, printError, progress } from './terminal.ts';
+
+interface WaitOptions {
+  readonly json: boolean;
+  readonly skipDamaged: boolean;
+}
 
 const POLL_MS = 500;
 
 /**
  * Reports the progress of a cluster or topic restore, and resolves when all replicas have their records. Once clients
- * are being served, it does not wait for offline brokers.
+ * are being served, it does not wait for offline brokers. Returns what it skipped, and rejects at other damage.
  */
-export async function untilRestored(client: KafkaClient, json: boolean, topic?: string): Promise<void> {
+export async function untilRestored(
+  client: KafkaClient,
+  { json, skipDamaged }: WaitOptions,
+  topic?: string,
+): Promise<NamedHole[]> {
+  const holes = new Map<string, NamedHole>();
   let said = '';
   let wasServing = false;
   for (;;) {
@@ -23,6 +34,20 @@ export async function untilRestored(client: KafkaClient, json: boolean, topic?: 
     if (!('brokers' in status)) throw new Error('The controller has no restore in progress. Run the command again');
     const { isComplete, isServing = false, brokers } = status;
     if (isComplete) break;
+    // Only a leader can skip records.
+    const isStalled = brokers.some(({ stalled }) => stalled?.some(({ to }) => isServing || to === undefined));
+    if (isStalled) {
+      const { skipped, remaining } = await runCommand(client, RESTORE.damage, { topic, skipDamaged });
+      // A follower reports the damage until it has applied the skip.
+      const added = skipped.filter((hole) => !holes.has(keyOf(hole)));
+      for (const hole of added) holes.set(keyOf(hole), hole);
+      progress('');
+      if (!json) printHoles(added);
+      if (remaining.length > 0) {
+        if (json) print(JSON.stringify({ isRestored: false, holes: [...holes.values()], damaged: remaining }));
+        throw new Error(describeStall(remaining, skipDamaged));
+      }
+    }
     const left = brokers.reduce((sum, { replicas = 0 }) => sum + replicas, 0);
     if (!json && isServing && !wasServing) {
       progress('');
@@ -40,4 +65,9 @@ export async function untilRestored(client: KafkaClient, json: boolean, topic?: 
     await sleep(nodeTimers, POLL_MS);
   }
   progress('');
+  return [...holes.values()];
+}
+
+function keyOf({ topic, partition, to }: NamedHole): string {
+  return `${topic} ${partition} ${to}`;
 }

@@ -18,4 +18,26 @@ export function printHoles(holes: readonly NamedHole[]): void {
     print(`${style('yellow', 'Corrupt')}: ${loss}. ${problem}`);
   }
   if (holes.length > LINES_MAX) print(`… and ${holes.length - LINES_MAX} more (--json shows all)`);
+  const unknown = holes.flatMap(({ topic, partition, unknownOutcomes = [] }) =>
+    unknownOutcomes.map(
+      ({ from, to, restoredAs }) =>
+        `${topic}-${partition} has transactional records at offsets ${from} to ${to - 1} that may have been committed or aborted. They are restored as ${restoredAs}`,
+    ),
+  );
+  for (const line of unknown.slice(0, LINES_MAX)) print(`${style('yellow', 'Unknown outcome')}: ${line}`);
+  if (unknown.length > LINES_MAX) print(`… and ${unknown.length - LINES_MAX} more (--json shows all)`);
+}
+
+/** Explains why a running restore cannot finish. */
+export function describeStall(damaged: readonly NamedHole[], wasSkipTried: boolean): string {
+  const lines = damaged
+    .slice(0, LINES_MAX)
+    .map(
+      ({ topic, partition, from, to, isStateLost, problem }) =>
+        `${topic}-${partition} cannot get ${isStateLost ? 'its state' : `offsets ${from} to ${to - 1}`}: ${problem}`,
+    );
+  if (damaged.length > LINES_MAX) lines.push(`… and ${damaged.length - LINES_MAX} more (--json shows all)`);
+  const skip = wasSkipTried ? '' : ' To give up these offsets instead, run the command again with --skip-damaged.';
+  const advice = `The restore continues, and finishes if you replace the objects with intact copies.${skip}`;
+  return ['The backup is damaged.', ...lines, advice].join('\n');
 }

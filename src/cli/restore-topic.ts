@@ -1,6 +1,6 @@
 /** `flotilla restore --topic`: restores one topic into a running cluster. */
 
-import type { FoundTopic } from '../admin-api/restore.ts';
+import type { FoundTopic, RestoredSchemas } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
@@ -38,10 +38,12 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   if (!json) say(found, topic);
   // Read the offsets first, because the recovery point may expire later.
   const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
-  if (!dryRun) await untilRestored(client, json, found.topic);
+  const skipped = dryRun ? [] : await untilRestored(client, options, found.topic);
+  const holes = [...(found.isRepeat ? [] : found.holes), ...skipped];
   const groups = positions && (await copyGroups(client, found.topic, positions));
   const tookMs = nodeClock.monotonicMs() - beganMs;
-  if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, groups, tookMs: Math.round(tookMs) }));
+  if (json) return print(JSON.stringify({ ...found, holes, isRestored: !dryRun, groups, tookMs: Math.round(tookMs) }));
+  if (dryRun && found.isRepeat) return print('Dry run: nothing was checked or changed');
   if (dryRun) return print('Dry run: the backup can be restored. Nothing was changed');
   if (groups !== undefined) sayGroups(groups);
   print(`Restored ${found.topic} in ${seconds(tookMs)}`);
@@ -55,6 +57,7 @@ function say(found: FoundTopic, source: string): void {
   print(
     `Topic ${source} in recovery point ${found.point} of cluster ${found.clusterId}: ${counted(found.partitions, 'partition')}, ${size}`,
   );
+  if (found.schemas !== undefined) saySchemas(found.schemas);
   if (!found.isInBackup)
     return print(style('yellow', 'Its records were not in the backup (backup.enable): it is empty'));
   const isWhole = found.behind + found.incomplete === 0;
@@ -80,6 +83,12 @@ function say(found: FoundTopic, source: string): void {
   for (const { name, value } of found.configsAdded ?? []) {
     print(`Config ${name} is set to ${value}: that was the topic's default, and this cluster's default differs`);
   }
+}
+
+function saySchemas({ subjects, leftOut }: RestoredSchemas): void {
+  if (subjects.length > 0)
+    print(`Schemas are restored with their ids in these subjects: ${printable(subjects.join(', '))}`);
+  for (const { id, reason } of leftOut) print(style('yellow', `Schema ${id} is not restored. ${printable(reason)}`));
 }
 
 function sayGroups({ copied, running, problems }: CopiedGroups): void {

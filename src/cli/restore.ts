@@ -60,7 +60,7 @@ export function addRestoreCommand(program: Command): void {
     )
     .option(
       '--skip-damaged',
-      'read all data first, then start partitions after any missing or corrupt data and list them',
+      'start partitions after any missing or corrupt data and list them, also in a restore that is running',
       false,
     )
     .option(
@@ -99,9 +99,11 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found);
-  if (!dryRun) await untilRestored(client, json);
+  const skipped = dryRun ? [] : await untilRestored(client, options);
+  const holes = [...(found.isRepeat ? [] : found.holes), ...skipped];
   const tookMs = nodeClock.monotonicMs() - beganMs;
-  if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, tookMs: Math.round(tookMs) }));
+  if (json) return print(JSON.stringify({ ...found, holes, isRestored: !dryRun, tookMs: Math.round(tookMs) }));
+  if (dryRun && found.isRepeat) return print('Dry run: nothing was checked or changed');
   if (dryRun) return print('Dry run: the backup can be restored. Nothing was changed');
   if (found.isRepeat && !takeOver) return print('The restore is complete');
   const rest = takeOver

@@ -12,3 +12,13 @@ export function eraOf(term: number): number {
 export function firstTermOf(era: number): number {
   return era * ERA_TERMS;
 }
+
+/** A restore skips more terms than the old cluster can have added since its recovery point. */
+export const TERMS_SKIPPED = 100_000;
+/** The first batch after a recovery has a term that is closer than this to the start of its era. */
+const EARLY_TERMS = 1_000;
+
+/** Whether a log's step from one term to the next is that of a restore. A recovery can skip as many terms. */
+export function isRestoredBetween(term: number, next: number): boolean {
+  return next - term >= TERMS_SKIPPED && next % ERA_TERMS >= EARLY_TERMS;
+}

@@ -1,4 +1,5 @@
 /** The new cluster's state and configuration before a restore must not cause record loss. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +8,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { decodeMetadataState, encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
+import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
+import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
 import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
 import { encodePoint } from '../../src/modules/remote/backup/point.ts';
@@ -17,8 +20,8 @@ import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { writeBackup } from '../support/write-backup.ts';
 
-async function start(): Promise<InspectedCluster> {
-  const cluster = await InspectedCluster.start(1);
+async function start(properties = {}): Promise<InspectedCluster> {
+  const cluster = await InspectedCluster.start(1, properties);
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -98,4 +101,43 @@ test('a recovery point whose topic was being restored from an expired one is rej
   const result = await flotillaJson(third, 'restore', '--from', from, '--skip-damaged');
   expect(result).toMatchObject({ isRestored: true, holes: [{ topic: 'orders', partition: 0 }] });
   expect(await (await producerOf(third))('a')).toBe(0);
+});
+
+test.each([[[]], [['--topic', 'orders']]])(
+  'restore %j fails at a corrupt record, and finishes with the command that doctor suggests',
+  async (flags: string[]) => {
+    const [old, cluster] = await Promise.all([start(), start()]);
+    await runFlotilla(old, 'topics', 'create', 'orders');
+    await (await producerOf(old))('old');
+    const { from, folder } = await backUp(old);
+    const { key, position, sizeBytes } = (await folder.readPoint(1))!.rows.flatMap(({ extents }) => extents)[0]!;
+    const bytes = (await folder.store.read(folder.keyOf(key)))!;
+    bytes[position + sizeBytes - 2]! ^= 1;
+    await folder.store.put(folder.keyOf(key), [bytes]);
+
+    await expect(runFlotilla(cluster, 'restore', '--from', from, ...flags)).rejects.toThrow(
+      `orders-0 cannot get offsets 0 to 0: ${folder.addressOf(key)} is corrupt`,
+    );
+    expect(await (await producerOf(cluster))('new')).toBe(1);
+    const [, advice] = /"command": ?"flotilla (restore [^"]+)"/.exec(
+      (await runFlotilla(cluster, 'doctor', '--json')).output,
+    )!;
+    expect(await flotillaJson(cluster, ...advice!.split(' '))).toMatchObject({
+      isRestored: true,
+      holes: [{ topic: 'orders', partition: 0, from: 0, to: 1 }],
+    });
+  },
+);
+
+test('a backup above the limits is restored, and the cluster then deletes topics but creates none', async () => {
+  const [old, cluster] = await Promise.all([start(), start({ 'max.topics': 1 })]);
+  for (const name of ['orders', 'refunds']) await runFlotilla(old, 'topics', 'create', name);
+  await flotillaJson(cluster, 'restore', '--from', (await backUp(old)).from);
+  await runFlotilla(cluster, 'topics', 'delete', 'refunds', '--yes');
+  await expect(runFlotilla(cluster, 'topics', 'create', 'more')).rejects.toThrow('2 topics, but max.topics is 1');
+  const options = { bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 30, isQuiet: true };
+  const body = { topics: [{ name: 'more' }], allowAutoTopicCreation: true };
+  const { topics } = await withClient(options, (client) => client.ask({ api: metadataApi, body }));
+  expect(topics[0]!.errorCode).toBe(ErrorCode.POLICY_VIOLATION);
+  expect((await runFlotilla(cluster, 'doctor')).output).toContain('max.topics is 1');
 });

@@ -1,11 +1,14 @@
 /** Restores single topics from the backup of a running cluster. */
+
 import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { deflateRawSync } from 'node:zlib';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RESTORE } from '../../src/admin-api/restore.ts';
+import { CHANGE } from '../../src/broker/cluster/controller/change-client.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { decodePartitionState, decodeProducers } from '../../src/broker/partition/partition-checkpoint.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
@@ -16,7 +19,7 @@ import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
-import { flotillaJson } from '../support/run-flotilla.ts';
+import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';
 import { contentOf } from '../support/write-backup.ts';
 
@@ -151,6 +154,38 @@ test('a deleted topic is listed with the command that fully restores it, however
     before.map(({ checksum }) => checksum),
   );
   expect(cluster.failures).toEqual([]);
+}, 60_000);
+
+test('a topic whose subject was deleted permanently is restored with its schema', async () => {
+  // A registration would start the schema thread, which takes seconds without a build.
+  const text = deflateRawSync('"string"').toString('base64');
+  const schema = {
+    type: 'AVRO',
+    text,
+    references: [],
+    metadata: '',
+    ruleSet: '',
+    guid: 'g',
+    exact: 'e',
+    loose: 'l',
+  } as const;
+  const versions = [{ subject: 'names-value', version: 1, id: 1, isDeleted: false, schema }];
+  const request = { kind: 'import', versions, settings: [], nextId: 0, reusesIds: false, isDryRun: false } as const;
+  const change = { kind: 'changeSchemas', request } as const;
+  const { leader } = cluster.driver(1).leaderOf(METADATA_GROUP_ID)!;
+  await CHANGE.call(cluster.driver(1), leader, { change, isRepeat: false, timeoutMs: 10_000 }, 10_000);
+  await createTopic('names');
+  await producer.send({
+    topic: 'names',
+    messages: [{ value: Buffer.from([0, 0, 0, 0, 1, 6, ...Buffer.from('Ada')]) }],
+  });
+  await admin.deleteTopics({ topics: ['names'] });
+  await runFlotilla(cluster, 'schemas', 'delete', 'names-value', '--permanent', '--yes');
+  const planned = await flotilla('restore', '--topic', 'names', '--dry-run');
+  expect([planned.schemas, image().schemas.schemas.size]).toEqual([{ subjects: ['names-value'], leftOut: [] }, 0]);
+  await flotilla('restore', '--topic', 'names');
+  const { output } = await runFlotilla(cluster, 'consume', 'names', '--decode', '--limit', '1');
+  expect(output).toBe('Ada\n');
 }, 60_000);
 
 test('data missing from the backup is skipped and reported, and excluded topics are restored empty', async () => {

@@ -2,6 +2,7 @@
  * One request and one response of each service between brokers, as released brokers send them. Never change these
  * bytes: during an upgrade, the other end still uses them. released.json has the JSON keys that no example shows.
  */
+
 import { expect, test } from 'vitest';
 import type { Codec, PeerService } from '../../src/broker/calls/peer-service.ts';
 import { CHANGE, READ_INDEX } from '../../src/broker/cluster/controller/change-client.ts';
@@ -21,6 +22,7 @@ import * as lake from '../../src/modules/lake/topic-source.ts';
 import { BACKUP_SERVICES } from '../../src/modules/remote/cluster-backup.ts';
 import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
+import { SKIP } from '../../src/modules/restore/restore-damage.ts';
 import { LEFT } from '../../src/modules/restore/restore-progress.ts';
 import { ABORT } from '../../src/modules/transactions/forced-aborts.ts';
 import * as orphans from '../../src/modules/transactions/orphaned-transactions.ts';
@@ -180,6 +182,11 @@ golden(
   SEES_POINT,
   [{ address: 'a', clusterId: 'c', point: 1 }, '{"address":"a","clusterId":"c","point":1}'],
   [{ sizeBytes: 5, freeBytes: 9 }, '{"sizeBytes":5,"freeBytes":9}'],
+);
+golden(
+  SKIP,
+  [{ groupId: group, to: 9, isCheck: true }, '{"groupId":7,"to":9,"isCheck":true}'],
+  [{ hasRecords: false }, '{"hasRecords":false}'],
 );
 golden(
   LEFT,

@@ -10,24 +10,20 @@ import type {
   PartialPoint,
 } from '../../admin-api/restore.ts';
 import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
-import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { ownUsers } from '../../broker/cluster/metadata/security-state.ts';
-import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { assert } from '../../std/assert.ts';
-import { BackupDamageError } from '../remote/backup/backup-folder.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
-import { SCHEMAS_PART } from '../remote/backup/verify-point.ts';
 import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
 import { findLostSources } from './lost-sources.ts';
-import type { Hole } from './repair-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
+import { withSchemas } from './with-schemas.ts';
 
 const ANSWER_MS = 5_000;
 
@@ -167,26 +163,4 @@ function describePartial({ number, startedMs, gaps, rows, metadata }: Point): Pa
   const { topicNames } = decodeMetadataState(metadata);
   const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
   return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
-}
-
-/** Adds the registry's state, which a point keeps in an object of its own, to the point's metadata. */
-async function withSchemas(
-  { folder, point }: FoundPoint,
-  captured: MetadataState,
-  skipsDamaged: boolean,
-): Promise<{ captured: MetadataState; holes: Hole[] }> {
-  if (point.schemas === undefined) return { captured, holes: [] };
-  try {
-    return {
-      captured: captured.with({ schemas: SchemaState.decode(await folder.readPlace(point.schemas)) }),
-      holes: [],
-    };
-  } catch (error) {
-    if (!(error instanceof BackupDamageError)) throw error;
-    if (skipsDamaged)
-      return { captured, holes: [{ ...SCHEMAS_PART, from: 0, to: 0, isStateLost: true, problem: error.message }] };
-    throw new BackupDamageError(
-      `Recovery point ${point.number} lacks its schemas: ${error.message}. Choose another point with --point, or restore the rest with --skip-damaged`,
-    );
-  }
 }

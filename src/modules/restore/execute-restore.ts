@@ -1,10 +1,12 @@
+import type { RestoredSchemas } from '../../admin-api/restore.ts';
 import type { ChangeClient } from '../../broker/cluster/controller/change-client.ts';
 import type { ChangeOf } from '../../broker/cluster/controller/metadata-change.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { TopicSchemas } from './topic-schemas.ts';
 
 const CHANGE_TIMEOUT_MS = 60_000;
 
-/** Nothing was changed. */
+/** No topic was created. */
 export class RefusedError extends Error {
   override name = 'RefusedError';
 }
@@ -18,4 +20,21 @@ export async function executeRestore(
   if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. It is safe to retry`);
   const { errorCode, errorMessage } = executed.result;
   if (errorCode !== ErrorCode.NONE) throw new RefusedError(errorMessage ?? 'The cluster rejected the restore');
+}
+
+/** A registry that rejects the schemas, for example because it is full, does not hold up the topic's records. */
+export async function importSchemas(
+  changes: ChangeClient,
+  { request, subjects, leftOut }: TopicSchemas,
+  isDryRun: boolean,
+): Promise<RestoredSchemas> {
+  if (subjects.length + leftOut.length === 0) return { subjects, leftOut };
+  const change = { kind: 'changeSchemas', request: { ...request, isDryRun }, isRestore: true } as const;
+  const executed = await changes.execute<'changeSchemas'>(change, CHANGE_TIMEOUT_MS);
+  if (executed.kind === 'timedOut' || executed.result.kind === 'conflict') {
+    throw new RefusedError("The controller did not confirm the import of the topic's schemas. It is safe to retry");
+  }
+  if (executed.result.kind === 'done') return { subjects, leftOut };
+  const reason = executed.result.message;
+  return { subjects: [], leftOut: [...leftOut, ...request.versions.map(({ id }) => ({ id, reason }))] };
 }

@@ -2,19 +2,23 @@ import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { Pace } from '../../std/pace.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
+import { restoreFindings } from './restore-findings.ts';
 import { RestoreSource } from './restore-source.ts';
 import { Restores } from './restores.ts';
+import { StalledReplicas } from './stalled-replicas.ts';
 import { UncopiedRecords } from './uncopied-records.ts';
 
 /** Restores a cluster or a topic from a backup. `remote` is this cluster's own backup, if it has one. */
 export function restoreModule(core: BrokerCore, openStore: OpenStore, remote: RemoteStorage | undefined): BrokerModule {
   const { config, environment, cluster } = core;
+  const stalled = new StalledReplicas(() => core.partitions.replicas());
   const records = new UncopiedRecords({
+    stalled,
     environment,
     cacheBytes: config['remote.fetch.cache.bytes'],
     pace: new Pace(environment, config['remote.log.manager.fetch.max.bytes.per.second']),
   });
-  const source = new RestoreSource({ openStore, records, image: () => cluster.image });
+  const source = new RestoreSource({ openStore, records, stalled, image: () => cluster.image });
   cluster.onImageChanged(() => source.forget());
   return {
     partitionHooks: { backups: source, readInitialState: (partition) => source.read(partition) },
@@ -24,11 +28,16 @@ export function restoreModule(core: BrokerCore, openStore: OpenStore, remote: Re
         ...core,
         openStore,
         source,
+        stalled,
         isBackedUp: (partitions) => remote === undefined || remote.backup?.hasWhole(partitions) === true,
       });
       cluster.onImageChanged(() => restores.start());
       restores.start();
-      return { commands: restores.commands, stop: () => restores.stop() };
+      return {
+        commands: restores.commands,
+        findings: () => restoreFindings(cluster, stalled.list()),
+        stop: () => restores.stop(),
+      };
     },
   };
 }

@@ -5,18 +5,23 @@
 
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import type { RestoredReplica } from '../../broker/replicas/partition-hooks.ts';
+import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { Pace } from '../../std/pace.ts';
-import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
+import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { type Extent, restoredExtents } from '../remote/backup/point.ts';
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
+import { findDamage } from './find-damage.ts';
 import type { RestoreSource } from './restore-source.ts';
+import type { StalledReplicas } from './stalled-replicas.ts';
 
 export interface RecordCopiesOptions {
   readonly source: RestoreSource;
+  readonly stalled: StalledReplicas;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'disk'>;
   readonly log: Log;
   /** disk.free.min.bytes */
@@ -69,7 +74,10 @@ export class RecordCopies {
 
   #poll(): void {
     const nowMs = this.#options.environment.clock.monotonicMs();
-    for (const replica of this.#options.replicas()) {
+    // Failing replicas go last, and in turns, or they could take every slot.
+    const turnOf = ({ groupId }: RestoredReplica): number =>
+      this.#problems.has(groupId) ? this.#pausedUntilMs.get(groupId)! : 0;
+    for (const replica of [...this.#options.replicas()].sort((some, other) => turnOf(some) - turnOf(other))) {
       const { groupId, stateMachine, isLeftInBucket } = replica;
       if (stateMachine.hasAllRecords || stateMachine.log.isClosed || this.#busy.has(groupId)) continue;
       if (nowMs < (this.#pausedUntilMs.get(groupId) ?? Number.NEGATIVE_INFINITY)) continue;
@@ -118,7 +126,29 @@ export class RecordCopies {
       throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
     }
     const batches = read(folder, run, source.records.pace);
-    return (await stateMachine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
+    try {
+      return (await stateMachine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
+    } catch (error) {
+      if (!(error instanceof BackupDamageError || error instanceof CatchUpDataError)) throw error;
+      throw (await this.#locateDamage({ topicId, partition }, folder, run)) ?? error;
+    }
+  }
+
+  /** Finds the last damaged extent of a run. The error about a corrupt batch does not name its object. */
+  async #locateDamage(
+    partition: PartitionId,
+    folder: BackupFolder,
+    run: readonly Extent[],
+  ): Promise<Error | undefined> {
+    const { source, stalled } = this.#options;
+    for (const extent of run.toReversed()) {
+      await source.records.pace.take(extent.sizeBytes);
+      const problem = await findDamage(folder, extent);
+      if (problem === undefined) continue;
+      stalled.note(partition, problem, extent.next);
+      return new BackupDamageError(problem);
+    }
+    return undefined;
   }
 
   /** The backup of a compacted topic includes superseded values, so it may be far larger than the disk. */

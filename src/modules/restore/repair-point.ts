@@ -5,26 +5,19 @@
 
 import pMap from 'p-map';
 import type { NamedHole } from '../../admin-api/restore.ts';
-import {
-  type CompactionRules,
-  NOT_COMPACTED,
-  withCompaction,
-} from '../../broker/partition/compaction/compaction-state.ts';
-import { EpochTable } from '../../broker/partition/log/epoch-table.ts';
-import { decodePartitionState, encodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
-import { NO_PARTITION } from '../../broker/partition/restored-partition.ts';
-import { TransactionScan } from '../../broker/partition/transactions/transaction-scan.ts';
-import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
+import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { createObject } from '../../std/create-object.ts';
 import type { Environment } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
+import type { BackupFolder } from '../remote/backup/backup-folder.ts';
 import { packKey } from '../remote/backup/backup-keys.ts';
 import { type Extent, type ObjectRange, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
-import { readInPieces } from '../remote/backup/read-in-pieces.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
+import { findDamage } from './find-damage.ts';
+import { learnOutcomes } from './learn-outcomes.ts';
+import { rebuiltState, type ScannedLog, scanLog, unknownOutcomes } from './rebuilt-state.ts';
 
 export type Hole = Omit<NamedHole, 'topic'> & { readonly topicId: string };
 
@@ -35,8 +28,8 @@ export interface RepairedPoint {
 
 interface Examined {
   readonly row: PointRow;
-  /** A rebuilt state, if the original is lost. */
-  readonly state: Uint8Array | undefined;
+  /** What the records tell, if the state is lost. */
+  readonly log: ScannedLog | undefined;
   readonly hole: Hole | undefined;
 }
 
@@ -49,7 +42,14 @@ export async function repairPoint(
   { environment, isCheck }: { readonly environment: Pick<Environment, 'timers' | 'random'>; readonly isCheck: boolean },
 ): Promise<RepairedPoint> {
   const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
-  const examined = await pMap(point.rows, (row) => examine(folder, row, rules), { concurrency: READS_AT_ONCE });
+  const found = await pMap(point.rows, (row) => examine(folder, row), { concurrency: READS_AT_ONCE });
+  const logs = found.flatMap(({ log }) => log ?? []);
+  await learnOutcomes({ folder, point }, logs);
+  const examined = found.map(({ row, log, hole }) => ({
+    row,
+    state: log && rebuiltState(log, rules),
+    hole: hole && { ...hole, unknownOutcomes: log && unknownOutcomes(log) },
+  }));
   const states = examined.flatMap(({ state }) => state ?? []);
   const sizes = new Map(point.objects);
   const key = packKey(point.number, 0, environment.random.bytes(NONCE_BYTES));
@@ -73,19 +73,19 @@ export async function repairPoint(
   return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
-async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRules): Promise<Examined> {
+async function examine(folder: BackupFolder, row: PointRow): Promise<Examined> {
   const { topicId, partition, logEndOffset } = row;
   const all = restoredExtents(row);
   const extents: Extent[] = [];
   let problem: string | undefined;
   // Newest first, because nothing before a hole is restored.
   for (const extent of all.toReversed()) {
-    problem = await flawOf(folder, extent);
+    problem = await findDamage(folder, extent);
     if (problem !== undefined) break;
     extents.unshift(extent);
   }
   const stateProblem = await stateFlawOf(folder, row);
-  if (problem === undefined && stateProblem === undefined) return { row, state: undefined, hole: undefined };
+  if (problem === undefined && stateProblem === undefined) return { row, log: undefined, hole: undefined };
   const to = extents[0]?.base ?? logEndOffset;
   const hole = {
     topicId,
@@ -96,51 +96,11 @@ async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRul
     problem: problem ?? stateProblem!,
   };
   const whole = { ...row, extents };
-  return { row: whole, state: stateProblem === undefined ? undefined : await stateFrom(folder, whole, rules), hole };
-}
-
-async function flawOf(folder: BackupFolder, place: ObjectRange): Promise<string | undefined> {
-  try {
-    for await (const _ of readInPieces(folder, place));
-    return undefined;
-  } catch (error) {
-    if (error instanceof BackupDamageError) return error.message;
-    throw error;
-  }
+  return { row: whole, log: stateProblem === undefined ? undefined : await scanLog(folder, whole), hole };
 }
 
 async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<string | undefined> {
-  const flaw = await flawOf(folder, state);
+  const flaw = await findDamage(folder, state);
   if (flaw === undefined) decodePartitionState(await folder.readPlace(state));
   return flaw;
-}
-
-/** Rebuilds a state from the records. Producer and coordinator state cannot be recovered. */
-async function stateFrom(
-  folder: BackupFolder,
-  { extents, logEndOffset }: PointRow,
-  rules: CompactionRules,
-): Promise<Uint8Array> {
-  const epochs = new EpochTable();
-  const transactions = new TransactionScan();
-  // Only compaction leaves gaps, so the log was compacted at least up to the end of the last one.
-  let compactedTo = 0;
-  for (const extent of extents) {
-    let nextOffset = extent.base;
-    for (const batch of iterateBatches(await folder.readPlace(extent))) {
-      if (batch.baseOffset > nextOffset) compactedTo = batch.baseOffset;
-      nextOffset = batch.lastOffset + 1;
-      epochs.didAppend(batch.leaderEpoch, batch.baseOffset);
-      transactions.add(batch);
-    }
-    if (extent.next > nextOffset) compactedTo = extent.next;
-  }
-  return encodePartitionState({
-    ...decodePartitionState(NO_PARTITION.state),
-    logStartOffset: extents[0]?.base ?? logEndOffset,
-    logEndOffset,
-    epochs: epochs.rows,
-    transactions: transactions.finish(),
-    compaction: withCompaction(NOT_COMPACTED, { to: compactedTo, removeTo: 0, rules }),
-  });
 }

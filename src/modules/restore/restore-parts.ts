@@ -8,6 +8,7 @@ import { logIndex, term } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { OpenStore } from '../../std/object-store.ts';
+import { TERMS_SKIPPED } from '../../std/term-era.ts';
 import type { Point } from '../remote/backup/point.ts';
 import type { BackupAccess } from './backup-access.ts';
 import type { Hole } from './repair-point.ts';
@@ -27,7 +28,6 @@ export interface RestoreParts {
 
 /** More than the old cluster can have added since the point. */
 const INDEXES_SKIPPED = 1_000_000;
-const TERMS_SKIPPED = 100_000;
 
 /** Describes the point for the cluster metadata. */
 export function originAt({ time }: RestoreParts, address: string, point: Point): BackupOrigin {

@@ -10,6 +10,7 @@ import { PartitionStateMachine } from '../../broker/partition/partition-state-ma
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { RecordCopies } from './record-copies.ts';
+import type { StalledReplicas } from './stalled-replicas.ts';
 
 interface RemainingRequest {
   readonly index: number;
@@ -29,13 +30,19 @@ const ANSWER_MS = 3_000;
 export class RestoreProgress {
   readonly #controller: ClusterController;
   readonly #driver: RaftDriver;
-
   readonly #copies: Pick<RecordCopies, 'problemOf'>;
+  readonly #stalled: StalledReplicas;
 
-  constructor(controller: ClusterController, driver: RaftDriver, copies: Pick<RecordCopies, 'problemOf'>) {
+  constructor(
+    controller: ClusterController,
+    driver: RaftDriver,
+    copies: Pick<RecordCopies, 'problemOf'>,
+    stalled: StalledReplicas,
+  ) {
     this.#controller = controller;
     this.#driver = driver;
     this.#copies = copies;
+    this.#stalled = stalled;
     LEFT.serve(driver, (request) => this.#left(request));
   }
 
@@ -68,7 +75,7 @@ export class RestoreProgress {
     const { image, brokerId } = this.#controller;
     if (image.appliedIndex < index) return {};
     const waiting = new Map(this.#driver.replicasAwaitingState().map(({ groupId, problem }) => [groupId, problem]));
-    let replicas = 0;
+    const unfinished = new Set<PartitionPlacement | undefined>();
     let copying = 0;
     let problem: string | undefined;
     for (const placement of placementsIn(image, topicId)) {
@@ -84,10 +91,13 @@ export class RestoreProgress {
           continue;
         if (stateMachine.isFilled) copying++;
       }
-      replicas++;
+      unfinished.add(placement);
       problem ??= waiting.get(groupId) ?? this.#copies.problemOf(groupId);
     }
-    return { replicas, copying, problem };
+    const stalled = this.#stalled
+      .list()
+      .filter((each) => unfinished.has(image.topicById(each.topicId)?.partitions[each.partition]));
+    return { replicas: unfinished.size, copying, problem, stalled: stalled.length > 0 ? stalled : undefined };
   }
 }
 

@@ -12,12 +12,13 @@ import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/bac
 import type { RestoredPartition } from '../../broker/replicas/partition-hooks.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
-import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import { nameOf, type PartitionId } from '../remote/backup/backup-keys.ts';
 import { firstOffset, type PointRow } from '../remote/backup/point.ts';
 import { readCommittedTransactions } from './committed-transactions.ts';
 import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
+import type { StalledReplicas } from './stalled-replicas.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
 
 export interface FoundRecords {
@@ -36,6 +37,7 @@ type Image = Pick<MetadataState, 'clusterId' | 'restored' | 'restoredTopics' | '
 export interface RestoreSourceOptions {
   readonly openStore: OpenStore;
   readonly records: UncopiedRecords;
+  readonly stalled: StalledReplicas;
   image(): Image;
 }
 
@@ -56,8 +58,13 @@ export class RestoreSource implements BackupRecords {
 
   /** Yields the pieces of a snapshot transfer, without records. */
   async *read({ extension, ...partition }: RestoredPartition): AsyncGenerator<Uint8Array> {
-    const { folder, row, logs } = await this.find(partition);
-    yield* restoredPieces(row === undefined ? NO_PARTITION : await captured(folder, row), extension, logs);
+    try {
+      const { folder, row, logs } = await this.find(partition);
+      yield* restoredPieces(row === undefined ? NO_PARTITION : await captured(folder, row), extension, logs);
+    } catch (error) {
+      if (error instanceof BackupDamageError) this.#options.stalled.note(partition, error.message);
+      throw error;
+    }
   }
 
   of(partition: PartitionId): BackedUpLog | 'unknown' | undefined {

@@ -8,14 +8,17 @@ import { BackgroundTask } from '../../std/background-task.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { RecordCopies } from './record-copies.ts';
+import { RestoreDamage } from './restore-damage.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { RestoreSource } from './restore-source.ts';
+import type { StalledReplicas } from './stalled-replicas.ts';
 import { TakeOver } from './take-over.ts';
 import { TopicRestore, type TopicRestoreOptions } from './topic-restore.ts';
 
 interface RestoresOptions extends BrokerCore, Pick<TopicRestoreOptions, 'openStore' | 'isBackedUp'> {
   readonly source: RestoreSource;
+  readonly stalled: StalledReplicas;
 }
 
 const FINISH_MS = 1_000;
@@ -31,11 +34,13 @@ export class Restores {
   constructor(options: RestoresOptions) {
     this.#options = options;
     const { openStore, cluster: controller, raft, partitions, config, time, environment, log, fail } = options;
+    const { source, stalled } = options;
     const freeBytesMin = config['disk.free.min.bytes'];
     const { random, timers } = environment;
     const access = new BackupAccess({ openStore, controller, raft, environment, log, freeBytesMin });
     this.#copies = new RecordCopies({
-      source: options.source,
+      source,
+      stalled,
       environment,
       log,
       freeBytesMin,
@@ -43,7 +48,7 @@ export class Restores {
       checkpointAgain: (group) => raft.checkpointAgain(group),
       fail,
     });
-    const progress = new RestoreProgress(controller, raft, this.#copies);
+    const progress = new RestoreProgress(controller, raft, this.#copies, stalled);
     const parts: RestoreParts = {
       openStore,
       controller,
@@ -54,6 +59,7 @@ export class Restores {
       log,
       staysInBucket: (topic) => partitions.staysInBucket(topic),
     };
+    const damage = new RestoreDamage({ ...parts, raft, source });
     const takeOver = new TakeOver(parts);
     this.#cluster = new ClusterRestore(parts, takeOver);
     this.#topics = new TopicRestore({
@@ -68,6 +74,7 @@ export class Restores {
       serve(RESTORE.check, (request) => this.#cluster.restore(request, true), rules),
       serve(RESTORE.start, (request) => this.#cluster.restore(request, false), rules),
       serve(RESTORE.status, () => this.#cluster.status(), rules),
+      serve(RESTORE.damage, ({ topic, skipDamaged }) => damage.examine(topic, skipDamaged === true), rules),
       serve(RESTORE.takeOver, ({ insteadOf }) => takeOver.run(insteadOf), rules),
       serve(RESTORE.checkTopic, (request) => this.#topics.restore(request, true), rules),
       serve(RESTORE.startTopic, (request) => this.#topics.restore(request, false), rules),

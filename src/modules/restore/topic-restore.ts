@@ -3,7 +3,13 @@
  * checks, one metadata change creates it, and the brokers then copy the records on their own.
  */
 
-import type { FoundTopic, GroupPositionsPart, RestoreStatus, TopicRestoreRequest } from '../../admin-api/restore.ts';
+import type {
+  FoundTopic,
+  GroupPositionsPart,
+  RestoredSchemas,
+  RestoreStatus,
+  TopicRestoreRequest,
+} from '../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
 import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
@@ -24,12 +30,14 @@ import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
 import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
 import { diskBytes } from './disk-bytes.ts';
-import { executeRestore, RefusedError } from './execute-restore.ts';
+import { executeRestore, importSchemas, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { inheritedConfigs } from './inherited-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
+import { planTopicSchemas } from './topic-schemas.ts';
+import { withSchemas } from './with-schemas.ts';
 
 export interface TopicRestoreOptions extends RestoreParts {
   readonly random: Random;
@@ -69,17 +77,22 @@ export class TopicRestore {
     const name = request.as ?? request.topic;
     const begun = this.#begunBefore(request, name);
     if (begun !== undefined) return begun;
-    const { address, found, offsets, decisions, topic } = await this.#find(request);
+    const { address, whole, found, offsets, decisions, topic } = await this.#find(request);
     refuseNewerPoint(found.point, image);
     const replicationFactor = request.replicationFactor ?? topic.partitions[0]!.replicas.length;
-    const captured = decodeMetadataState(found.point.metadata);
+    const skipsDamaged = request.skipDamaged === true;
+    const { captured, holes: lostSchemas } = await withSchemas(
+      whole,
+      decodeMetadataState(found.point.metadata),
+      skipsDamaged,
+    );
     const configsAdded = inheritedConfigs(topic, { captured, own: image }, this.#options.config);
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
     const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
     await executeRestore(controller.changes, change);
     const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
-      { environment, skipsDamaged: request.skipDamaged === true, isCheck },
+      { environment, skipsDamaged, isCheck },
     );
     const point = partOfPoint(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
@@ -107,20 +120,26 @@ export class TopicRestore {
       bytes,
       configsLeftOut,
       configsAdded,
-      holes: describeHoles(holes, captured),
+      holes: describeHoles([...lostSchemas, ...holes], captured),
     };
-    if (isCheck) return description;
+    const restoreSchemas = (): Promise<RestoredSchemas> => {
+      const registries = { captured: captured.schemas, own: controller.image.schemas };
+      return importSchemas(controller.changes, planTopicSchemas(registries, topic, name), isCheck);
+    };
+    if (isCheck) return { ...description, schemas: await restoreSchemas() };
     const { topicId } = change.topic;
     const isHeld = await access.hold({ ...found, point: withRowsOf(needed, offsets) }, topicHold(topicId));
     refuseWithoutHold(isHeld, holes);
     try {
+      // The schemas come first, because a retry does nothing once the topic exists.
+      const restored = { ...description, schemas: await restoreSchemas() };
       await executeRestore(controller.changes, { ...change, validateOnly: false });
+      log.info({ address, ...restored }, 'Restoring a topic from a backup: brokers are copying the records');
+      return restored;
     } catch (error) {
       if (error instanceof RefusedError) await access.release(change.source.origin, topicHold(topicId));
       throw error;
     }
-    log.info({ address, ...description }, 'Restoring a topic from a backup: brokers are copying the records');
-    return description;
   }
 
   async status(topic: string): Promise<RestoreStatus> {
@@ -204,6 +223,7 @@ export class TopicRestore {
   /** `found` is the point reduced to the topic, and `offsets` the point reduced to `__consumer_offsets`. */
   async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicRestoreRequest): Promise<{
     readonly address: string;
+    readonly whole: FoundPoint;
     readonly found: FoundPoint;
     readonly offsets: Point;
     /** The point reduced to `__transaction_state`. */
@@ -229,6 +249,7 @@ export class TopicRestore {
     const topic = topics.get(name)!;
     return {
       address: trimmedAddress(address),
+      whole: { folder, point },
       found: { folder, point: partOfPoint(point, topic.topicId) },
       offsets: partOfPoint(point, topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId),
       decisions: partOfPoint(point, topics.get(TRANSACTION_STATE_TOPIC)?.topicId),

@@ -1,6 +1,8 @@
 /** Reads records of restored partitions from their backups, until this broker has copied them. */
 
+import { PartitionDamageError } from '../../broker/partition/log/partition-damage-error.ts';
 import type { BackedUpLog } from '../../broker/partition/tier/backup-records.ts';
+import type { ColdReader } from '../../broker/partition/tier/cold-reader.ts';
 import type { TieredExtent } from '../../broker/partition/tier/tiered-extent.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
@@ -11,6 +13,7 @@ import { type Extent, type ObjectRange, type PointRow, restoredExtents } from '.
 import { BucketReader } from '../remote/tier/bucket-reader.ts';
 import { ChunkCache } from '../remote/tier/chunk-cache.ts';
 import { TIER_RULES } from '../remote/tier/tier-rules.ts';
+import type { StalledReplicas } from './stalled-replicas.ts';
 
 export interface UncopiedRecordsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
@@ -18,6 +21,7 @@ export interface UncopiedRecordsOptions {
   readonly cacheBytes: number;
   /** Shared by all of this broker's reads from backups. */
   readonly pace: Pace;
+  readonly stalled: StalledReplicas;
 }
 
 interface BackedUpExtent extends TieredExtent {
@@ -28,9 +32,9 @@ export class UncopiedRecords {
   readonly pace: Pace;
   readonly #extents = new ExtentStore();
   readonly #chunks: ChunkCache;
-  readonly #reader: BucketReader;
+  readonly #reader: ColdReader;
 
-  constructor({ environment, cacheBytes, pace }: UncopiedRecordsOptions) {
+  constructor({ environment, cacheBytes, pace, stalled }: UncopiedRecordsOptions) {
     this.pace = pace;
     this.#chunks = new ChunkCache({
       store: this.#extents,
@@ -40,12 +44,13 @@ export class UncopiedRecords {
       chunkBytes: TIER_RULES.chunkBytes,
       onFetched: () => undefined,
     });
-    this.#reader = new BucketReader({
+    const reader = new BucketReader({
       chunks: this.#chunks,
       keyOf: (_, extent) => (extent as BackedUpExtent).key,
       chunkBytes: TIER_RULES.chunkBytes,
       clock: environment.clock,
     });
+    this.#reader = notingDamage(reader, stalled);
   }
 
   get memoryPool(): MemoryPool {
@@ -63,6 +68,23 @@ export class UncopiedRecords {
   forget({ extents }: BackedUpLog): void {
     for (const extent of extents) this.#extents.remove((extent as BackedUpExtent).key);
   }
+}
+
+/** Records that go to tiered storage are never copied to a disk, so only these reads meet their damage. */
+function notingDamage(reader: ColdReader, stalled: StalledReplicas): ColdReader {
+  return {
+    prepare: reader.prepare.bind(reader),
+    findByTimestamp: reader.findByTimestamp.bind(reader),
+    read(log, extent, offset, limit) {
+      const { key, next } = extent as BackedUpExtent;
+      const reading = reader.read(log, extent, offset, limit);
+      reading.then(
+        (read) => read ?? stalled.note(log, `${key} is missing`, next),
+        (error: unknown) => error instanceof PartitionDamageError && stalled.note(log, error.message, next),
+      );
+      return reading;
+    },
+  };
 }
 
 function asTiered({ base, next, sizeBytes, checksum }: Extent, key: string): BackedUpExtent {

@@ -40,17 +40,27 @@ export async function formBackedUpCluster(
 
 /** Resolves when the restore has begun. */
 export async function restoreTopic(cluster: StoryCluster, request: TopicRestoreRequest): Promise<void> {
+  await askRestore(cluster, 'startTopic', request);
+}
+
+export async function askRestore<Result extends object>(
+  cluster: StoryCluster,
+  command: string,
+  request: object,
+): Promise<Result> {
   const { client } = cluster;
   const options = Buffer.from(JSON.stringify(request));
-  const start = async (): Promise<true | string | undefined> => {
-    const answer = await client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
+  const ask = async (): Promise<Result | string | undefined> => {
+    const answer = await client.ask(restoreApi, 0, { command, options }, ANSWER_MS);
     client.switchBroker();
     if (answer?.errorCode === ErrorCode.INVALID_REQUEST) return `${answer.errorMessage}`;
     if (answer?.errorCode !== ErrorCode.NONE) return undefined;
-    return (JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone || undefined;
+    const result = JSON.parse(Buffer.from(answer.result).toString()) as Result & { isDone?: boolean };
+    return result.isDone === false ? undefined : result;
   };
-  const outcome = await cluster.retry(start, STEP_MS, 'The restore of the topic does not start');
-  if (outcome !== true) throw new Violation(outcome);
+  const outcome = await cluster.retry(ask, STEP_MS, `The command ${command} gets no result`);
+  if (typeof outcome === 'string') throw new Violation(outcome);
+  return outcome;
 }
 
 /** `row` is the first partition that has records. */

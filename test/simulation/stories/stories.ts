@@ -89,6 +89,7 @@ import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
 import { stalledAdministration } from './stalled-administration.ts';
+import { stalledRestore } from './stalled-restore.ts';
 import { explainedStalls } from './stalls/explained-stalls.ts';
 import { replayWithoutSpace, startWithoutSpace } from './start-without-space.ts';
 import { supersededRows } from './superseded-rows.ts';
@@ -145,6 +146,7 @@ export const STORIES = {
   interruptedRecovery,
   grownAndShrunk,
   holeInBackup,
+  stalledRestore,
   compactedAbort,
   hostLost,
   hostRenamed,

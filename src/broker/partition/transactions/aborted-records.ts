@@ -25,8 +25,12 @@ export class AbortedRecords {
   /** Whether the batch at `at` is aborted. */
   has(bytes: Uint8Array, at: number): boolean {
     if (this.isEmpty || !storedIsTransactional(bytes, at)) return false;
-    const transactions = this.#byProducer.get(storedProducerId(bytes, at)) ?? [];
-    const offset = storedBaseOffset(bytes, at);
+    return this.covers(storedProducerId(bytes, at), storedBaseOffset(bytes, at));
+  }
+
+  /** Whether the offset lies within an aborted transaction of the producer. */
+  covers(producerId: number, offset: number): boolean {
+    const transactions = this.#byProducer.get(producerId) ?? [];
     let from = 0;
     for (let to = transactions.length; from < to; ) {
       const middle = (from + to) >>> 1;

@@ -1,32 +1,97 @@
-/** Which transactions of a log were aborted, as far as its batches tell it: for a backup that has lost the state. */
+/**
+ * Finds the aborted transactions of a log whose state is lost. Markers do not tell every outcome: compaction removes
+ * them, and a restore ends open transactions without one. Other states of the same log can fill those in.
+ */
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { isRestoredBetween } from '../../../std/term-era.ts';
+import { EpochTable } from '../log/epoch-table.ts';
+import { decodeProducers, type PartitionState } from '../partition-checkpoint.ts';
 import { ProducerStates } from '../producers/producer-states.ts';
 import { isAbortMarker } from './control-batch.ts';
+import type { AbortedTransaction } from './packed-transactions.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
 
+/** Batches of a producer that certainly belong to one transaction. The epochs are those of the last batch. */
+interface Run extends AbortedTransaction {
+  readonly producerEpoch: number;
+  readonly leaderEpoch: number;
+}
+
+export interface UndecidedRun extends Run {
+  /** The likelier outcome, which {@link TransactionScan.finish} uses. */
+  readonly assumed: 'committed' | 'aborted';
+}
+
 export class TransactionScan {
-  readonly #transactions = new PartitionTransactions(new ProducerStates());
+  readonly #aborted: AbortedTransaction[] = [];
   /** By producer. */
-  readonly #firstOffsets = new Map<number, number>();
+  readonly #open = new Map<number, Run>();
+  /** Runs whose transactions have ended without a marker in the log. */
+  #unmarked: UndecidedRun[] = [];
   #nextOffset = 0;
+  #leaderEpoch = 0;
 
   /** In the order of the log. */
   add(batch: RecordBatch): void {
-    const { producerId, baseOffset, lastOffset } = batch;
-    // Compaction was here, which leaves only what was committed, and no markers.
-    if (baseOffset > this.#nextOffset) this.#firstOffsets.clear();
+    const { producerId, producerEpoch, leaderEpoch, baseOffset, lastOffset } = batch;
+    this.skipTo(baseOffset);
+    if (isRestoredBetween(this.#leaderEpoch, leaderEpoch)) this.#end(this.#open.values(), 'aborted');
+    this.#leaderEpoch = leaderEpoch;
     this.#nextOffset = lastOffset + 1;
-    const firstOffset = this.#firstOffsets.get(producerId) ?? baseOffset;
-    if (isAbortMarker(batch)) this.#transactions.aborted.add({ producerId, firstOffset, lastOffset });
-    if (batch.isControl) this.#firstOffsets.delete(producerId);
-    else if (batch.isTransactional) this.#firstOffsets.set(producerId, firstOffset);
+    const run = this.#open.get(producerId);
+    if (batch.isControl) {
+      if (isAbortMarker(batch))
+        this.#aborted.push({ producerId, firstOffset: run?.firstOffset ?? baseOffset, lastOffset });
+      this.#open.delete(producerId);
+    } else if (batch.isTransactional) {
+      if (run !== undefined && run.producerEpoch !== producerEpoch) this.#end([run], 'aborted');
+      const firstOffset = this.#open.get(producerId)?.firstOffset ?? baseOffset;
+      this.#open.set(producerId, { producerId, producerEpoch, leaderEpoch, firstOffset, lastOffset });
+    }
   }
 
-  /** For the state of the partition. What has no marker counts as aborted. */
+  /** The log has no batches up to `offset`. Compaction keeps only committed records, but a backup may predate it. */
+  skipTo(offset: number): void {
+    if (offset > this.#nextOffset) this.#end(this.#open.values(), 'committed');
+  }
+
+  /** Takes outcomes from an earlier or later state of the same log. Call it after the last batch. */
+  learnFrom(state: PartitionState, age: 'earlier' | 'later'): void {
+    const epochs = new EpochTable(state.epochs);
+    const transactions = PartitionTransactions.decode(state.transactions, decodeProducers(state.producers));
+    const aborted = transactions.aborted.within(state.logStartOffset, state.logEndOffset);
+    const decide = (run: Run, trustsCommit: boolean): boolean => {
+      const { producerId, lastOffset, leaderEpoch } = run;
+      const decidedTo = transactions.openOffsetOf(producerId) ?? state.logEndOffset;
+      if (lastOffset < state.logStartOffset || lastOffset >= decidedTo) return false;
+      if (epochs.epochAt(lastOffset) !== leaderEpoch) return false;
+      if (!aborted.covers(producerId, lastOffset)) return trustsCommit;
+      this.#aborted.push(run);
+      return true;
+    };
+    this.#unmarked = this.#unmarked.filter((run) => !decide(run, true));
+    // A transaction that committed after the end of this log may have more records than the log has.
+    for (const run of this.#open.values()) if (decide(run, age === 'earlier')) this.#open.delete(run.producerId);
+  }
+
+  /** The runs whose outcome neither a marker nor another state has told. */
+  undecided(): UndecidedRun[] {
+    return [...this.#unmarked, ...Array.from(this.#open.values(), (run) => ({ ...run, assumed: 'aborted' as const }))];
+  }
+
+  /** For the state of the partition. */
   finish(): Uint8Array {
-    for (const [producerId, firstOffset] of this.#firstOffsets) {
-      this.#transactions.aborted.add({ producerId, firstOffset, lastOffset: this.#nextOffset - 1 });
+    const transactions = new PartitionTransactions(new ProducerStates());
+    const aborted = [...this.#aborted, ...this.undecided().filter(({ assumed }) => assumed === 'aborted')];
+    for (const each of aborted.sort((some, other) => some.lastOffset - other.lastOffset))
+      transactions.aborted.add(each);
+    return transactions.encode();
+  }
+
+  #end(runs: Iterable<Run>, assumed: UndecidedRun['assumed']): void {
+    for (const run of runs) {
+      this.#unmarked.push({ ...run, assumed });
+      this.#open.delete(run.producerId);
     }
-    return this.#transactions.encode();
   }
 }
