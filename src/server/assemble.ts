@@ -117,6 +117,7 @@ function createServices(
       },
       allowsTopicDeletion: config['delete.topic.enable'],
       fileValues: config.fileValues,
+      limits: config,
       hasLake: hasLake(config),
       hasBucket: config['remote.storage.url'] !== undefined,
       isRestoreExpected: config['restore.expected'],
