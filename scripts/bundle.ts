@@ -6,7 +6,7 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 
 import { basename, dirname, join } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite } from 'vite';
-import { builtProgram, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
+import { buildStamp, builtProgram, LAZY_LIBRARIES, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
 import { buildCommit } from './build-commit.ts';
 import { bundledLicenses } from './bundled-licenses.ts';
 
@@ -15,6 +15,7 @@ const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join
   dependencies: Record<string, string>;
   peerDependencies: Record<string, string>;
 };
+const commit = buildCommit(root, process.env.FLOTILLA_COMMIT);
 
 // The directive counts only at the top of the file.
 const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
@@ -34,12 +35,16 @@ const options: BuildOptions = {
   external: [...Object.keys({ ...dependencies, ...peerDependencies }), '@grpc/proto-loader', 'kerberos'],
   plugins: [
     {
-      // Node would parse these large libraries at each start of a program that rarely needs them.
-      name: 'separate-bundles',
-      setup: ({ onResolve }) =>
-        onResolve({ filter: /\/(aws-sdk|foreign-parquet|parse-schema)\.ts$/ }, ({ path, kind }) =>
-          kind === 'entry-point' ? undefined : { path: `./${basename(path, '.ts')}.cjs`, external: true },
-        ),
+      name: 'lazy-libraries',
+      setup({ onResolve, onLoad }) {
+        onResolve({ filter: new RegExp(`/(${LAZY_LIBRARIES.join('|')})\\.ts$`) }, ({ path, kind }) =>
+          kind === 'entry-point' ? undefined : { path: basename(path, '.ts'), namespace: 'lazy' },
+        );
+        onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+          contents: `module.exports = require('./src/node/program-files.ts').runBundle('${path}.cjs');`,
+          resolveDir: root,
+        }));
+      },
     },
   ],
   // A program that is compiled ahead cannot call import().
@@ -48,9 +53,10 @@ const options: BuildOptions = {
   define: {
     'import.meta.url': 'importMetaUrl',
     FLOTILLA_VERSION: JSON.stringify(version),
-    FLOTILLA_COMMIT: JSON.stringify(buildCommit(root, process.env.FLOTILLA_COMMIT)),
+    FLOTILLA_COMMIT: JSON.stringify(commit),
   },
   banner: { js: banner },
+  footer: { js: buildStamp(version, commit) },
 };
 const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };

@@ -17,6 +17,7 @@ import { checkHost } from '../host/node/check-host.ts';
 import { superviseHost } from '../host/node/supervise-host.ts';
 import { linkToSupervisor, supervisedIndex } from '../host/node/supervisor-link.ts';
 import { feedWatchdog } from '../host/node/watchdog.ts';
+import { LAZY_LIBRARIES } from '../node/built-program.ts';
 import {
   checkWritable,
   DataDirectoryError,
@@ -29,6 +30,7 @@ import { THREAD_POOL_SIZE, threadPoolSize } from '../node/disk/thread-pool-gate.
 import { LogFile } from '../node/log-file.ts';
 import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
+import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
 import { IdentityError } from '../raft/identity/identity-error.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
@@ -36,6 +38,7 @@ import { StoreError } from '../server/create-replicas.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
 import { openNodeMachine } from '../server/node/node-machine.ts';
+import { THREAD_PROGRAMS } from '../server/node/worker-thread.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
@@ -118,6 +121,7 @@ async function run(path: string): Promise<void> {
     const hostWarnings = checkHost(config);
     if (config['brokers.per.host'] > 1) return superviseHost(path, config, hostWarnings);
   }
+  holdProgramFiles([...THREAD_PROGRAMS, ...LAZY_LIBRARIES].map((name) => `${name}.cjs`));
   const output = LogOutput.open();
   const lines = { base: { node: config['node.id'] }, timestamp: pino.stdTimeFunctions.isoTime };
   const log = pino({ ...lines, level: config['log.level'] }, output);

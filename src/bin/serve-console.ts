@@ -10,9 +10,11 @@ import { Sessions } from '../console/server/sessions.ts';
 import { readSite, serveSite } from '../node/http/serve-site.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
+import { holdProgramFiles } from '../node/program-files.ts';
 import { isLoopback } from '../std/is-loopback.ts';
 
 export async function serveConsole(options: ConsoleOptions): Promise<RunningConsole> {
+  holdProgramFiles(['parse-schema.cjs']);
   const { commandConfig, host, readOnly, url: urls = [] } = options;
   const { mechanism, tls } = commandConfig ? readListenerSecurity(commandConfig) : {};
   const sessions = new Sessions({

@@ -1,12 +1,7 @@
 /** Runs a program in a worker thread, which starts on the first call and restarts on the next call after a crash. */
-import { createRequire } from 'node:module';
-import { pathToFileURL } from 'node:url';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { type Thread, ThreadLimitError, type ThreadMessage } from '../std/thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
-
-/** Excludes buffers. A worker that exceeds it is terminated, and the process survives. */
-const HEAP_MIB_MAX = 1024;
 
 export type ThreadAnswer =
   | { readonly kind: 'answered'; readonly message: PackedMessage }
@@ -19,17 +14,17 @@ interface Running {
 }
 
 export class NodeThread implements Thread {
-  readonly #program: URL;
+  readonly #startWorker: () => Worker;
   readonly #timeLimitMs: number | undefined;
   #running: Running | undefined;
   /** Serializes calls. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** `program` must call `serveThread`. A TypeScript file is run with tsx. A call that exceeds the limit ends it. */
-  constructor(program: URL, timeLimitMs?: number) {
+  /** The worker must call `serveThread`. A call that exceeds the limit ends it. */
+  constructor(startWorker: () => Worker, timeLimitMs?: number) {
     this.#timeLimitMs = timeLimitMs;
-    this.#program = program;
+    this.#startWorker = startWorker;
   }
 
   call(message: ThreadMessage): Promise<ThreadMessage> {
@@ -73,7 +68,7 @@ export class NodeThread implements Thread {
   }
 
   #start(): Running {
-    const worker = startWorker(this.#program);
+    const worker = this.#startWorker();
     const running: Running = { worker, settle: undefined };
     let cause: unknown;
     worker.on('message', (answer: ThreadAnswer) => {
@@ -96,13 +91,4 @@ export class NodeThread implements Thread {
   #closed(): Error {
     return new Error('The thread is closed');
   }
-}
-
-function startWorker(program: URL): Worker {
-  const resourceLimits = { maxOldGenerationSizeMb: HEAP_MIB_MAX };
-  if (!program.pathname.endsWith('.ts')) return new Worker(program, { resourceLimits });
-  // Workers do not inherit the process's loader.
-  const loader = pathToFileURL(createRequire(program).resolve('tsx/esm/api').replace(/cjs$/, 'mjs')).href;
-  const start = `import('${loader}').then(({ tsImport }) => tsImport('${program.href}', '${program.href}'))`;
-  return new Worker(start, { eval: true, resourceLimits });
 }

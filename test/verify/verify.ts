@@ -119,6 +119,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** A quarter of an hour, and 6 GB of caches. Installs the last commit with each package manager, under Node 24. */
   package: { tests: ['package.verify.ts'], programs: { 'package-tools': 'test/verify/install-package-tools.sh' } },
+  /** Five minutes. Needs Linux, Python 3 and the repository's history. */
+  upgrade: {
+    tests: ['upgrade/upgrade.verify.ts'],
+    programs: { 'release-4439d0e0': 'test/verify/upgrade/pack-release.sh 4439d0e0', 'duckdb-python': DUCKDB },
+  },
   /** Half a minute. Needs Python 3. */
   tutorial: { tests: ['tutorial.verify.ts'], programs: { duckdb: 'test/verify/install-duckdb.sh' } },
   /** Three minutes. Needs Java 17, Maven and Python 3. */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, it } from 'vitest';
 import { NO_ORIGINS } from '../../iceberg/column-origins.ts';
 import { TableError } from '../../iceberg/table-error.ts';
@@ -123,7 +123,7 @@ describe('NodeThread', () => {
         if (body !== 'hang') parentPort.postMessage({ kind: 'answered', message });
       });`;
     writeFileSync(program, source);
-    return new NodeThread(pathToFileURL(program));
+    return new NodeThread(() => new Worker(program));
   }
   const say = (body: string) => ({ body, bytes: [] });
 

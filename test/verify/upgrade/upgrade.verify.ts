@@ -1,0 +1,156 @@
+/**
+ * Upgrades and rolls back between the last release's package and this one, with the commands of their manuals. Producers
+ * keep writing to topics that are recompressed and exported, one of them with a schema.
+ */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { SchemaRegistry, SchemaType } from '@kafkajs/confluent-schema-registry';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
+import { ROOT } from '../../support/build.ts';
+import { addressOf, HOSTS, Machines, OPERATOR } from './machines.ts';
+import { NumberedLoad, PARTITIONS } from './numbered-load.ts';
+
+const PATIENTLY = { timeout: 120_000, interval: 2000 };
+const CONFIGS = ['compression.type=zstd', 'iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
+/** By topic, which is named after its iceberg.mode. */
+const COLUMNS: Readonly<Record<string, string[]>> = { json: ['n', 'b', 'B_2'], schema: ['n'] };
+
+const machines = new Machines();
+const loads: NumberedLoad[] = [];
+let schemaCount = 0;
+
+const flotilla = (words: string): Promise<string> => machines.run(OPERATOR, `flotilla ${words}`);
+const output = (program: string, ...words: string[]): string =>
+  execFileSync(program, words, { cwd: ROOT, encoding: 'utf8', maxBuffer: 2 ** 28 }).trim();
+const versionOf = (tarball: string): string => basename(tarball, '.tgz').replace('flotilla-', '');
+const logs = (): string => HOSTS.map((host) => machines.read(host, 'broker.log')).join('');
+
+/** Runs the `$` lines of a section, and resolves to the output of the last. */
+async function follow(page: string, heading: string): Promise<string> {
+  const section = page.split(/^## /m).find((each) => each.startsWith(`${heading}\n`));
+  const commands = section?.match(/(?<=^\$ ).*/gm) ?? [];
+  expect(commands, heading).not.toEqual([]);
+  let said = '';
+  for (const command of commands) said = await machines.run(OPERATOR, command);
+  return said;
+}
+
+async function installEverywhere(tarball: string): Promise<void> {
+  const command = `npm install --global ./${basename(tarball)}`;
+  await Promise.all([machines.runOnBrokers(command), machines.run(OPERATOR, command)]);
+}
+
+/** Resolves to an encoder for the new schema. */
+async function registerSchema(host: string): Promise<(n: number) => Promise<Buffer>> {
+  const registry = new SchemaRegistry({ host: `http://${addressOf(host, 'registry')}` });
+  const fields = [{ name: 'n', type: 'long', default: schemaCount++ }];
+  const schema = JSON.stringify({ type: 'record', name: 'Numbered', fields });
+  const { id } = await registry.register({ type: SchemaType.AVRO, schema }, { subject: 'schema-value' });
+  return (n) => registry.encode(id, { n });
+}
+
+async function expectReady(tarball: string): Promise<void> {
+  for (const host of HOSTS) {
+    const status = async (): Promise<unknown> => (await fetch(`http://${addressOf(host, 'http')}/status`)).json();
+    await expect.poll(status, PATIENTLY).toMatchObject({ ready: true, version: versionOf(tarball) });
+  }
+}
+
+async function expectServing(tarball: string): Promise<void> {
+  await expectReady(tarball);
+  for (const host of HOSTS) await registerSchema(host);
+  for (const load of loads) await expect.poll(() => load.acknowledged, PATIENTLY).toBeGreaterThan(load.acknowledged);
+}
+
+async function expectExported(): Promise<{ topic: string; location: string }[]> {
+  const wanted = loads.map(({ topic, acknowledged }) => ({ topic, acknowledged }));
+  let tables: { topic: string; location: string; rows: number }[] = [];
+  const behind = async (): Promise<unknown[]> => {
+    tables = JSON.parse(await flotilla('lake status --json'));
+    return wanted.filter(
+      (load) => !tables.some(({ topic, rows }) => topic === load.topic && rows >= load.acknowledged),
+    );
+  };
+  await expect.poll(behind, PATIENTLY).toEqual([]);
+  return tables;
+}
+
+async function expectEachOnce({ topic, acknowledged }: NumberedLoad, location: string): Promise<void> {
+  const numbers = Array.from({ length: acknowledged }, (_, n) => n);
+  for (let partition = 0; partition < PARTITIONS; partition++) {
+    const lines = (await flotilla(`consume ${topic} --partition ${partition} --decode`)).trim().split('\n');
+    expect(lines.map((line) => JSON.parse(line).n)).toEqual(numbers.filter((n) => n % PARTITIONS === partition));
+  }
+  const table = JSON.parse(output('duckdb-python', join(import.meta.dirname, 'read_table.py'), location));
+  expect(table).toEqual({ columns: COLUMNS[topic], numbers });
+  expect(JSON.parse(await flotilla(`lake verify ${topic} --json`))).toMatchObject(
+    Array(PARTITIONS).fill({ rejects: 0, duplicates: 0, missing: 0 }),
+  );
+  console.log(`${topic}: ${acknowledged} acknowledged records, each once in the topic and once in its table`);
+}
+
+test('upgrades and rollbacks harm no record, table or schema', { timeout: 1_200_000 }, async () => {
+  let errors: string[] = [];
+  onTestFailed(() => console.error(errors.slice(-20).join('\n')));
+  onTestFinished(async () => {
+    try {
+      await Promise.all(loads.map((load) => load.stop()));
+      errors = logs().match(/^(?!\{"level":[1-4]0).+/gm) ?? [];
+    } finally {
+      await machines.close();
+    }
+  }, PATIENTLY.timeout);
+  const older = output('release-4439d0e0');
+  const packed = output('npm', 'pack', '--loglevel=error', '--pack-destination', machines.directory);
+  const newer = join(machines.directory, packed.split('\n').at(-1)!);
+  for (const tarball of [older, newer]) machines.copyToAll(tarball);
+  await installEverywhere(older);
+  const olderPage = machines.read(OPERATOR, 'lib/node_modules/flotilla/docs/upgrades.md');
+  const page = readFileSync(join(ROOT, 'docs/upgrades.md'), 'utf8');
+  await machines.runOnBrokers('systemctl start flotilla');
+  await expectReady(older);
+  for (const mode of Object.keys(COLUMNS)) {
+    const configs = [...CONFIGS, `iceberg.mode=${mode}`].map((config) => `--config ${config}`);
+    await flotilla(`topics create ${mode} --partitions ${PARTITIONS} ${configs.join(' ')}`);
+  }
+
+  // The release's manual installs first. No broker has started a worker thread yet.
+  await installEverywhere(newer);
+  loads.push(new NumberedLoad('json', (n) => JSON.stringify({ n, b: 1, B: 2 })));
+  loads.push(new NumberedLoad('schema', await registerSchema(HOSTS[0]!)));
+  await expectServing(older);
+  await expect.poll(() => flotilla('lake status || true'), PATIENTLY).toContain('Restart this broker');
+  await follow(olderPage, 'Restart the brokers');
+  await expectServing(newer);
+  await expectExported();
+
+  await follow(page, 'Roll back');
+  await expectServing(older);
+  await expectExported();
+
+  // This time the files change under running threads, and the restarts move the exports to brokers that have none.
+  await installEverywhere(newer);
+  await follow(olderPage, 'Restart the brokers');
+  await expectServing(newer);
+
+  // The release's manual describes its rollback in words.
+  await installEverywhere(older);
+  await flotilla(`upgrade --all ${/--restart-command .*/.exec(olderPage)}`);
+  await expectServing(older);
+
+  await follow(page, 'Restart the brokers');
+  expect(await follow(page, 'Raise the feature level')).toContain(`${HIGHEST_FEATURE_LEVEL}`);
+  await expectServing(newer);
+
+  await Promise.all(loads.map((load) => load.stop()));
+  const tables = await expectExported();
+  for (const load of loads) await expectEachOnce(load, tables.find(({ topic }) => topic === load.topic)!.location);
+  const versions = await fetch(`http://${addressOf(HOSTS[0]!, 'registry')}/subjects/schema-value/versions`);
+  expect(await versions.json()).toHaveLength(schemaCount);
+  const metrics = await Promise.all(
+    HOSTS.map(async (host) => (await fetch(`http://${addressOf(host, 'http')}/metrics`)).text()),
+  );
+  expect(metrics.join()).toMatch(/^flotilla_recompression_batches_total\S* [1-9]/m);
+});
