@@ -1,10 +1,12 @@
 /** Transactions of client libraries in other languages, unchanged. Each reads back with its own consumer. */
 import { describe, expect, test } from 'vitest';
 import { flotillaJson } from '../support/run-flotilla.ts';
-import { DrivenClient, LIBRARIES } from './clients/driven-client.ts';
+import { DrivenClient } from './clients/driven-client.ts';
+import { installedLibraries } from './install-programs.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
 
+const LIBRARIES = installedLibraries('client', ['librdkafka', 'java-3.9', 'java-4.3', 'franz-go', 'sarama']);
 const cluster = new KillableCluster();
 const PLACES = ['a 0', 'a 1', 'b 0'];
 const FENCED = /: error .*(fence|epoch)/i;

@@ -10,10 +10,11 @@ import { openConnection } from '../support/clients/raw-client.ts';
 import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
+import { installedLibraries } from './install-programs.ts';
 import { PATIENTLY } from './killable-cluster.ts';
 import { RunningProgram } from './running-program.ts';
 
-const LIBRARIES = ['java', 'platformatic', 'librdkafka', 'franz-go'];
+const LIBRARIES = installedLibraries('rack', ['java', 'platformatic', 'librdkafka', 'franz-go']);
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const TIMEOUT_MS = 60_000;
 

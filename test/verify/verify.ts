@@ -1,18 +1,22 @@
 /**
  * Tests against third-party programs, which `npm test` skips because they need installing: `npm run verify -- s3`.
- * Programs that are not on the PATH are installed once into `~/.cache/flotilla-verify`.
+ * Programs that are not on the PATH are installed once into `~/.cache/flotilla-verify`. Options after the names go to
+ * vitest, such as `-t PATTERN`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installMissing } from './install-programs.ts';
 
 interface Check {
   /** Test files in this folder. */
   readonly tests: readonly string[];
   /** Program → the shell command that installs it into `$TOOLS/bin`. */
   readonly programs: Readonly<Record<string, string>>;
+  /** Programs that only some of its tests need. If one cannot be installed, the others still run, and the check fails. */
+  readonly clients?: Readonly<Record<string, string>>;
   /** Its tests skip what needs a program that could not be installed. */
   readonly maySkip?: true;
 }
@@ -47,6 +51,9 @@ const HAPROXY = [
 ].join(' && ');
 
 const JAVA_PROGRAM = 'test/verify/install-java-program.sh';
+/** The commands PREFIX-LIBRARY, which `script LIBRARY` installs one by one. */
+const eachLibrary = (prefix: string, script: string, libraries: readonly string[]): Record<string, string> =>
+  Object.fromEntries(libraries.map((library) => [`${prefix}-${library}`, `test/verify/${script} ${library}`]));
 
 const CHECKS: Readonly<Record<string, Check>> = {
   s3: {
@@ -67,25 +74,29 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['security.verify.ts'],
     programs: {
       kcat: 'apt-get install -y --no-install-recommends kcat',
-      'client-sarama': 'test/verify/clients/install.sh',
+    },
+    clients: {
+      ...eachLibrary('client', 'clients/install.sh', ['franz-go', 'sarama']),
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
   /** Three minutes. Needs Java 17, Maven, Go and Python 3. */
   clients: {
     tests: ['clients.verify.ts'],
-    programs: {
+    programs: {},
+    clients: {
       'client-java-3.9': `${JAVA_PROGRAM} client-java-3.9 clients 3.9 JavaClient`,
       'client-java-4.3': `${JAVA_PROGRAM} client-java-4.3 clients 4.3 JavaClient`,
-      'client-sarama': 'test/verify/clients/install.sh',
+      ...eachLibrary('client', 'clients/install.sh', ['librdkafka', 'franz-go', 'sarama']),
     },
   },
   /** Ten minutes. Needs Java 17, Maven, Go and Python 3. */
   groups: {
     tests: ['groups/groups.verify.ts'],
-    programs: {
+    programs: {},
+    clients: {
       'members-java': `${JAVA_PROGRAM} members-java groups 4.3 GroupMembers`,
-      'members-franz-go': 'test/verify/groups/install.sh',
+      ...eachLibrary('members', 'groups/install.sh', ['librdkafka', 'confluent-js', 'platformatic', 'franz-go']),
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
@@ -97,15 +108,17 @@ const CHECKS: Readonly<Record<string, Check>> = {
   /** Two minutes. Needs Java 17, Maven, Go and Python 3. */
   fetch: {
     tests: ['fetch.verify.ts'],
-    programs: {
+    programs: {},
+    clients: {
       'rack-java': `${JAVA_PROGRAM} rack-java clients 4.3 RackConsumer`,
-      'rack-platformatic': 'test/verify/clients/install-rack-consumers.sh',
+      ...eachLibrary('rack', 'clients/install-rack-consumers.sh', ['platformatic', 'librdkafka', 'franz-go']),
     },
   },
   /** Four minutes. Needs Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
   programs: {
     tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
-    programs: {
+    programs: {},
+    clients: {
       'streams-count-and-join': `${JAVA_PROGRAM} streams-count-and-join programs streams CountAndJoin`,
       'connect-worker': `${JAVA_PROGRAM} connect-worker programs connect org.apache.kafka.connect.cli.ConnectDistributed`,
       'flink-copy': `${JAVA_PROGRAM} flink-copy programs flink FlinkCopy`,
@@ -147,7 +160,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kube-apiserver': KUBERNETES,
       'kube-controller-manager': KUBERNETES,
       kubectl: KUBERNETES,
-      'dockerfile-utils': 'npm install --silent --global --prefix $TOOLS dockerfile-utils@0.16.3',
+      'dockerfile-utils': 'npm install --loglevel=error --global --prefix $TOOLS dockerfile-utils@0.16.3',
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
@@ -219,9 +232,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
   /** Five minutes. Needs what `iceberg` needs. */
   schemas: {
     tests: ['clients', 'kills', 'formats', 'tables', 'manual', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
-    programs: {
+    programs: {},
+    clients: {
       duckdb: 'test/verify/install-duckdb.sh',
-      'schemas-python': 'test/verify/schemas/install.sh',
+      ...eachLibrary('schemas', 'schemas/install.sh', ['python', 'confluent-js']),
       'avro-verdicts': `${JAVA_PROGRAM} avro-verdicts schemas 1.12 AvroVerdicts`,
       'iceberg-python': 'test/verify/iceberg/install.sh',
     },
@@ -232,6 +246,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     programs: {
       versitygw: VERSITYGW,
       'iceberg-python': 'test/verify/iceberg/install.sh',
+    },
+    clients: {
       'nessie-server': 'test/verify/catalogs/install-nessie.sh',
       'unity-server': `${JAVA_PROGRAM} unity-server catalogs unity io.unitycatalog.server.UnityCatalogServer`,
       weed: 'micromamba create -y -q -p $TOOLS/seaweedfs -c conda-forge seaweedfs=4.18 && ln -sf ../seaweedfs/bin/weed $TOOLS/bin/',
@@ -246,32 +262,35 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TOOLS = join(homedir(), '.cache/flotilla-verify');
+const PLACE = {
+  cwd: ROOT,
+  env: { ...process.env, TOOLS, PATH: `${process.env.PATH}${delimiter}${join(TOOLS, 'bin')}` },
+};
 
-function run(command: string, args: readonly string[]): boolean {
-  const env = { ...process.env, TOOLS, PATH: `${process.env.PATH}${delimiter}${join(TOOLS, 'bin')}` };
-  return spawnSync(command, args, { cwd: ROOT, env, stdio: 'inherit' }).status === 0;
-}
-
-function verify(name: string): boolean {
+function verify(name: string, options: readonly string[]): boolean {
   const check = CHECKS[name];
   if (check === undefined) {
     console.error(`Unknown check: ${name}. Choose from: ${Object.keys(CHECKS).join(', ')}`);
     return false;
   }
-  for (const [program, install] of Object.entries(check.programs)) {
-    if (run('sh', ['-c', `command -v ${program} >/dev/null`])) continue;
-    console.log(`Installing ${program}: ${install}`);
-    if (run('sh', ['-c', install])) continue;
-    if (!check.maySkip) return false;
-    console.log(`Skipping the tests that need ${program}: it could not be installed`);
+  const failures = installMissing(check.programs, PLACE);
+  let hasPassed = false;
+  if (failures.length === 0 || check.maySkip) {
+    failures.push(...installMissing(check.clients ?? {}, PLACE));
+    const vitest = ['vitest', 'run', '--config', 'test/verify/vitest.config.ts', ...check.tests, ...options];
+    hasPassed = spawnSync('npx', vitest, { ...PLACE, stdio: 'inherit' }).status === 0;
   }
-  return run('npx', ['vitest', 'run', '--config', 'test/verify/vitest.config.ts', ...check.tests]);
+  // After the tests, whose output would bury them.
+  for (const failure of failures) console.error(`\n${failure}`);
+  return hasPassed && (failures.length === 0 || check.maySkip === true);
 }
 
-const names = process.argv.slice(2);
+const words = process.argv.slice(2);
+const firstOption = words.findIndex((word) => word.startsWith('-'));
+const names = firstOption < 0 ? words : words.slice(0, firstOption);
 if (names.length === 0) {
   console.error(`Say what to verify: npm run verify -- ${Object.keys(CHECKS).join(' ')}`);
   process.exit(2);
 }
 mkdirSync(TOOLS, { recursive: true });
-process.exitCode = names.map(verify).every((passed) => passed) ? 0 : 1;
+process.exitCode = names.map((name) => verify(name, words.slice(names.length))).every((passed) => passed) ? 0 : 1;

@@ -9,8 +9,6 @@
  */
 import { RunningProgram } from '../running-program.ts';
 
-export const LIBRARIES = ['librdkafka', 'java-3.9', 'java-4.3', 'franz-go', 'sarama'];
-
 export class DrivenClient {
   readonly library: string;
   readonly #program: RunningProgram;

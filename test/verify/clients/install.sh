@@ -1,15 +1,20 @@
 #!/bin/sh
-# Installs the commands client-librdkafka, client-franz-go and client-sarama.
+# install.sh LIBRARY installs the command client-LIBRARY.
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/clients
 mkdir -p "$there" "$TOOLS/bin"
-python3 -m venv "$there/python"
-"$there/python/bin/pip" install -q confluent-kafka==2.16.1
-cp "$here/librdkafka_client.py" "$there"
-go build -C "$here/go" -buildvcs=false -o "$there/go-client"
-printf '#!/bin/sh\nexec "%s/python/bin/python" "%s/librdkafka_client.py" "$@"\n' "$there" "$there" > "$TOOLS/bin/client-librdkafka"
-for library in franz-go sarama; do
-  printf '#!/bin/sh\nexec "%s/go-client" %s "$@"\n' "$there" $library > "$TOOLS/bin/client-$library"
-done
-chmod +x "$TOOLS"/bin/client-*
+case $1 in
+  librdkafka)
+    python3 -m venv "$there/python"
+    "$there/python/bin/pip" install -q confluent-kafka==2.16.1
+    cp "$here/librdkafka_client.py" "$there"
+    command="'$there/python/bin/python' '$there/librdkafka_client.py'"
+    ;;
+  franz-go | sarama)
+    go build -C "$here/go" -buildvcs=false -o "$there/go-client"
+    command="'$there/go-client' $1"
+    ;;
+esac
+printf '#!/bin/sh\nexec %s "$@"\n' "${command:?Unknown library $1}" > "$TOOLS/bin/client-$1"
+chmod +x "$TOOLS/bin/client-$1"

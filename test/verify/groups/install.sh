@@ -1,23 +1,34 @@
 #!/bin/sh
-# Installs the commands members-LIBRARY, except for Java. Confluent's Node client may have to compile librdkafka.
+# install.sh LIBRARY installs the command members-LIBRARY.
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/groups
 mkdir -p "$there" "$TOOLS/bin"
-python3 -m venv "$there/python"
-"$there/python/bin/pip" install -q confluent-kafka==2.16.1
-go build -C "$here/../clients/go" -buildvcs=false -o "$there/go-client"
-[ -e "$there/node24" ] || micromamba create -y -q -p "$there/node24" -c conda-forge nodejs=24
-npm install --silent --save-exact --prefix "$there/platformatic" @platformatic/kafka@2.15.0
-[ -e "$there/confluent-js/node_modules" ] ||
-  npm install --silent --save-exact --prefix "$there/confluent-js" @confluentinc/kafka-javascript@1.11.1
-install_command() {
-  printf '#!/bin/sh\nexec %s "$@"\n' "$2" > "$TOOLS/bin/members-$1"
-  chmod +x "$TOOLS/bin/members-$1"
-}
-cp "$here/librdkafka_members.py" "$there"
-for library in platformatic confluent-js; do cp "$here/node-members.mjs" "$there/$library"; done
-install_command librdkafka "'$there/python/bin/python' '$there/librdkafka_members.py'"
-install_command platformatic "'$there/node24/bin/node' '$there/platformatic/node-members.mjs' platformatic"
-install_command confluent-js "node '$there/confluent-js/node-members.mjs' confluent-js"
-install_command franz-go "'$there/go-client' members"
+case $1 in
+  librdkafka)
+    python3 -m venv "$there/python"
+    "$there/python/bin/pip" install -q confluent-kafka==2.16.1
+    cp "$here/librdkafka_members.py" "$there"
+    command="'$there/python/bin/python' '$there/librdkafka_members.py'"
+    ;;
+  franz-go)
+    go build -C "$here/../clients/go" -buildvcs=false -o "$there/go-client"
+    command="'$there/go-client' members"
+    ;;
+  platformatic)
+    [ -e "$there/node24/bin/node" ] || micromamba create -y -q -p "$there/node24" -c conda-forge nodejs=24
+    npm install --loglevel=error --save-exact --prefix "$there/$1" @platformatic/kafka@2.15.0
+    cp "$here/node-members.mjs" "$there/$1"
+    command="'$there/node24/bin/node' '$there/$1/node-members.mjs' $1"
+    ;;
+  confluent-js)
+    # Its install script downloads or compiles librdkafka. npm would not run it again for a package that is there.
+    rm -rf "$there/confluent-js"
+    npm install --loglevel=error --save-exact --prefix "$there/$1" @confluentinc/kafka-javascript@1.11.1
+    (cd "$there/$1" && node -e "import('@confluentinc/kafka-javascript').catch((error) => { throw error.message; })")
+    cp "$here/node-members.mjs" "$there/$1"
+    command="node '$there/$1/node-members.mjs' $1"
+    ;;
+esac
+printf '#!/bin/sh\nexec %s "$@"\n' "${command:?Unknown library $1}" > "$TOOLS/bin/members-$1"
+chmod +x "$TOOLS/bin/members-$1"

@@ -1,5 +1,5 @@
 /** Brokers behind real proxies, and grpcurl at the Raft port. A program that is not installed is skipped by name. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -10,6 +10,7 @@ import { readCommitted } from '../../support/clients/committed-records.ts';
 import { createTopic, openConnection, requestLeaders } from '../../support/clients/raw-client.ts';
 import { Router } from '../../support/clients/router.ts';
 import type { ProcessCluster } from '../../support/process-cluster.ts';
+import { isInstalled } from '../install-programs.ts';
 import { type ProxiedCluster, startProxiedCluster } from './proxied-cluster.ts';
 import { PROXY_KINDS } from './proxy-kinds.ts';
 
@@ -20,7 +21,6 @@ const FAILOVER_MS_MAX = 1_000;
 const IDLE_MS = 70_000;
 
 const run = promisify(execFile);
-const isInstalled = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
 
 beforeAll(() => build());
 
