@@ -49,6 +49,38 @@ it.each([
   '1896048000000',
 ])('reads %s as a time', (text) => expect(pointInTimeOrUtcDate(text)).toBe(Date.UTC(2030, 0, 31)));
 
+it.each([
+  '2026/12/29 23:37:55',
+  '2026-1-5 3:04',
+  '2026.01.12',
+  '2026-12',
+  '2026',
+  '12/29/2026',
+  '1/2/26, 11:30 PM',
+  '12.29.2026',
+  'December 31, 2026 23:30 PST',
+  '29-Feb-2028',
+  '28 feb 30 00:30:31 +0530',
+  '2026-02-28T24:00:00Z',
+  '2026-12-29t23:37:55z',
+  'Tue Dec 29 2026 23:37:55 GMT+0100 (Central European Standard Time)',
+  '1970/01/01 UTC',
+])('reads %s as Date.parse does', (text) => expect(pointInTimeOrUtcDate(text)).toBe(Date.parse(text)));
+
+it.each([
+  '2026-02-30',
+  '2026/02/29 12:00',
+  'Thu, 31 Apr 2026 00:00:00 GMT',
+  '2/30/30',
+  '12',
+  '45',
+  'Dec 29 12:00',
+  'Dez 5 2026',
+  '01.12.2026',
+])('rejects %s, which Date.parse would misread', (text) =>
+  expect(() => pointInTimeOrUtcDate(text)).toThrow('Expected a time'),
+);
+
 it('reads escapes in a separator', () => {
   expect(['\\t', '\\x1f', '\\\\t', '\\', '::'].map(separatorText)).toEqual(['\t', '\x1f', '\\t', '\\', '::']);
 });

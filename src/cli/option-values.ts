@@ -4,6 +4,7 @@ import { InvalidArgumentError } from 'commander';
 import type { ConfigChange } from '../client/configs.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../kafka-protocol/sasl/scram-keys.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { parseWrittenDate } from './written-date.ts';
 
 export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
@@ -98,12 +99,9 @@ export function pointInTime(text: string): number {
   throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.');
 }
 
-/** Scripts rely on two more rules for some options: a date alone is in UTC, and the output of `date` is a time. */
+/** Scripts rely on two more rules for some options: a date alone is in UTC, and a date need not have the ISO form. */
 export function pointInTimeOrUtcDate(text: string): number {
-  const isSpelledOut = /^[A-Z][a-z]{2},? (\d\d? [A-Z][a-z]{2}|[A-Z][a-z]{2} +\d\d?)(?=.* \d{4}\b).* \d\d:\d\d/.test(
-    text,
-  );
-  return (isSpelledOut && Date.parse(text)) || pointInTime(text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'));
+  return parseWrittenDate(text) ?? pointInTime(text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'));
 }
 
 export function oneMechanism(text: string): ScramMechanism {
