@@ -8,6 +8,7 @@ import {
   alterUserScramCredentialsApi,
 } from '../../kafka-protocol/messages/alter-user-scram-credentials.ts';
 import { keysOf, SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
+import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import { toHex } from '../../std/hex.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
@@ -37,7 +38,7 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
         ? securityLevelRefusal(cluster.image)
         : notAllowed(CLUSTER.alter);
       if (refusal !== undefined) return answer(() => refusal);
-      const refusals = refusalsOf(request);
+      const refusals = refusalsOf(request, context.clientId);
       const changes = changesOf(request, refusals);
       const changed = await cluster.change<'alterScramCredentials'>(
         { kind: 'alterScramCredentials', ...changes },
@@ -58,11 +59,15 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
 }
 
 /** Errors by user, from checks that the controller cannot make without the salted password. */
-function refusalsOf({ deletions, upsertions }: AlterUserScramCredentialsRequest): ReadonlyMap<string, Outcome> {
+function refusalsOf(
+  { deletions, upsertions }: AlterUserScramCredentialsRequest,
+  clientId: string | null,
+): ReadonlyMap<string, Outcome> {
   const refusals = new Map<string, Outcome>();
   const no = (errorCode: ErrorCode, message: string) => refuse(errorCode, message);
   for (const [name, times] of countBy([...deletions, ...upsertions], ({ name }) => name)) {
-    if (times === 1) continue;
+    // Older command lines change both mechanisms at once. The controller still rejects one that is named twice.
+    if (times === 1 || clientId === TOOL_CLIENT_ID) continue;
     refusals.set(
       name,
       no(
