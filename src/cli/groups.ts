@@ -13,7 +13,7 @@ import { deleteEach } from './delete-each.ts';
 import { POSITIONS, showGroup, showGroups } from './group-views.ts';
 import { pointInTimeOrUtcDate } from './option-values.ts';
 import { addResetCommand } from './reset-group.ts';
-import { print, table } from './terminal.ts';
+import { print, printError, table } from './terminal.ts';
 
 export function addGroupCommands(program: Command): void {
   const groups = program.command('groups').description('manage consumer groups');
@@ -80,7 +80,8 @@ async function resetOffsets(client: KafkaClient, name: string, options: ResetOpt
   const { topic, to, toDatetime } = options;
   if ((to === undefined) === (toDatetime === undefined)) throw new Error('Specify either --to or --to-datetime');
   const target: ResetTarget = to === undefined ? { kind: 'time', timeMs: toDatetime! } : { kind: to };
-  await existingGroup(client, name);
+  const isNew = (await describeGroup(client, name)).state === 'Dead';
   await applyReset(client, await planReset(client, name, { target, partitions: await partitionsOf(client, topic) }));
+  if (isNew) printError(`Group ${name} did not exist, and was created`);
   print(table(POSITIONS, await measureLag(client, await committedOffsets(client, name))));
 }

@@ -11,11 +11,12 @@ import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
+import { messageOf } from '../std/message-of.ts';
 import { sleep } from '../std/sleep.ts';
 import { actOnBrokerOrHost, type BrokerOrHost } from './broker-or-host.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
-import { brokers, print, progress } from './terminal.ts';
+import { brokers, print, printError, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
 const POLL_MS = 500;
@@ -189,9 +190,19 @@ function rateOrOff(text: string): number | 'off' {
 }
 
 async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void> {
-  const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
+  const live = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId);
+  // Listing offline brokers needs a permission that changing configs does not.
+  const registered = await runCommand(client, PLACEMENT.status, {}).then(
+    (status) => status.brokers.map(({ broker }) => broker),
+    (error: unknown) => {
+      printError(`Offline brokers keep their rate, because they cannot be listed: ${messageOf(error)}`);
+      return [];
+    },
+  );
+  const ids = [...new Set([...live, ...registered])].sort((a, b) => a - b);
   const change = { name: 'leader.replication.throttled.rate', value: rate === 'off' ? null : `${rate * 1e6}` };
-  for (const id of ids) await alterConfigs(client, { kind: 'broker', name: `${id}` }, [change]);
+  for (const id of ids)
+    await alterConfigs(client, { kind: 'broker', name: `${id}` }, [change], { isOffline: !live.includes(id) });
   const limit = rate === 'off' ? 'no limit' : `at most ${rate} MB/s each`;
   print(
     `${capital(brokers(ids))}: ${limit} for snapshot transfers${rate === 'off' ? '; reassignments yield to producers' : ''}`,

@@ -65,15 +65,17 @@ export async function ownConfigs(client: KafkaClient, topic: string): Promise<Re
   return Object.fromEntries(configs.filter(({ source }) => source === 'topic').map(({ name, value }) => [name, value]));
 }
 
+/** With `isOffline`, any other broker takes the request for a broker's configs. Kafka does not allow that. */
 export async function alterConfigs(
   client: KafkaClient,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
-  { validateOnly = false } = {},
+  { validateOnly = false, isOffline = false } = {},
 ): Promise<void> {
   const configs = changes.map(({ name, value }) => ({ name, value, configOperation: value === null ? DELETE : SET }));
   const body = { resources: [{ ...wireForm(resource), configs }], validateOnly };
-  const { responses } = await askAbout(client, resource, { api: incrementalAlterConfigsApi, body });
+  const request = { api: incrementalAlterConfigsApi, body };
+  const { responses } = await (isOffline ? client.ask(request) : askAbout(client, resource, request));
   for (const { errorCode, errorMessage } of responses) expectNone(subjectOf(resource), errorCode, errorMessage);
 }
 

@@ -84,10 +84,12 @@ describe('with the first of three brokers down', () => {
     expect(problems).not.toContainEqual(expect.objectContaining({ code: 'no-answer' }));
   });
 
-  it('the broker gets its replicas when it returns', async () => {
+  it('the broker gets its replicas when it returns, and the throttle that was set meanwhile', async () => {
+    expect(await cluster.cli('cluster', 'throttle', '50')).toContain('Brokers 1, 2 and 3');
     await cluster.command('restart', '1');
     await until(async () => (await partitionsOf(null)).every(({ isrNodes }) => isrNodes.length === 3));
     expect(await cluster.flotilla(['produce', 'strict'], 'late\n')).toMatchObject({ code: 0, stderr: '' });
+    expect(await cluster.cli('configs', 'describe', '--broker', '1')).toMatch(/throttled\.rate\W+50000000/);
   });
 
   it('flotilla gets past a frozen first broker', async () => {

@@ -120,6 +120,13 @@ test('groups are listed, described with their lag, reset while empty, and delete
   await producer.disconnect();
 });
 
+test('a group gets its offsets before its first member joins', async () => {
+  await flotilla('topics', 'create', 'planned', '--partitions', '1');
+  await flotilla('groups', 'reset-offsets', 'newcomers', '--topic', 'planned', '--to', 'latest');
+  expect((await json('groups', 'describe', 'newcomers')).positions).toMatchObject([{ topic: 'planned', committed: 0 }]);
+  await flotilla('groups', 'delete', 'newcomers');
+});
+
 test('an offset reset and a group deletion are in the audit log', async () => {
   await flotilla('topics', 'create', 'audited', '--partitions', '1');
   // kafkajs commits as a member of the group, which is not audited.
