@@ -23,6 +23,7 @@ import {
 } from '../../std/object-store.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
+import { retryWhileHeld } from './retry-while-held.ts';
 import { syncDirectory } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
@@ -89,7 +90,7 @@ export class FolderObjectStore implements ObjectStore {
   }
 
   async put(key: string, content: readonly Uint8Array[]): Promise<void> {
-    await this.#write(key, content, rename);
+    await this.#write(key, content, (from, to) => retryWhileHeld(() => rename(from, to)));
   }
 
   read(key: string, range?: ByteRange, memory?: Uint8Array): Promise<Uint8Array | undefined> {
@@ -142,7 +143,7 @@ export class FolderObjectStore implements ObjectStore {
   async remove(keys: readonly string[]): Promise<void> {
     for (const key of keys) {
       await this.#run('removing', key, async (path) => {
-        await unlink(path).catch(unless('EISDIR'));
+        await retryWhileHeld(() => unlink(path)).catch(unless('EISDIR'));
         let folder = dirname(path);
         while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
         await syncFolders(folder, folder);
@@ -175,7 +176,7 @@ export class FolderObjectStore implements ObjectStore {
         await syncFolders(dirname(path), this.#root);
         return { named };
       } finally {
-        await rm(temporary, { force: true });
+        await retryWhileHeld(() => rm(temporary, { force: true }));
       }
     });
     if (result === undefined) throw new ObjectStoreError('unavailable', `The folder ${this.#root} is gone`);

@@ -14,6 +14,7 @@ import type { Operation } from './node-file.ts';
 import { NodeFile } from './node-file.ts';
 import { OpenDescriptors } from './open-descriptors.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
+import { retryWhileHeld } from './retry-while-held.ts';
 import { syncDirectory } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
@@ -60,7 +61,7 @@ export class NodeDisk implements Disk {
     const { create = false, exclusive = false, direct = false, priority = 'bulk' } = options;
     const flags = O_RDWR | (create || exclusive ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
     const open = (extra: number): Promise<number> =>
-      this.run<number>(priority, 'open', path, (callback) =>
+      this.#runOnName<number>(priority, 'open', path, (callback) =>
         fs.open(this.#absolute(path), flags | extra, PRIVATE_FILE, callback),
       );
     const make = async (extra: number): Promise<NodeFile> =>
@@ -101,7 +102,9 @@ export class NodeDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await this.run('bulk', 'rename', from, (callback) => fs.rename(this.#absolute(from), this.#absolute(to), callback));
+    await this.#runOnName('bulk', 'rename', from, (callback) =>
+      fs.rename(this.#absolute(from), this.#absolute(to), callback),
+    );
   }
 
   async removeFile(path: string): Promise<void> {
@@ -131,7 +134,7 @@ export class NodeDisk implements Disk {
     const sizes = await Promise.all(files.map((file) => this.sizeOf(file).catch(() => undefined)));
     await this.#release.around(
       files.map((file, at) => ({ path: this.#absolute(file), sizeBytes: sizes[at] ?? 0 })),
-      () => this.run('bulk', operation, path, start),
+      () => this.#runOnName('bulk', operation, path, start),
       () => this.syncDirectory(dirname(path)),
     );
   }
@@ -224,6 +227,16 @@ export class NodeDisk implements Disk {
         });
       });
     });
+  }
+
+  /** For opening, renaming and removing. The pauses between attempts hold no thread of the pool. */
+  #runOnName<Result = void>(
+    priority: 'wal' | 'bulk',
+    operation: string,
+    path: string,
+    start: Operation<Result>,
+  ): Promise<Result> {
+    return retryWhileHeld(() => this.run(priority, operation, path, start));
   }
 
   #absolute(path: string): string {

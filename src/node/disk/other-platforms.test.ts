@@ -1,12 +1,15 @@
 /** The branches for Windows and macOS, with the platform and its system calls injected. */
-import { chmodSync, constants, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import fs, { chmodSync, constants, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { replaceOnce } from '../../../test/support/replace-once.ts';
 import { DirectoryLock, DirectoryLockedError } from './directory-lock.ts';
 import { exposedFiles } from './exposed-files.ts';
 import { tryLockFile } from './file-lock.ts';
+import { NodeDisk } from './node-disk.ts';
 import { makePrivate } from './private-files.ts';
+import { retryWhileHeld } from './retry-while-held.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 let directory: string;
@@ -59,4 +62,31 @@ it('Windows neither changes nor reports file modes', async () => {
   expect(await makePrivate(directory, 'win32')).toEqual([]);
   expect(await exposedFiles([directory], 'win32')).toEqual([]);
   expect(await exposedFiles([directory], 'linux')).toHaveLength(1);
+});
+
+it('Windows opens, renames and removes a file that a virus scanner holds for a moment', async () => {
+  const { platform } = process;
+  Object.defineProperty(process, 'platform', { value: 'win32' });
+  onTestFinished(() => void Object.defineProperty(process, 'platform', { value: platform }));
+  const failOnce = (name: 'open' | 'rename' | 'unlink', code: string): void =>
+    replaceOnce(fs, name, (...args: ((error: Error) => void)[]) => setImmediate(args.at(-1)!, failure(code)));
+  const disk = await NodeDisk.open(directory);
+  failOnce('open', 'EBUSY');
+  await (await disk.openFile('a', { create: true })).close();
+  failOnce('rename', 'EPERM');
+  await disk.rename('a', 'b');
+  expect(readdirSync(directory)).toEqual(['b']);
+  failOnce('unlink', 'EACCES');
+  await disk.removeFile('b');
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+it.each([
+  ['win32', 'EPERM', 12],
+  ['win32', 'EIO', 1],
+  ['linux', 'EPERM', 1],
+] as const)('%s gives up on %s at attempt %i', async (platform, code, attempts) => {
+  const operation = vi.fn().mockRejectedValue(failure(code));
+  await expect(retryWhileHeld(operation, { platform, pause: async () => {} })).rejects.toThrow(code);
+  expect(operation).toHaveBeenCalledTimes(attempts);
 });
