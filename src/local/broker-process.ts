@@ -13,7 +13,7 @@ import { ClusterError } from './cluster-error.ts';
 import type { ClusterFiles } from './cluster-files.ts';
 import { canListen } from './free-port.ts';
 import { portHolder } from './port-holder.ts';
-import { inspectProcess, type ProcessState } from './process-identity.ts';
+import { findProcess, inspectProcess, type ProcessState } from './process-identity.ts';
 import { spawnDetached } from './spawn-detached.ts';
 import { typedCommand } from './typed-command.ts';
 
@@ -55,10 +55,7 @@ export class BrokerProcess {
   /** The running process; undefined if it is dead. */
   live(): LiveBroker | undefined {
     const recorded = this.#recorded();
-    if (recorded === undefined) return undefined;
-    const pid = Number(recorded.split(' ')[0]);
-    const state = inspectProcess(pid, this.#files.pidFile(this.id));
-    return state?.identity === recorded ? { pid, ...state } : undefined;
+    return recorded === undefined ? undefined : findProcess(recorded, this.#files.pidFile(this.id));
   }
 
   /** True if the last process was killed or crashed, rather than stopped by a command. */

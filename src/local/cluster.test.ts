@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer, type Server } from 'node:http';
@@ -148,6 +149,8 @@ describe('BrokerProcess', () => {
     writeFileSync(files.pidFile(1), identity);
     expect(broker.live()?.pid).toBe(process.pid);
     writeFileSync(files.pidFile(1), identity.replace(/^\d+ \S+/, `${process.pid} 12345`));
+    // On macOS, the file's time counts too.
+    utimesSync(files.pidFile(1), 0, 0);
     expect(broker.live()).toBeUndefined();
     expect(broker.exitedUnexpectedly()).toBe(true);
     expect(() => broker.signal('SIGKILL')).toThrow('Broker 1 is not running');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../cli/console.ts';
 import { builtProgram } from '../node/built-program.ts';
 import type { ClusterFiles } from './cluster-files.ts';
-import { inspectProcess, presenceFile } from './process-identity.ts';
+import { findProcess, inspectProcess, presenceFile } from './process-identity.ts';
 import { REMOVAL, spawnDetached } from './spawn-detached.ts';
 
 const PROGRAM = builtProgram('local-console.js');
@@ -31,8 +31,8 @@ export class ConsoleProcess {
   live(): { pid: number; url: string } | undefined {
     if (!existsSync(this.#pidFile)) return undefined;
     const [identity = '', url = ''] = readFileSync(this.#pidFile, 'utf8').split('\n');
-    const pid = Number.parseInt(identity, 10);
-    return inspectProcess(pid, this.#pidFile)?.identity === identity ? { pid, url } : undefined;
+    const found = findProcess(identity, this.#pidFile);
+    return found && { pid: found.pid, url };
   }
 
   /** Starts a process that waits for {@link start}. It exits with this one if that is never called. */

@@ -3,12 +3,12 @@
  * has neither. There, a process inherits a locked presence file, and is alive for as long as that stays locked.
  */
 import { execFileSync } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, statSync } from 'node:fs';
 import { tryLockFile } from '../node/disk/file-lock.ts';
 import { ClusterError } from './cluster-error.ts';
 
 export interface ProcessState {
-  /** Stable for one process, and different for any other. */
+  /** Different for any other process. Where it comes from ps, it depends on the time zone and the language. */
   readonly identity: string;
   readonly stopped: boolean;
   /** Unknown on Windows. */
@@ -16,6 +16,8 @@ export interface ProcessState {
 }
 
 const hasProc = existsSync('/proc/self/stat');
+/** How long after a process's start its pid file is written. Times are rounded, and the console's comes late. */
+const RECORDED_AFTER_MS = { min: -2_000, max: 600_000 };
 
 /** Undefined if there is no such process, or only its zombie. */
 export function inspectProcess(
@@ -25,7 +27,38 @@ export function inspectProcess(
 ): ProcessState | undefined {
   if (platform === 'win32')
     return isLocked(presenceFile(pidFile), open) ? { identity: `${pid}`, stopped: false } : undefined;
-  return platform !== 'darwin' && hasProc ? inspectProc(pid) : inspectPs(pid);
+  return usesPs(platform) ? inspectPs(pid) : inspectProc(pid);
+}
+
+/** The process whose identity was `recorded` in `pidFile`. Undefined if it has ended. */
+export function findProcess(
+  recorded: string,
+  pidFile: string,
+  platform = process.platform,
+): (ProcessState & { readonly pid: number }) | undefined {
+  const pid = Number.parseInt(recorded, 10);
+  const state = inspectProcess(pid, pidFile, { platform });
+  if (state === undefined) return undefined;
+  const isSame = state.identity === recorded || (usesPs(platform) && startedAsRecorded(pid, recorded, pidFile));
+  return isSame ? { pid, ...state } : undefined;
+}
+
+/**
+ * For an identity from another time zone or language, where only the seconds read the same. A process that reuses the
+ * pid starts after the pid file was written. Other versions share these files, so their format stays.
+ */
+function startedAsRecorded(pid: number, recorded: string, pidFile: string): boolean {
+  const withoutPid = (identity = ''): string => identity.slice(`${pid} `.length);
+  const start = new Date(`${withoutPid(inspectPs(pid, { TZ: 'UTC0', LC_ALL: 'C' })?.identity)} UTC`);
+  const afterMs = (statSync(pidFile, { throwIfNoEntry: false })?.mtimeMs ?? Number.NaN) - start.getTime();
+  const numbers = withoutPid(recorded).match(/\d+/g)?.map(Number) ?? [];
+  return (
+    afterMs >= RECORDED_AFTER_MS.min && afterMs <= RECORDED_AFTER_MS.max && numbers.includes(start.getUTCSeconds())
+  );
+}
+
+function usesPs(platform: NodeJS.Platform): boolean {
+  return platform === 'darwin' || (platform !== 'win32' && !hasProc);
 }
 
 export function presenceFile(pidFile: string): string {
@@ -72,11 +105,12 @@ function inspectProc(pid: number): ProcessState | undefined {
   };
 }
 
-function inspectPs(pid: number): ProcessState | undefined {
+function inspectPs(pid: number, variables: NodeJS.ProcessEnv = {}): ProcessState | undefined {
   let line: string;
   try {
     line = execFileSync('ps', ['-o', 'state=,rss=,lstart=', '-p', `${pid}`], {
       encoding: 'utf8',
+      env: { ...process.env, ...variables },
       stdio: ['ignore', 'pipe', 'ignore'],
     }).trim();
   } catch {
