@@ -22,8 +22,8 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
   const hasAcls = (config.fileValues.get('authorizer.class.name') ?? '').trim() !== '';
   const open = config.listeners.flatMap(({ name, host, port }): OpenListener[] => {
     if (isLoopback(host) || listenerProperty(config, 'network.trusted', { listener: name })) return [];
-    const { protocol, isSasl } = securityOf(config, name);
-    const isProven = isSasl || clientAuthOf(config, name) === 'required';
+    const { protocol } = securityOf(config, name);
+    const isProven = authenticates(config, name);
     const problem = problemOf({ isTls: protocol.endsWith('SSL'), isProven, hasAcls });
     if (problem === undefined) return [];
     const [what, wayOut] = problem;
@@ -32,6 +32,22 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
     return [{ name, isAnonymous: !isProven, warning }];
   });
   return [...open, ...openHttp(config), ...openRegistry(config)];
+}
+
+/** It is served, because clients may use it. One with another name gets the warning for controller.listener.names. */
+export function controllerListenerWarnings(config: BrokerConfig): string[] {
+  const listener = config.listeners.find(({ name }) => name === 'CONTROLLER');
+  if (listener === undefined) return [];
+  const { name, host, port } = listener;
+  const how = authenticates(config, name) ? '' : ' without authentication';
+  return [
+    `Listener ${name} on ${host}:${port} serves clients${how}, unlike Kafka's controller listener. Brokers use raft.listener instead, so remove it from listeners, or rename it if clients use it`,
+  ];
+}
+
+function authenticates(config: BrokerConfig, listener: string): boolean {
+  const { isSasl, isTls } = securityOf(config, listener);
+  return isSasl || (isTls && clientAuthOf(config, listener) === 'required');
 }
 
 function problemOf(has: { isTls: boolean; isProven: boolean; hasAcls: boolean }): [string, string] | undefined {
@@ -70,8 +86,7 @@ export function registryAdmitsAnonymous(config: BrokerConfig): boolean {
   return (
     !config['schema.registry.authentication.required'] &&
     config.listeners.some(({ name, host }) => {
-      const { isSasl, isTls } = securityOf(config, name);
-      const isOpen = !isSasl && !(isTls && clientAuthOf(config, name) === 'required');
+      const isOpen = !authenticates(config, name);
       return isOpen && (isLoopback(own) || isWildcard(host) || host === own);
     })
   );

@@ -308,3 +308,17 @@ test('accepts common Kafka tuning properties, and warns about those without effe
     expect.stringMatching(/^Property message.max.bytes=400000000 has no effect. Batches are limited to 67108864/),
   ]);
 });
+
+test("starts with Kafka's controller listener, but warns that it admits clients", () => {
+  const { config, warnings } = parseBrokerConfig(
+    `${MINIMAL}listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT`,
+  );
+  expect(config.listeners).toHaveLength(2);
+  expect(warnings.join()).toContain('Listener CONTROLLER on 127.0.0.1:9093 serves clients without authentication');
+});
+
+test('a plaintext listener is open, even if ssl.client.auth is required for the others', () => {
+  const tls = 'ssl.client.auth=required\nssl.keystore.location=/broker.pem\nssl.truststore.location=/ca.pem';
+  const { warnings } = parseBrokerConfig(`${MINIMAL}listeners=SSL://broker:9092,PLAINTEXT://broker:9093\n${tls}`);
+  expect(warnings.join()).toContain('Listener PLAINTEXT on broker:9093 (PLAINTEXT) is open');
+});

@@ -22,7 +22,7 @@ import {
 import { parseListenerPropertyName } from './listener-properties.ts';
 import { saslProblem } from './listener-sasl.ts';
 import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
-import { openListeners } from './open-listeners.ts';
+import { controllerListenerWarnings, openListeners } from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
@@ -115,6 +115,7 @@ function parseValues(
       ...valuesThatAreCapped(config),
       ...groupTimeWarnings(config),
       ...withoutEffect(BROKER_PROPERTIES, fileValues).map((sentence) => `Property ${sentence}`),
+      ...controllerListenerWarnings(config),
       ...openListeners(config).map(({ warning }) => warning),
     ],
   };
