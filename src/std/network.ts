@@ -54,6 +54,12 @@ export interface ListenerAddress {
   readonly tls?: TlsSettings | undefined;
 }
 
+/** A client whose cipher suite uses CBC or RSA key exchange. */
+export interface WeakClient {
+  readonly address: string;
+  readonly suite: string;
+}
+
 /** Times are wall-clock times. */
 export interface ListenerCertificate {
   readonly expiresMs: number;
@@ -61,6 +67,8 @@ export interface ListenerCertificate {
   readonly revocationListExpiresMs: number | undefined;
   /** There is a newer certificate that cannot be used. */
   readonly isRefused: boolean;
+  /** Those that are connected to the listener, and the last one that left within an hour. */
+  readonly weakClients?: Iterable<WeakClient>;
 }
 
 export interface Listener {

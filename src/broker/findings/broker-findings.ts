@@ -38,6 +38,7 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
     damageFindings,
     clockFindings,
     certificateFindings,
+    cipherFindings,
     processFindings,
   ]) {
     for (const finding of find(sources, broker)) yield { ...finding, broker };
@@ -216,6 +217,23 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: nu
       cause: 'raft.tls.mode is not set to required everywhere',
       consequence: 'Records cross the network between brokers in plain text, although clients use TLS',
       remedy: 'Raise raft.tls.mode on all brokers, one step at a time (security.md)',
+    };
+  }
+}
+
+function* cipherFindings({ listeners }: Sources, broker: number): Generator<Finding> {
+  for (const { listener, certificate } of listeners.certificates) {
+    const [first, ...others] = new Set(
+      Array.from(certificate.weakClients ?? [], ({ address, suite }) => `${address} with ${suite}`),
+    );
+    if (first === undefined) continue;
+    yield {
+      code: 'weak-cipher-suite',
+      severity: 'notice',
+      problem: `Clients use a weak cipher suite on listener ${listener} of broker ${broker}: ${first}${others.length === 0 ? '' : `, and ${others.length} more`}`,
+      cause: 'They offer only TLS 1.2 suites with CBC or RSA key exchange',
+      consequence: "CBC is open to timing attacks. With RSA key exchange, the broker's key decrypts recorded traffic",
+      remedy: 'Update these clients or their TLS settings. Then set ssl.cipher.suites, which keeps such clients out',
     };
   }
 }

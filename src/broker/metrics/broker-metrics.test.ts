@@ -76,7 +76,15 @@ function setUp() {
     listeners: {
       certificates: [
         { listener: 'SSL', certificate: { expiresMs: 9_000, revocationListExpiresMs: undefined, isRefused: true } },
-        { listener: 'HTTP', certificate: { expiresMs: 500, revocationListExpiresMs: 4_000, isRefused: false } },
+        {
+          listener: 'HTTP',
+          certificate: {
+            expiresMs: 500,
+            revocationListExpiresMs: 4_000,
+            isRefused: false,
+            weakClients: [{ address: '::1', suite: 'TLS_RSA_WITH_AES_128_CBC_SHA' }],
+          },
+        },
       ],
       admission: { handshakesDone: 5, handshakesFailed: 2, waitingCount: 3 },
       openCount: 1,
@@ -174,6 +182,7 @@ describe('createMetricsRegistry()', () => {
     const { value } = setUp();
     expect(await value('problems', '{code="certificate-refused",severity="warning"}')).toBe(1);
     expect(await value('problems', '{code="certificate-expires",severity="critical"}')).toBe(1);
+    expect(await value('problems', '{code="weak-cipher-suite",severity="notice"}')).toBe(1);
   });
 
   test('reports quota throttling and expired sessions', async () => {

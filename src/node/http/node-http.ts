@@ -83,6 +83,7 @@ function createSecureServer(
     { ...LIMITS, handshakeTimeout: HANDSHAKE_MS_MAX, ...options(files.settings, files.material) },
     handle,
   );
+  server.on('secureConnection', (socket) => files.weakClients.note(socket));
   files.watch((material, changed) => {
     server.setSecureContext(options(files.settings, material));
     if (changed.trust) server.closeAllConnections();

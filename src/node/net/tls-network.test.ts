@@ -302,3 +302,42 @@ describe('a trust store with only an intermediate CA', () => {
     await expect(readTlsMaterial({ ...settings, trustStore, revocationList })).rejects.toThrow('Add the root');
   });
 });
+
+describe('the default cipher suites', () => {
+  const offer = async (ciphers: string): Promise<string> => {
+    const socket = connect({
+      host: '127.0.0.1',
+      port: listener.port,
+      ca: ca.certificate,
+      servername: 'localhost',
+      maxVersion: 'TLSv1.2',
+      ciphers,
+    });
+    onTestFinished(() => void socket.destroy());
+    socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await once(socket, 'data');
+    return socket.getCipher().name;
+  };
+  const changes = { cipherSuites: [], clientAuth: 'none' } as const;
+  const listenForHttp = async (): Promise<void> => {
+    const address = { host: '127.0.0.1', port: 0, tls: { ...settings, ...changes } };
+    listener = await new NodeHttpServer().listen(address, async () => ({
+      status: 200,
+      contentType: 'text/plain',
+      body: '',
+    }));
+  };
+
+  test.each([
+    ['Kafka', () => listen(changes)],
+    ['HTTP', listenForHttp],
+  ])('of a listener for %s admit a client that has only a weak one, and report it', async (_, start) => {
+    await start();
+    expect(await offer('ECDHE-ECDSA-AES256-SHA:ECDHE-ECDSA-CHACHA20-POLY1305')).toContain('CHACHA20');
+    expect([...listener.certificate!.weakClients!]).toEqual([]);
+    await offer('ECDHE-ECDSA-AES128-SHA');
+    expect([...listener.certificate!.weakClients!]).toEqual([
+      { address: '127.0.0.1', suite: 'TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA' },
+    ]);
+  });
+});

@@ -2,6 +2,7 @@ import { constants } from 'node:crypto';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import type { TlsSettings } from '../../std/tls-settings.ts';
 import type { TlsMaterial } from './tls-material.ts';
+import { defaultSuites } from './weak-suites.ts';
 
 /** Required for session resumption with client certificates, which Java clients attempt. */
 const SESSION_CONTEXT = 'flotilla';
@@ -39,7 +40,7 @@ export function protocolOptions(
     allowPartialTrustChain: true,
     minVersion: protocols.includes('TLSv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: protocols.includes('TLSv1.3') ? 'TLSv1.3' : 'TLSv1.2',
-    ciphers: cipherSuites.join(':'),
+    ciphers: cipherSuites.length === 0 ? defaultSuites() : cipherSuites.join(':'),
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (resumes ? 0 : constants.SSL_OP_NO_TICKET),
   };
 }

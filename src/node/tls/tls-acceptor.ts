@@ -79,6 +79,7 @@ export class TlsAcceptor {
       socket.destroy();
       return;
     }
+    this.files.weakClients.note(socket);
     const shown = this.files.settings.clientAuth === 'none' ? undefined : socket.getPeerX509Certificate();
     if (shown === undefined) {
       handshake.done({ socket, certificate: undefined });

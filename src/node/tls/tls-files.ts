@@ -10,6 +10,7 @@ import { messageOf } from '../../std/message-of.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';
 import { pathsOf, readTlsMaterial, TlsFilesError, type TlsMaterial } from './tls-material.ts';
+import { WeakClients } from './weak-suites.ts';
 
 const INTERVAL_MS = 10_000;
 const DAY_MS = 86_400_000;
@@ -19,6 +20,7 @@ export type OnNewMaterial = (material: TlsMaterial, changed: { readonly trust: b
 
 export class TlsFiles implements ListenerCertificate {
   readonly settings: TlsSettings;
+  readonly weakClients = new WeakClients();
   readonly #log: Log;
   #material: TlsMaterial;
   #state: string;
