@@ -1,4 +1,4 @@
-/** A package is installed over the files of a running broker. `npm run verify -- upgrade` does it with a real release. */
+/** A package is installed over the files of a running broker. `npm run verify -- upgrade` uses a real release. */
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

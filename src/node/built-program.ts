@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 /** The clone or the installed package. Both this file and the bundles in dist/src lie two folders below it. */
 export const PACKAGE_ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Large libraries in bundles of their own. Node would otherwise parse them at each start, although few programs need them. */
+/** Large libraries in bundles of their own. Node would otherwise parse them at each start. */
 export const LAZY_LIBRARIES = ['aws-sdk', 'foreign-parquet', 'parse-schema'] as const;
 
 export function builtProgram(name: string): string {

@@ -15,7 +15,7 @@ interface Check {
   readonly tests: readonly string[];
   /** Program → the shell command that installs it into `$TOOLS/bin`. */
   readonly programs: Readonly<Record<string, string>>;
-  /** Programs that only some of its tests need. If one cannot be installed, the others still run, and the check fails. */
+  /** Programs that only some tests need. If one cannot be installed, the others still run, and the check fails. */
   readonly clients?: Readonly<Record<string, string>>;
   /** Its tests skip what needs a program that could not be installed. */
   readonly maySkip?: true;

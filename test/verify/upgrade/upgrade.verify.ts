@@ -1,6 +1,6 @@
 /**
- * Upgrades and rolls back between the last release's package and this one, with the commands of their manuals. Producers
- * keep writing to topics that are recompressed and exported, one of them with a schema.
+ * Upgrades and rolls back between the last release's package and this one, with the commands of their manuals.
+ * Producers keep writing to topics that are recompressed and exported, one of them with a schema.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -69,9 +69,9 @@ async function expectExported(): Promise<{ topic: string; location: string }[]> 
   let tables: { topic: string; location: string; rows: number }[] = [];
   const behind = async (): Promise<unknown[]> => {
     tables = JSON.parse(await flotilla('lake status --json'));
-    return wanted.filter(
-      (load) => !tables.some(({ topic, rows }) => topic === load.topic && rows >= load.acknowledged),
-    );
+    return wanted
+      .map((load) => ({ ...load, table: tables.find(({ topic }) => topic === load.topic) }))
+      .filter(({ table, acknowledged }) => (table?.rows ?? 0) < acknowledged);
   };
   await expect.poll(behind, PATIENTLY).toEqual([]);
   return tables;
