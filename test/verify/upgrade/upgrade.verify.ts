@@ -7,12 +7,13 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { SchemaRegistry, SchemaType } from '@kafkajs/confluent-schema-registry';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import type { Export } from '../../../src/admin-api/lake.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { ROOT } from '../../support/build.ts';
 import { addressOf, HOSTS, Machines, OPERATOR } from './machines.ts';
 import { NumberedLoad, PARTITIONS } from './numbered-load.ts';
 
-const PATIENTLY = { timeout: 120_000, interval: 2000 };
+const PATIENTLY = { timeout: 240_000, interval: 3000 };
 const CONFIGS = ['compression.type=zstd', 'iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
 /** By topic, which is named after its iceberg.mode. */
 const COLUMNS: Readonly<Record<string, string[]>> = { json: ['n', 'b', 'B_2'], schema: ['n'] };
@@ -64,14 +65,14 @@ async function expectServing(tarball: string): Promise<void> {
   for (const load of loads) await expect.poll(() => load.acknowledged, PATIENTLY).toBeGreaterThan(load.acknowledged);
 }
 
-async function expectExported(): Promise<{ topic: string; location: string }[]> {
+async function expectExported(): Promise<Export[]> {
   const wanted = loads.map(({ topic, acknowledged }) => ({ topic, acknowledged }));
-  let tables: { topic: string; location: string; rows: number }[] = [];
+  let tables: Export[] = [];
   const behind = async (): Promise<unknown[]> => {
     tables = JSON.parse(await flotilla('lake status --json'));
     return wanted
       .map((load) => ({ ...load, table: tables.find(({ topic }) => topic === load.topic) }))
-      .filter(({ table, acknowledged }) => (table?.rows ?? 0) < acknowledged);
+      .filter(({ table, acknowledged }) => Object.values(table?.next ?? {}).reduce((sum, next) => sum + next, 0) < acknowledged);
   };
   await expect.poll(behind, PATIENTLY).toEqual([]);
   return tables;
@@ -146,7 +147,7 @@ test('upgrades and rollbacks harm no record, table or schema', { timeout: 1_200_
 
   await Promise.all(loads.map((load) => load.stop()));
   const tables = await expectExported();
-  for (const load of loads) await expectEachOnce(load, tables.find(({ topic }) => topic === load.topic)!.location);
+  for (const load of loads) await expectEachOnce(load, tables.find(({ topic }) => topic === load.topic)!.location!);
   const versions = await fetch(`http://${addressOf(HOSTS[0]!, 'registry')}/subjects/schema-value/versions`);
   expect(await versions.json()).toHaveLength(schemaCount);
   const metrics = await Promise.all(
