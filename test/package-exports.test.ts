@@ -134,7 +134,7 @@ describe('the installed commands', () => {
         (await flotilla('upgrade', '-b', `127.0.0.1:${cluster.port}`)).stdout;
       expect(await upgrade()).toContain('All brokers run');
 
-      for (const file of ['dist/src/flotilla.cjs', 'dist/src/main.cjs']) {
+      for (const file of filesIn(installed).filter((each) => /^dist.*\.cjs$/.test(each))) {
         writeFileSync(join(installed, file), read(file).replaceAll(stderr.slice('commit '.length, -1), '0123456789ab'));
       }
       const broker = await run(process.execPath, [join(installed, manifest.bin['flotilla-broker']), '--version']);
