@@ -8,6 +8,7 @@ import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { GROUP_LIBRARIES } from './groups/libraries.ts';
 import { installMissing } from './install-programs.ts';
 
 interface Check {
@@ -95,8 +96,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['groups/groups.verify.ts'],
     programs: {},
     clients: {
-      'members-java': `${JAVA_PROGRAM} members-java groups 4.3 GroupMembers`,
-      ...eachLibrary('members', 'groups/install.sh', ['librdkafka', 'confluent-js', 'platformatic', 'franz-go']),
+      ...eachLibrary('members', 'groups/install.sh', GROUP_LIBRARIES),
       'kafka-class': 'test/verify/security/install.sh',
     },
   },

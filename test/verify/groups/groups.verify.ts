@@ -8,11 +8,9 @@ import { DrivenMembers } from '../../support/clients/driven-members.ts';
 import { installedLibraries } from '../install-programs.ts';
 import { KillableCluster, PATIENTLY } from '../killable-cluster.ts';
 import { KillableKafka } from './killable-kafka.ts';
+import { GROUP_LIBRARIES } from './libraries.ts';
 
-const LIBRARIES = installedLibraries(
-  'members',
-  (process.env.LIBRARIES ?? 'java,librdkafka,confluent-js,platformatic,franz-go').split(','),
-);
+const LIBRARIES = installedLibraries('members', GROUP_LIBRARIES);
 const PARTITIONS = 6;
 /** It has no regexes, and a static member leaves for good when it is closed. */
 const isPlain = (library: string): boolean => library === 'platformatic';

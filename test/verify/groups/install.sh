@@ -5,6 +5,9 @@ here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/groups
 mkdir -p "$there" "$TOOLS/bin"
 case $1 in
+  java)
+    exec "$here/../install-java-program.sh" members-java groups 4.3 GroupMembers
+    ;;
   librdkafka)
     python3 -m venv "$there/python"
     "$there/python/bin/pip" install -q confluent-kafka==2.16.1
