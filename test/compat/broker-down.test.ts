@@ -89,7 +89,7 @@ describe('with the first of three brokers down', () => {
     await cluster.command('restart', '1');
     await until(async () => (await partitionsOf(null)).every(({ isrNodes }) => isrNodes.length === 3));
     expect(await cluster.flotilla(['produce', 'strict'], 'late\n')).toMatchObject({ code: 0, stderr: '' });
-    expect(await cluster.cli('configs', 'describe', '--broker', '1')).toMatch(/throttled\.rate\W+50000000/);
+    expect(await cluster.cli('configs', 'describe', '--broker', '1')).toMatch(/throttled\.rate +broker +50000000/);
   });
 
   it('flotilla gets past a frozen first broker', async () => {

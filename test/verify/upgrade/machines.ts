@@ -52,6 +52,7 @@ export class Machines {
       FLOTILLA_BOOTSTRAP_SERVER: BOOTSTRAP.join(),
       FLOTILLA_DIR: join(this.directory, 'no-local-cluster'),
       FLOTILLA_PORT: `${PORT}`,
+      npm_config_audit: 'false',
       npm_config_prefer_offline: 'true',
     };
     return (await promisify(execFile)(join(bin, 'ssh'), [machine, command], { env, maxBuffer: 2 ** 28 })).stdout;

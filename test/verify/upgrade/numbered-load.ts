@@ -4,7 +4,7 @@ import { BOOTSTRAP } from './machines.ts';
 
 export const PARTITIONS = 3;
 const RECORDS_PER_SEND = 30;
-const PAUSE_MS = 200;
+const PAUSE_MS = 500;
 
 /** An application that writes the numbers from 0 to a topic, each to the partition of its remainder. */
 export class NumberedLoad {

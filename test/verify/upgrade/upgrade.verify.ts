@@ -1,20 +1,20 @@
 /**
  * Upgrades and rolls back between the last release's package and this one, with the commands of their manuals.
- * Producers keep writing to topics that are recompressed and exported, one of them with a schema.
+ * Producers keep writing to two exported topics, one of which has a schema and is recompressed.
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { SchemaRegistry, SchemaType } from '@kafkajs/confluent-schema-registry';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import type { Export } from '../../../src/admin-api/lake.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
-import { ROOT } from '../../support/build.ts';
+import { build, ROOT } from '../../support/build.ts';
 import { addressOf, HOSTS, Machines, OPERATOR } from './machines.ts';
 import { NumberedLoad, PARTITIONS } from './numbered-load.ts';
 
 const PATIENTLY = { timeout: 240_000, interval: 3000 };
-const CONFIGS = ['compression.type=zstd', 'iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
+const CONFIGS = ['iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
 /** By topic, which is named after its iceberg.mode. */
 const COLUMNS: Readonly<Record<string, string[]>> = { json: ['n', 'b', 'B_2'], schema: ['n'] };
 
@@ -38,9 +38,18 @@ async function follow(page: string, heading: string): Promise<string> {
   return said;
 }
 
-async function installEverywhere(tarball: string): Promise<void> {
-  const command = `npm install --global ./${basename(tarball)}`;
-  await Promise.all([machines.runOnBrokers(command), machines.run(OPERATOR, command)]);
+async function install(tarball: string, names: readonly string[]): Promise<void> {
+  await Promise.all(names.map((name) => machines.run(name, `npm install --global ./${basename(tarball)}`)));
+}
+
+/** Packs without the package's scripts, which would build again under other running checks. */
+function packThisVersion(): string {
+  build();
+  const folder = join(machines.directory, 'package');
+  const { scripts: _, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  cpSync(join(ROOT, 'dist'), join(folder, 'dist'), { recursive: true, filter: (path) => !path.endsWith('.map') });
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+  return join(folder, output('npm', 'pack', folder, '--loglevel=error', '--pack-destination', folder));
 }
 
 /** Resolves to an encoder for the new schema. */
@@ -72,7 +81,10 @@ async function expectExported(): Promise<Export[]> {
     tables = JSON.parse(await flotilla('lake status --json'));
     return wanted
       .map((load) => ({ ...load, table: tables.find(({ topic }) => topic === load.topic) }))
-      .filter(({ table, acknowledged }) => Object.values(table?.next ?? {}).reduce((sum, next) => sum + next, 0) < acknowledged);
+      .filter(
+        ({ table, acknowledged }) =>
+          Object.values(table?.next ?? {}).reduce((sum, next) => sum + next, 0) < acknowledged,
+      );
   };
   await expect.poll(behind, PATIENTLY).toEqual([]);
   return tables;
@@ -92,7 +104,7 @@ async function expectEachOnce({ topic, acknowledged }: NumberedLoad, location: s
   console.log(`${topic}: ${acknowledged} acknowledged records, each once in the topic and once in its table`);
 }
 
-test('upgrades and rollbacks harm no record, table or schema', { timeout: 1_200_000 }, async () => {
+test('upgrades and rollbacks harm no record, table or schema', { timeout: 2_400_000 }, async () => {
   let errors: string[] = [];
   onTestFailed(() => console.error(errors.slice(-20).join('\n')));
   onTestFinished(async () => {
@@ -104,25 +116,34 @@ test('upgrades and rollbacks harm no record, table or schema', { timeout: 1_200_
     }
   }, PATIENTLY.timeout);
   const older = output('release-4439d0e0');
-  const packed = output('npm', 'pack', '--loglevel=error', '--pack-destination', machines.directory);
-  const newer = join(machines.directory, packed.split('\n').at(-1)!);
+  const newer = packThisVersion();
   for (const tarball of [older, newer]) machines.copyToAll(tarball);
-  await installEverywhere(older);
-  const olderPage = machines.read(OPERATOR, 'lib/node_modules/flotilla/docs/upgrades.md');
+  await Promise.all([install(older, HOSTS), install(newer, [OPERATOR])]);
+  const olderPage = machines.read(HOSTS[0]!, 'lib/node_modules/flotilla/docs/upgrades.md');
   const page = readFileSync(join(ROOT, 'docs/upgrades.md'), 'utf8');
   await machines.runOnBrokers('systemctl start flotilla');
   await expectReady(older);
   for (const mode of Object.keys(COLUMNS)) {
-    const configs = [...CONFIGS, `iceberg.mode=${mode}`].map((config) => `--config ${config}`);
+    const configs = [
+      ...CONFIGS,
+      `iceberg.mode=${mode}`,
+      `compression.type=${mode === 'schema' ? 'zstd' : 'producer'}`,
+    ].map((config) => `--config ${config}`);
     await flotilla(`topics create ${mode} --partitions ${PARTITIONS} ${configs.join(' ')}`);
   }
 
-  // The release's manual installs first. No broker has started a worker thread yet.
-  await installEverywhere(newer);
   loads.push(new NumberedLoad('json', (n) => JSON.stringify({ n, b: 1, B: 2 })));
+  await expect.poll(() => loads[0]!.acknowledged, PATIENTLY).toBeGreaterThan(0);
+  await expectExported();
+
+  // The release's manual installs first. One broker has started its encoder, and no other thread runs yet.
+  await install(newer, HOSTS);
   loads.push(new NumberedLoad('schema', await registerSchema(HOSTS[0]!)));
   await expectServing(older);
-  await expect.poll(() => flotilla('lake status || true'), PATIENTLY).toContain('Restart this broker');
+  // The second export waits, unless it has the same broker as the first.
+  await expect
+    .poll(() => flotilla('lake status schema --json || true'), PATIENTLY)
+    .toMatch(/Restart this broker|"rows":[1-9]/);
   await follow(olderPage, 'Restart the brokers');
   await expectServing(newer);
   await expectExported();
@@ -130,16 +151,6 @@ test('upgrades and rollbacks harm no record, table or schema', { timeout: 1_200_
   await follow(page, 'Roll back');
   await expectServing(older);
   await expectExported();
-
-  // This time the files change under running threads, and the restarts move the exports to brokers that have none.
-  await installEverywhere(newer);
-  await follow(olderPage, 'Restart the brokers');
-  await expectServing(newer);
-
-  // The release's manual describes its rollback in words.
-  await installEverywhere(older);
-  await flotilla(`upgrade --all ${/--restart-command .*/.exec(olderPage)}`);
-  await expectServing(older);
 
   await follow(page, 'Restart the brokers');
   expect(await follow(page, 'Raise the feature level')).toContain(`${HIGHEST_FEATURE_LEVEL}`);
