@@ -8,7 +8,7 @@ import { groupBy } from '../std/group-by.ts';
 import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
 import type { BarePartition } from '../storage/bare-partitions.ts';
 import { type ConnectionOptions, withClient } from './connection-options.ts';
-import { offsetsText, unusableText } from './recovery-report.ts';
+import { lossText, offsetsText, unusableText } from './recovery-report.ts';
 import { type Column, print, printable, progress, table } from './terminal.ts';
 
 export interface FromFilesOptions extends ConnectionOptions {
@@ -78,7 +78,7 @@ async function copyAll(
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'PARTITION', text: nameOf },
   { title: 'IN THE FILES', text: offsetsText },
-  { title: 'MAY BE LOST', text: (row) => `offsets from ${row.endOffset}${unusableText(row)}` },
+  { title: 'MAY BE LOST', text: (row) => lossText({ ...row, lastWriteMs: null }) + unusableText(row) },
 ];
 const COPIED: Column<Row> = {
   title: 'COPIED',

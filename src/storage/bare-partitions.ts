@@ -22,6 +22,8 @@ export interface BarePartition {
   readonly path: string;
   readonly startOffset: number;
   readonly endOffset: number;
+  /** The start of the first transaction that is left out because it has no marker, or else the end offset. */
+  readonly stableOffset: number;
   /** Bytes from a torn or corrupt batch to the end of its file. */
   readonly unusableBytes: number;
   /** In order, batch by batch. */
@@ -73,13 +75,24 @@ async function examine(
     scan.add(batch);
     endOffset = batch.lastOffset + 1;
   }
+  const open = scan.undecided().filter(({ assumed }) => assumed === 'aborted');
+  const stableOffset = open.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
   const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.within(0, endOffset);
   async function* records(): AsyncGenerator<readonly LogRecord[]> {
     for await (const batch of batchesOnce(disk, files)) {
       if (!batch.isControl && !aborted.has(batch.bytes, 0)) yield readRecords(batch);
     }
   }
-  return { topic, partition, path: join(root, directory), startOffset, endOffset, unusableBytes, records };
+  return {
+    topic,
+    partition,
+    path: join(root, directory),
+    startOffset,
+    endOffset,
+    stableOffset,
+    unusableBytes,
+    records,
+  };
 }
 
 /** An interrupted compaction leaves files that overlap. */

@@ -223,7 +223,9 @@ test('copies the committed records of bare partition files once, and never after
   await copyFiles(long);
 
   const copy = (...words: string[]) => runFlotilla(cluster, 'recover', '--from-files', ...words);
-  expect((await copy(short, long)).output).toMatch(/orders-0 +offsets 0 to 5 +offsets from 6/);
+  expect((await copy(short, long)).output).toMatch(
+    /orders-0 +offsets 0 to 5 +offsets from 6, and open transactions from offset 5/,
+  );
   expect((await copy(short, '--prefix', 'old-', '--execute')).output).toContain('1 record');
   expect((await copy(long, short, '--prefix', 'old-', '--execute')).output).toContain('1 record');
   expect((await copy(short, '--prefix', 'old-', '--execute')).output).toContain('0 records');

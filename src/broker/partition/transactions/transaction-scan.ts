@@ -2,7 +2,7 @@
  * Finds the aborted transactions of a log whose state is lost. Markers do not tell every outcome: compaction removes
  * them, and a restore ends open transactions without one. Other states of the same log can fill those in.
  */
-import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { NO_PRODUCER_ID, type RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { isRestoredBetween } from '../../../std/term-era.ts';
 import { EpochTable } from '../log/epoch-table.ts';
 import { decodeProducers, type PartitionState } from '../partition-checkpoint.ts';
@@ -34,7 +34,8 @@ export class TransactionScan {
   /** In the order of the log. */
   add(batch: RecordBatch): void {
     const { producerId, producerEpoch, leaderEpoch, baseOffset, lastOffset } = batch;
-    this.skipTo(baseOffset);
+    // Compaction puts a control batch without a producer in the place of a last marker.
+    this.skipTo(batch.isControl && producerId === NO_PRODUCER_ID ? lastOffset + 1 : baseOffset);
     if (isRestoredBetween(this.#leaderEpoch, leaderEpoch)) this.#end(this.#open.values(), 'aborted');
     this.#leaderEpoch = leaderEpoch;
     this.#nextOffset = lastOffset + 1;
