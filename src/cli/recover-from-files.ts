@@ -19,7 +19,7 @@ export interface FromFilesOptions extends ConnectionOptions {
 }
 
 /** `copied` is null if the target has other records. */
-type Row = BarePartition & { readonly copied?: number | null };
+type Row = Omit<BarePartition, 'records'> & { readonly copied?: number | null };
 
 /** The original configs are unknown, and the defaults could reject records or delete old ones at once. */
 const CONFIGS = Object.entries({
@@ -40,8 +40,9 @@ export async function recoverFromFiles(directories: readonly string[], options: 
     : undefined;
   const isDone = outcome?.partitions.every(({ copied }) => copied !== null) ?? false;
   if (outcome !== undefined && !isDone) process.exitCode = 1;
-  if (options.json) return print(JSON.stringify({ partitions: found, ...outcome, isDone }));
-  print(`${table(outcome === undefined ? COLUMNS : [...COLUMNS, COPIED], outcome?.partitions ?? found)}\n`);
+  const partitions: readonly Row[] = outcome?.partitions ?? found;
+  if (options.json) return print(JSON.stringify({ ...outcome, partitions, isDone }));
+  print(`${table(outcome === undefined ? COLUMNS : [...COLUMNS, COPIED], partitions)}\n`);
   if (outcome === undefined)
     print('With --execute, these records are produced to the cluster. Offsets, configs and groups are not kept.');
   else if (isDone)

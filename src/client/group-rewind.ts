@@ -19,7 +19,7 @@ import { nameOf } from './topic-partition.ts';
 export interface RewoundGroup {
   readonly group: string;
   /** The committed offsets that it gets. */
-  readonly partitions: readonly CommittedOffset[];
+  readonly partitions: readonly Pick<CommittedOffset, 'topic' | 'partition' | 'offset'>[];
   /** How many members have to rejoin. */
   readonly members: number;
   /** False in a dry run. */

@@ -4,11 +4,14 @@ import { type Thread, ThreadLimitError, type ThreadMessage } from '../std/thread
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
 
 export type ThreadAnswer =
+  | { readonly kind: 'started' }
   | { readonly kind: 'answered'; readonly message: PackedMessage }
   | { readonly kind: 'failed'; readonly reason: string };
 
 interface Running {
   readonly worker: Worker;
+  /** Resolves when the program is loaded. */
+  readonly started: Promise<unknown>;
   /** Settles the call in progress. */
   settle: { resolve(message: ThreadMessage): void; reject(error: Error): void } | undefined;
 }
@@ -21,7 +24,7 @@ export class NodeThread implements Thread {
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** The worker must call `serveThread`. A call that exceeds the limit ends it. */
+  /** The worker must call `serveThread`. A call that exceeds the limit ends it. Its start does not count. */
   constructor(startWorker: () => Worker, timeLimitMs?: number) {
     this.#timeLimitMs = timeLimitMs;
     this.#startWorker = startWorker;
@@ -54,7 +57,10 @@ export class NodeThread implements Thread {
       running.settle?.reject(new ThreadLimitError(`It took more than ${limitMs! / 1000} s`));
       void worker.terminate();
     };
-    const timer = limitMs === undefined ? undefined : setTimeout(giveUp, limitMs);
+    let timer: NodeJS.Timeout | undefined;
+    void running.started.then(() => {
+      if (limitMs !== undefined && running.settle !== undefined) timer = setTimeout(giveUp, limitMs);
+    });
     try {
       return await new Promise<ThreadMessage>((resolve, reject) => {
         running.settle = { resolve, reject };
@@ -69,11 +75,12 @@ export class NodeThread implements Thread {
 
   #start(): Running {
     const worker = this.#startWorker();
-    const running: Running = { worker, settle: undefined };
+    const started = new Promise((resolve) => worker.once('message', resolve));
+    const running: Running = { worker, started, settle: undefined };
     let cause: unknown;
     worker.on('message', (answer: ThreadAnswer) => {
       if (answer.kind === 'answered') running.settle?.resolve(unpack(answer.message));
-      else running.settle?.reject(new Error(answer.reason));
+      else if (answer.kind === 'failed') running.settle?.reject(new Error(answer.reason));
     });
     worker.on('messageerror', (error) => running.settle?.reject(error));
     worker.on('error', (error) => {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
+import { fillerBatch } from '../log/filler-batch.ts';
 import { writeInt64 } from '../log/stored-batch.ts';
 import { ProducerStates } from '../producers/producer-states.ts';
 import { controlBatch } from './control-batch.ts';
@@ -31,6 +32,7 @@ it('finds what was aborted, and what never ended', () => {
 });
 
 it('takes what compaction left for committed', () => {
+  expect(abortedIn(write(1), fillerBatch(1, 2, -1))).toEqual([]);
   expect(abortedIn(write(1), undefined, write(1), end(1, false))).toEqual([
     { producerId: 1, firstOffset: 2, lastOffset: 3 },
   ]);
