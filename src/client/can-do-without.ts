@@ -5,8 +5,6 @@ import { requireOffsets } from './list-offsets.ts';
 import { runCommand } from './run-command.ts';
 import { nameOf } from './topic-partition.ts';
 
-const NO_CONTROLLER = 'The cluster has no controller';
-
 /** Rejects unless the running brokers have everything that the `stopped` ones have acknowledged. */
 export async function confirmCanDoWithout(
   client: KafkaClient,
@@ -28,15 +26,16 @@ export async function confirmCanDoWithout(
 }
 
 async function confirmOnce(client: KafkaClient, stopped: readonly number[]): Promise<void> {
-  const { controllerId, topics } = await client.metadata(null);
-  if (controllerId < 0) throw new Error(NO_CONTROLLER);
-  const status = await runCommand(client, DOCTOR.status, {}, controllerId);
+  const { brokers, topics } = await client.metadata(null);
+  const other = brokers.find(({ nodeId }) => !stopped.includes(nodeId));
+  if (other === undefined) throw new Error('No other broker is online');
+  const status = await runCommand(client, DOCTOR.status, {}, other.nodeId);
   // A broker that is online with one of these ids has another directory, or has only just stopped.
   const lost = stopped.filter(
     (id) => status.brokers.some((each) => each.id === id) && !status.liveBrokers.includes(id),
   );
   const plan = await runCommand(client, RECOVERY.plan, { brokers: lost });
-  if (plan.metadata !== null) throw new Error(NO_CONTROLLER);
+  if (plan.metadata !== null) throw new Error('The cluster has no controller');
   const endangered = plan.partitions.find(({ isComplete }) => !isComplete);
   if (endangered !== undefined) throw new Error(`No running broker is sure to have all of ${nameOf(endangered)}`);
   const complete = new Set(plan.partitions.map(nameOf));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { BrokerProcess, BUILT, withFewThreads } from '../support/broker-process.ts';
 import type { Kubernetes } from './kubernetes.ts';
-import { SMALL } from './runbooks/site.ts';
+import { TEST_PROPERTIES } from './runbooks/site.ts';
 
 interface Pod {
   readonly metadata: { name: string; annotations: Record<string, string>; labels: Record<string, string> };
@@ -61,7 +61,7 @@ export class Kubelet {
     const pod = this.#pods.get(name)!;
     const index = pod.metadata.labels['apps.kubernetes.io/pod-index']!;
     const file = join(this.#folder, `${name}.properties`);
-    writeFileSync(file, this.#propertiesOf(pod, index) + SMALL);
+    writeFileSync(file, this.#propertiesOf(pod, index) + TEST_PROPERTIES);
     const broker = new BrokerProcess(file, withFewThreads(BUILT, { POD_INDEX: index }));
     this.#brokers.set(name, broker);
     await broker.serves();

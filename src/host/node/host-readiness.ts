@@ -9,7 +9,7 @@ const SUPERVISOR_TIMEOUT_MS = 4_000;
 export type Readiness = () => Promise<string | undefined>;
 
 interface Channel {
-  on(event: 'message', listener: (message: unknown) => void): unknown;
+  on(name: 'message', listener: (message: unknown) => void): unknown;
   send?(message: string | object, callback: () => void): unknown;
 }
 

@@ -2,6 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect } from 'vitest';
 
+/** The brokers need this, because a gateway retries for kafkajs and may then store a record twice. */
+export const LEDGER_PROPERTY = 'gateway.exempt.client.ids=ledger';
+
 const PARTITIONS = 3;
 const PAUSE_MS = 200;
 const WRITE_MS_MAX = 90_000;
@@ -17,7 +20,13 @@ export class Ledger {
   /** `run` runs a script in which `flotilla` reaches these brokers. */
   constructor(topic: string, brokers: string[], run: (script: string) => Promise<string>) {
     this.#topic = topic;
-    this.#kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, requestTimeout: 5_000, retry: { retries: 0 } });
+    this.#kafka = new Kafka({
+      brokers,
+      clientId: 'ledger',
+      logLevel: logLevel.NOTHING,
+      requestTimeout: 5_000,
+      retry: { retries: 0 },
+    });
     this.#run = run;
   }
 

@@ -14,6 +14,7 @@ export function shellEnvironment(brokers: readonly string[]): NodeJS.ProcessEnv 
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'))),
     PATH: `${join(ROOT, 'test/verify/runbooks/bin')}${delimiter}${process.env.PATH}`,
     PACKAGE: ROOT,
+    TEST_PID: `${process.pid}`,
     NODE_EXTRA_CA_CERTS: '',
     FLOTILLA_BOOTSTRAP_SERVER: brokers.join(),
   };
@@ -60,7 +61,7 @@ export class Machine {
   /** Adds or replaces properties. The manual shows those of machine 1, so its names become this machine's. */
   configure(lines: string): void {
     for (const name of lines.match(/^[\w.]+(?==)/gm) ?? []) this.unset(name);
-    const own = lines.replace(/\b(machine-|kafka-|10\.0\.0\.|\/\/flotilla-)1\b/g, (_, name) => name + this.id);
+    const own = lines.replace(/(machine-|kafka-|10\.0\.0\.|\/\/flotilla-)1\b/g, (_, name) => name + this.id);
     appendFileSync(this.localize(PROPERTIES), `${this.localize(own)}\n`);
   }
 

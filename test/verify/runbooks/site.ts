@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { build } from '../../support/build.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
 import { manual, manualProperties } from '../../support/manual.ts';
-import { Ledger } from './ledger.ts';
+import { LEDGER_PROPERTY, Ledger } from './ledger.ts';
 import { Machine, PROPERTIES } from './machine.ts';
 
 export const WAL_VOLUME = manualProperties('deployment.md#a-volume-for-the-wal');
@@ -16,8 +16,12 @@ export const LAYOUTS = [
   { name: 'two brokers per host and wal.dir', properties: WAL_VOLUME + TWO_BROKERS, isHost: true },
 ] as const;
 
-/** Keeps many brokers on one computer cheap. */
-export const SMALL = 'wal.segment.bytes=4194304\ndisk.reserve.bytes=1048576\noffsets.topic.num.partitions=3\n';
+/** The small sizes keep many brokers on one computer cheap. */
+export const TEST_PROPERTIES = `wal.segment.bytes=4194304
+disk.reserve.bytes=1048576
+offsets.topic.num.partitions=3
+${LEDGER_PROPERTY}
+`;
 
 /** Loopback addresses that no other test uses until this one ends. Only Linux has them. */
 export async function claimSubnet(): Promise<string> {
@@ -100,6 +104,6 @@ export class Site {
   async #install(machine: Machine): Promise<void> {
     await machine.run(manual('deployment.md#with-systemd', 'cd ', 'broker.properties', '.service', 'logrotate'));
     machine.configure(readFileSync(machine.localize(PROPERTIES), 'utf8'));
-    machine.configure(`node.id=${machine.id}\nraft.network.trusted=true\n${SMALL}${this.#properties}`);
+    machine.configure(`node.id=${machine.id}\nraft.network.trusted=true\n${TEST_PROPERTIES}${this.#properties}`);
   }
 }
