@@ -4,9 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { expect, vi } from 'vitest';
 import { BrokerProcess, BUILT, withFewThreads } from '../support/broker-process.ts';
 import type { Kubernetes } from './kubernetes.ts';
 import { TEST_PROPERTIES } from './runbooks/site.ts';
+import { SOON } from './runbooks/machine.ts';
 
 interface Pod {
   readonly metadata: { name: string; annotations: Record<string, string>; labels: Record<string, string> };
@@ -62,11 +64,10 @@ export class Kubelet {
     const index = pod.metadata.labels['apps.kubernetes.io/pod-index']!;
     const file = join(this.#folder, `${name}.properties`);
     writeFileSync(file, this.#propertiesOf(pod, index) + TEST_PROPERTIES);
-    const broker = new BrokerProcess(file, withFewThreads(BUILT, { POD_INDEX: index }));
+    const broker = new BrokerProcess(file, { ...withFewThreads(BUILT, { POD_INDEX: index }), detached: true });
     this.#brokers.set(name, broker);
-    await broker.serves();
     const probe = `http://${this.addressOf(index)}:9292${pod.spec.containers[0].readinessProbe.httpGet.path}`;
-    await broker.until(async () => (await fetch(probe).catch(() => undefined))?.ok === true);
+    await vi.waitFor(async () => expect(await (await fetch(probe)).text(), broker.lastLine).toBe('ready\n'), SOON);
     this.#ready.add(name);
     this.#kubernetes.becomeReady(name);
   }

@@ -4,7 +4,7 @@ import { SOON } from './machine.ts';
 import { LAYOUTS, Site } from './site.ts';
 
 describe.each(LAYOUTS)('with $name', ({ properties }) => {
-  test('a deleted topic is restored, and then the whole cluster', async () => {
+  test('a topic and the whole cluster are restored, and the old cluster is reopened', async () => {
     const site = await Site.start(properties + manualProperties('backup.md#backup'));
     const payments = site.ledger('payments');
     await payments.create();
@@ -14,12 +14,18 @@ describe.each(LAYOUTS)('with $name', ({ properties }) => {
       await payments.expectAll();
     });
     await site.run(manual('backup.md#backup', 'backup now'));
-    for (const machine of site.machines) await machine.loseDisks();
-    await site.onAll('systemctl start flotilla');
+    for (const machine of site.machines) machine.powerOff();
+    await site.onAll('mv /var/lib old-disks; systemctl start flotilla');
     await site.ready();
     await site.run(manual('backup.md#restore-a-cluster', 'restore --from'));
     await site.orders.during(() => site.run(manual('backup.md#the-old-cluster-is-gone-for-good', 'backup take-over')));
     await payments.expectAll();
+
+    for (const machine of site.machines) machine.powerOff();
+    await site.onAll('rm -r /var/lib; mv old-disks /var/lib; systemctl start flotilla');
+    await site.ready();
+    await site.run('echo rejected | flotilla produce payments', 1);
+    await payments.during(() => site.run(manual('backup.md#the-old-cluster-is-gone-for-good', 'backup reopen')));
   });
 
   test('a topic is tiered, moves to another bucket, and stops tiering', async () => {

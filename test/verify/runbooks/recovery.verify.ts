@@ -1,10 +1,17 @@
 import { describe, expect, test, vi } from 'vitest';
-import { manual } from '../../support/manual.ts';
+import { manual, manualProperties } from '../../support/manual.ts';
 import { SOON } from './machine.ts';
 import { LAYOUTS, Site } from './site.ts';
 
 const SET_ASIDE = manual('recovery.md#replace-a-data-directory', 'set-aside');
 const REPLACE = manual('recovery.md#replace-a-data-directory', 'stop', 'set-aside', 'start', 'readyz');
+
+/** The last records need machine 1 for their majority, so it has all that was acknowledged. */
+async function loseMajority({ machines: [, second, third], orders }: Site): Promise<void> {
+  await third.loseDisks();
+  await orders.write();
+  await second.loseDisks();
+}
 
 describe.each(LAYOUTS)('with $name', ({ properties, isHost }) => {
   test('every data directory is replaced in turn, but none while it may have the only copy', async () => {
@@ -84,14 +91,28 @@ describe.each(LAYOUTS)('with $name', ({ properties, isHost }) => {
 
   test('the survivor of a lost majority goes back into service', async () => {
     const site = await Site.start(properties);
-    const [, ...lost] = site.machines;
-    await site.ready();
-    for (const machine of lost) await machine.loseDisks();
+    await loseMajority(site);
     const recover = manual('recovery.md#runbook', 'recover --lost') + (isHost ? ',1002,1003' : '');
     await expect.poll(() => site.run(`${recover} || true`), SOON).toMatch(/orders-0 +continues from broker/);
     await site.orders.during(async () => {
       await site.run(`${recover} --execute`);
-      for (const machine of lost) await machine.run('systemctl start flotilla');
+      await site.onAll('systemctl start flotilla');
+      await site.ready();
+    });
+  });
+
+  test('a survivor that serves no clients recovers the metadata by a property', async () => {
+    const authorizer = manualProperties('security.md#authorization').replace('admin', 'ANONYMOUS');
+    const site = await Site.start(properties + authorizer);
+    const [survivor] = site.machines;
+    await loseMajority(site);
+    await survivor.run('systemctl restart flotilla');
+    const property = manual('recovery.md#if-the-surviving-broker-serves-no-clients', 'directory.ids');
+    const advised = new RegExp(`"node":1,.*(${property}=[\\w,-]+)`);
+    survivor.configure(await vi.waitFor(() => advised.exec(survivor.journal)![1]!, SOON));
+    await site.orders.during(async () => {
+      await survivor.run('systemctl restart flotilla; flotilla recover --execute --timeout 60');
+      await site.onAll('systemctl start flotilla');
       await site.ready();
     });
   });

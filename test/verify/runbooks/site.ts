@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { build } from '../../support/build.ts';
 import { claimPorts } from '../../support/claim-ports.ts';
 import { manual, manualProperties } from '../../support/manual.ts';
-import { LEDGER_PROPERTY, Ledger } from './ledger.ts';
+import { Ledger } from './ledger.ts';
 import { Machine, PROPERTIES } from './machine.ts';
 
 export const WAL_VOLUME = manualProperties('deployment.md#a-volume-for-the-wal');
@@ -20,7 +20,6 @@ export const LAYOUTS = [
 export const TEST_PROPERTIES = `wal.segment.bytes=4194304
 disk.reserve.bytes=1048576
 offsets.topic.num.partitions=3
-${LEDGER_PROPERTY}
 `;
 
 /** Loopback addresses that no other test uses until this one ends. Only Linux has them. */
