@@ -186,6 +186,7 @@ export class ClusterServices {
       raft,
       stateMachine,
       changes,
+      clock,
       timers,
       random,
       firstUsers: options.firstUsers,

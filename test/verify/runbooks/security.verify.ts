@@ -30,7 +30,7 @@ test.each(LAYOUTS)('a running cluster with $name gets TLS, users, ACLs and quota
   const asAdmin = (script: string): Promise<string> =>
     site.run(`unset FLOTILLA_BOOTSTRAP_SERVER; export FLOTILLA_COMMAND_CONFIG=admin.properties\n${script}`);
   await site.orders.during(async () => {
-    await site.run('echo secret >password; flotilla users create admin --password-file password');
+    await site.run('echo secret >password');
     for (const machine of site.machines) machine.configure(listeners);
     // The ledger writes to the listener without authentication.
     const authorizer = manualProperties('security.md#authorization').replace('User:admin', '$&;User:ANONYMOUS');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluster.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { parseBootstrapUsers } from '../../security/sasl/bootstrap-users.ts';
+import { type BootstrapUser, parseBootstrapUsers } from '../../security/sasl/bootstrap-users.ts';
 import type { ScramCredential } from '../../security/scram-credential.ts';
 import type { ScramCredentialChanges } from './alter-scram-credentials.ts';
 
@@ -67,6 +67,16 @@ describe('users', () => {
     expect(await alter(guarded, { upsertions }, ASKER)).toEqual({ alice: ErrorCode.CLUSTER_AUTHORIZATION_FAILED });
     const mixed = await FakeMetadataCluster.start({ levels: [6, 5, 6] });
     expect(await alter(mixed, { upsertions })).toEqual({ alice: ErrorCode.UNSUPPORTED_VERSION });
+  });
+
+  test('are bootstrapped by the first broker that gets SASL, although the controller has none yet', async () => {
+    const options: { tasks: true; firstUsers?: readonly BootstrapUser[] } = { tasks: true };
+    const cluster = await FakeMetadataCluster.start(options);
+    options.firstUsers = parseBootstrapUsers('SCRAM-SHA-256=[name=admin,password=a]');
+    cluster.replaceStore(3, 'new');
+    await cluster.time.runFor(20_000);
+    expect(cluster.broker(1).controller.controllerId).not.toBe(3);
+    expect(usersAt(cluster, 1)).toEqual(['admin 1']);
   });
 
   test('are bootstrapped from the configuration once, and stay deleted', async () => {
