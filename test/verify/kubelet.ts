@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { expect, vi } from 'vitest';
 import { BrokerProcess, BUILT, withFewThreads } from '../support/broker-process.ts';
 import type { Kubernetes } from './kubernetes.ts';
-import { TEST_PROPERTIES } from './runbooks/site.ts';
 import { SOON } from './runbooks/machine.ts';
+import { TEST_PROPERTIES } from './runbooks/site.ts';
 
 interface Pod {
   readonly metadata: { name: string; annotations: Record<string, string>; labels: Record<string, string> };
