@@ -51,7 +51,8 @@ export function assemble(context: StartContext, member: Member): Assembly {
   const fence = new PauseFence({
     clock: machine.clock,
     timers: machine.timers,
-    peers: () => Array.from(membership.peers?.places() ?? [], (place) => () => membership.introduce(place)),
+    addresses: () => membership.peers?.places() ?? [],
+    introduce: membership.introduce,
     fail,
   });
   const lower = { ...member, ...replicas, ...upward, authorizer, quotas, fence };

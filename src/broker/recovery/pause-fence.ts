@@ -3,21 +3,23 @@
  * meanwhile. So after a long pause, clients get no response until every peer has had the chance to say so.
  */
 import { StoreRefusedError } from '../../raft/identity/store-claim.ts';
+import type { PeerAddress } from '../../raft/transport.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
 
 /** A recovery waits until the lost brokers have been offline this long, so a shorter pause cannot hide one. */
 export const LONG_PAUSE_MS = 3_000;
 const TICK_MS = 500;
-/** A process that has just thawed is busy, and its first request may time out. */
-const ATTEMPTS = 2;
-
-/** Rejects if the peer does not respond, or with a {@link StoreRefusedError}. */
-type AskPeer = () => Promise<void>;
+/** A process that has just thawed is busy, and its first requests may time out. */
+const ATTEMPTS = 3;
 
 export interface PauseFenceOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  peers(): readonly AskPeer[];
+  /** A peer can have several, of which some are outdated. */
+  addresses(): Iterable<PeerAddress>;
+  /** Rejects if the peer does not respond, or with a {@link StoreRefusedError}. */
+  introduce(address: PeerAddress): Promise<void>;
   fail(error: unknown): void;
 }
 
@@ -68,20 +70,22 @@ export class PauseFence {
   async #askPeers(pause: number): Promise<void> {
     const waiting = this.#waiting ?? new Set();
     this.#waiting = waiting;
-    await Promise.all(this.#options.peers().map(askPatiently));
+    const peers = groupBy([...this.#options.addresses()], ({ brokerId }) => brokerId);
+    await Promise.all(Array.from(peers.values(), (addresses) => this.#ask(addresses)));
     this.#notePause();
     if (pause !== this.#pauses) return;
     this.#waiting = undefined;
     for (const retry of waiting) retry();
   }
-}
 
-async function askPatiently(ask: AskPeer): Promise<void> {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (error instanceof StoreRefusedError) throw error;
+  async #ask(addresses: readonly PeerAddress[]): Promise<void> {
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      try {
+        return await Promise.any(addresses.map(this.#options.introduce));
+      } catch (error) {
+        const refusal = (error as AggregateError).errors.find((each) => each instanceof StoreRefusedError);
+        if (refusal !== undefined) throw refusal;
+      }
     }
   }
 }
