@@ -109,7 +109,6 @@ golden(
 );
 golden(
   APPOINT,
-  ADOPT,
   [
     [
       {
@@ -123,6 +122,11 @@ golden(
     `[{"groupId":7,"survivor":{"replicaId":3,"brokerId":2,"term":4,"lastIndex":9},"term":4,"membership":${MEMBERS},"commands":["AA=="]}]`,
   ],
   EMPTY,
+);
+golden(
+  ADOPT,
+  [[{ replicaId, newIndex: brands.logIndex(9) }], '[{"replicaId":3,"newIndex":9}]'],
+  [{ adopted: [replicaId] }, '{"adopted":[3]}'],
 );
 golden(orphans.OPEN, EMPTY, [
   { led: [group], open: [{ ...producer, number: 6, groupId: group }] },

@@ -422,6 +422,16 @@ describe('PartitionStateMachine', () => {
     expect((await fixture.readAll())[0]!.baseOffset).toBeLessThanOrEqual(18);
   });
 
+  it('can be destroyed after it found its whole volume empty', async () => {
+    const [before, after] = [new PartitionFixture(), new PartitionFixture()];
+    await before.start();
+    before.apply(batchesCommand([testBatch()]));
+    const checkpoint = await before.time.settle(before.stateMachine.checkpoint());
+    await after.start();
+    await expect(after.time.settle(after.stateMachine.restore(checkpoint))).rejects.toThrow('the file is missing');
+    await expect(after.time.settle(after.stateMachine.destroy())).resolves.toBeUndefined();
+  });
+
   it('removes all of its own files, and no others, when it is destroyed', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();

@@ -226,9 +226,9 @@ export class LogFiles {
   /** Adopts a checkpoint's files. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
   async restore(segments: readonly LogSegment[], stateFile: string | undefined): Promise<void> {
     this.#inheritance = { segments, stateFile };
+    for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
     this.#isDirectoryDurable = segments.length > 0 || stateFile !== undefined;
     this.#hasDirectory = this.#isDirectoryDurable;
-    for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
   }
 
   /** Runs once after a restore: removes extra files, truncates long ones, and marks missing or short indexes. */
@@ -287,7 +287,7 @@ export class LogFiles {
   /** Removes the replica's directory durably. */
   async destroy(): Promise<void> {
     const { disk } = this.#resources;
-    // `#hasDirectory` is not set if the restore failed early.
+    // `#hasDirectory` is not set if the restore failed.
     if (!this.#hasDirectory && (await disk.list(this.#directory)).length === 0) return;
     await disk.removeDirectory(this.#directory);
     await disk.syncDirectory(PARTITIONS_DIRECTORY);
