@@ -38,7 +38,10 @@ export async function extentOf(
   return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
 }
 
-export async function imageAfter(applied: MetadataState, unapplied: AsyncIterable<AppliedEntry> | undefined): Promise<MetadataState> {
+export async function imageAfter(
+  applied: MetadataState,
+  unapplied: AsyncIterable<AppliedEntry> | undefined,
+): Promise<MetadataState> {
   let image = applied;
   for await (const { payload } of unapplied ?? []) {
     image = applyMetadataCommand(image, decodeMetadataCommand(payload, HIGHEST_FEATURE_LEVEL)).state;
