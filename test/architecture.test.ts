@@ -21,7 +21,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   iceberg: ['std', 'kafka-protocol'],
   modules: ['std', 'admin-api', 'kafka-protocol', 'raft', 'broker', 'schemas', 'parquet', 'iceberg'],
   server: ['std', 'admin-api', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'modules', 'iceberg'],
-  storage: ['std', 'node', 'wal', 'raft', 'broker', 'server'],
+  storage: ['std', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'server'],
   console: ['std', 'admin-api', 'kafka-protocol', 'client'],
   kafkajs: ['kafka-protocol'],
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'schemas', 'client', 'storage'],

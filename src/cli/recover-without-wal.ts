@@ -1,4 +1,6 @@
-/** `flotilla recover --without-wal`: shows what the files of stopped brokers hold, and lets these start without WALs. */
+/**
+ * `flotilla recover --without-wal`: shows what the files of stopped brokers hold, and lets these start without WALs.
+ */
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { flotillaCommand } from '../std/command-text.ts';

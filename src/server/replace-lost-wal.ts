@@ -1,6 +1,6 @@
 /**
- * Creates a WAL for a data directory that `flotilla recover --without-wal` has prepared. It holds only the metadata, as a
- * replica that has lost its last entries. An interrupted start repeats this.
+ * Creates a WAL for a data directory that `flotilla recover --without-wal` has prepared. It holds only the metadata, as
+ * a replica that has lost its last entries. An interrupted start repeats this.
  */
 import { MetadataCheckpointFiles } from '../broker/cluster/metadata/metadata-checkpoint.ts';
 import { encodeReplicaDescriptor as describeStateMachine } from '../broker/cluster/replica-descriptor.ts';

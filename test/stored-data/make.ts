@@ -1,8 +1,8 @@
 /**
  * `npx tsx test/stored-data/make.ts BUILD LEVEL` makes fixtures for stored-data.test.ts with the broker built in the
  * directory BUILD, whose highest feature level is LEVEL. version-LEVEL.br is its data directory after kill -9, .bucket
- * is its backup and tiered records, and .json is what clients read from it. .without-wal is the directory after a graceful
- * stop.
+ * is its backup and tiered records, and .json is what clients read from it. .without-wal is the directory after a
+ * graceful stop.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

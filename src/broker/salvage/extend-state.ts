@@ -60,7 +60,9 @@ class Tail {
   readonly #producers: ProducerStates;
   readonly #transactions: PartitionTransactions;
   readonly #timeMs: number;
-  /** Batches do not carry their transaction's number. These producers' open transactions have the lowest possible one. */
+  /**
+   * Batches do not carry their transaction's number. These producers' open transactions have the lowest possible one.
+   */
   readonly #unnumbered = new Map<number, { readonly producerId: number; readonly producerEpoch: number }>();
 
   constructor(base: PartitionState, timeMs: number) {

@@ -71,7 +71,9 @@ export class SalvagedReplicas {
     return { index, term: term(checkpoint.term), payload: encodePartitionCheckpoint(checkpoint) };
   }
 
-  /** Ends the salvage once all replicas are repaired. `image` must have everything that was committed before the start. */
+  /**
+   * Ends the salvage once all replicas are repaired. `image` must have everything that was committed before the start.
+   */
   async review(image: MetadataState, driver: RaftDriver): Promise<void> {
     this.#idLimit = Math.min(this.#idLimit, image.nextReplicaId);
     const areCreated = [...image.topics.values()].every(({ partitions }) =>

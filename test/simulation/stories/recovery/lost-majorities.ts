@@ -46,8 +46,8 @@ export async function thawedMajority(seed: number): Promise<void> {
 }
 
 /**
- * A consumer that does not check leader epochs has read records that are lost. With odd seeds it has committed them, and
- * with even ones only its position and an open transaction are ahead.
+ * A consumer that does not check leader epochs has read records that are lost. With odd seeds it has committed them,
+ * and with even ones only its position and an open transaction are ahead.
  */
 export async function consumerDuringRecovery(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, TRANSACTION_PROPERTIES);

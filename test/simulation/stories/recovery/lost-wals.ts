@@ -60,7 +60,9 @@ async function expectWhole(cluster: StoryCluster, expected: readonly string[]): 
   }
 }
 
-/** The brokers stop one after another, so the first lacks records. With even seeds, the WAL is in the data directory. */
+/**
+ * The brokers stop one after another, so the first lacks records. With even seeds, the WAL is in the data directory.
+ */
 export async function walsLostAfterStop(seed: number): Promise<void> {
   const cluster = await formCluster(seed, seed % 2 === 1);
   const [first, ...others] = cluster.random.shuffle(cluster.nodes);
@@ -142,8 +144,8 @@ export async function walsLostOnMajority(seed: number): Promise<void> {
 }
 
 /**
- * Only one broker loses its WAL. It had acknowledged records together with a broker that is now down, and must not elect
- * the third, which lacks them. Its files are the only ones of another topic.
+ * Only one broker loses its WAL. It had acknowledged records together with a broker that is now down, and must not
+ * elect the third, which lacks them. Its files are the only ones of another topic.
  */
 export async function walLostOnMinority(seed: number): Promise<void> {
   const cluster = await formCluster(seed);
