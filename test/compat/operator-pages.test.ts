@@ -22,8 +22,8 @@ const VALUES: Readonly<Record<string, string>> = {
   'BROKER,...': '1,2,4',
   '…': '2000000',
 };
-/** They need processes or a second cluster: side-by-side.ts, deployment.verify.ts and restore.test.ts run them. */
-const RUN_ELSEWHERE = /^(upgrade|check|broker|restore)\b/;
+/** They need processes, tables or a second cluster, so the tests of those run them. */
+const RUN_ELSEWHERE = /^(upgrade|check|broker|restore|lake status)\b/;
 
 function commandsOfPages(): string[] {
   const text = PAGES.map((page) => readFileSync(join(DOCS, page), 'utf8')).join('\n');
