@@ -34,6 +34,7 @@ export default defineConfig({
         include: patterns[at]!,
         exclude: ['**/node_modules/**', ...patterns.slice(0, at).flat()],
         execArgv: name === 'unit' || name === 'simulation' ? V8_OPTIONS : [],
+        setupFiles: name === 'simulation' ? ['test/support/refuse-timeouts.ts'] : [],
       },
     })),
     setupFiles: ['test/support/seed-properties.ts'],

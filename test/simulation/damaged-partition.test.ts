@@ -77,7 +77,7 @@ describe('A replica with corrupt partition files', () => {
   ] as const) {
     for (const [fault, damage] of Object.entries(faults)) {
       if (fault === 'all files lost' && how === 'by the log') continue;
-      it(`while its broker is down, ${fault}: comes back ${how}`, { timeout: 60_000 }, async () => {
+      it(`while its broker is down, ${fault}: comes back ${how}`, async () => {
         const { brokers, leading, write, expectSame, restart } = await writtenCluster(3, 120, commandBytes);
         const victim = brokers.find((broker) => broker !== leading())!;
         victim.crash(random, true);

@@ -8,7 +8,7 @@ const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.
 
 describe('partitions on driver and WAL', () => {
   for (const seed of [12, 14, 26, 31, 33]) {
-    it(`lose nothing and agree on every byte: seed ${seed}`, { timeout: 60_000 }, async () => {
+    it(`lose nothing and agree on every byte: seed ${seed}`, async () => {
       const result = await new RaftSimulation(seed, { machines: 'partition' }).run();
       expect(result.acked).toBeGreaterThan(100);
     });

@@ -35,10 +35,10 @@ describe('RaftSimulation', () => {
     expect(acked).toBeGreaterThan(300 * seeds);
     expect(faults).toBeGreaterThan(5 * seeds);
     if (seeds >= 14) expect(segmentsReused).toBeGreaterThan(0);
-  }, 600_000);
+  });
 
   it('is deterministic for a seed', async () => {
     const [some, other] = [await run(3), await run(3)];
     expect(other).toEqual(some);
-  }, 120_000);
+  });
 });

@@ -43,9 +43,7 @@ const flaws: Record<string, { readonly reason: RegExp; change(piece: Uint8Array,
 
 describe('An invalid snapshot', () => {
   for (const [name, { reason, change }] of Object.entries(flaws)) {
-    it(`because of ${name}: is rejected with the reason, and the next one is accepted`, {
-      timeout: 60_000,
-    }, async () => {
+    it(`because of ${name}: is rejected with the reason, and the next one is accepted`, async () => {
       const { time, network, brokers } = await smallCluster(3, 1, {}, 'partition');
       const leading = () => brokers.find((broker) => broker.driver?.get(GROUP)?.isReady);
       let acked = 0;
