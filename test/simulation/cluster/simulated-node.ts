@@ -123,6 +123,10 @@ export class SimulatedNode {
     return this.#hasWrongVolumes;
   }
 
+  get isReady(): boolean {
+    return this.state === 'running' && this.#instance!.reasonNotReady() === undefined;
+  }
+
   get state(): 'down' | 'starting' | 'running' | 'paused' {
     if (this.#machine === undefined) return 'down';
     if (this.#machine.state === 'paused') return 'paused';

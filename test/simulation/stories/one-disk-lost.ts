@@ -5,7 +5,7 @@
 import { findingsOf, recover } from '../cluster/recovery-operator.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
-import { MovingTopic, STEP_MS } from './moving-topic.ts';
+import { MOVED, MovingTopic, STEP_MS } from './moving-topic.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 export async function oneDiskLost(seed: number): Promise<void> {
@@ -19,6 +19,9 @@ export async function oneDiskLost(seed: number): Promise<void> {
   await time.runFor(random.between(500, 2_000));
   victim.wipe(random);
   victim.start();
+  await cluster.until(() => victim.isReady, STEP_MS, 'The replaced broker does not become ready');
+  if (!cluster.replicaOf(victim, MOVED)?.appliedIndex)
+    throw new Violation('The replaced broker is ready while a partition has only one copy');
   await topic.expectProgress('A partition that has one of its two replicas left does not come back');
   await topic.expectRest('The replaced disk is not filled');
   await topic.expectWhole();

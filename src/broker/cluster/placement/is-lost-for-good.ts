@@ -3,8 +3,9 @@ import type { GroupId } from '../../../std/brands.ts';
 import type { MetadataImage, PartitionPlacement } from '../metadata/metadata-image.ts';
 
 /**
- * Whether a leaderless partition has lost so many data directories that it can never elect a leader. Replacement
- * replicas do not count, because they vote only after catching up from a leader.
+ * Whether a leaderless partition has lost a majority of its data directories, and so waits for an operator. One that
+ * has lost exactly half is recovered automatically. Replacement replicas do not count, because they vote only after
+ * catching up from a leader.
  */
 export function isLostForGood(
   { retiredStores }: Pick<MetadataImage, 'retiredStores'>,
@@ -12,8 +13,8 @@ export function isLostForGood(
 ): boolean {
   const lost = [...replicas, ...removing].filter(({ storeId }) => retiredStores.has(storeId));
   const voters = movedFrom ?? replicas.map(({ brokerId }) => brokerId);
-  const left = voters.filter((broker) => lost.every(({ brokerId }) => brokerId !== broker));
-  return left.length < majority(voters.length);
+  const gone = voters.filter((broker) => lost.some(({ brokerId }) => brokerId === broker));
+  return gone.length >= majority(voters.length);
 }
 
 /** The groups for which {@link isLostForGood} holds. Meaningful only for those without a leader. */
