@@ -90,7 +90,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
   'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
-  'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY },
+  'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
   'testing.cjs': {
     source: 'src/testing/testing.ts',
     kind: { ...LIBRARY, banner: { js: banner } },

@@ -84,6 +84,8 @@ beforeAll(async () => {
     DO_NOT_TRACK: '1',
   };
   await run(folder, 'git', 'clone', '--depth=1', `file://${ROOT}`, clone);
+  // Yarn 1 needs a branch, and a checkout in CI has none.
+  await run(clone, 'git', 'checkout', '-B', 'main');
   const daemon = join((await run(folder, 'git', '--exec-path')).trim(), 'git-daemon');
   gitServer = spawn(daemon, ['--listen=127.0.0.1', `--port=${gitPort}`, `--base-path=${folder}`, '--export-all']);
   tarball = join(clone, (await run(clone, 'npm', 'pack', '--silent')).trim());

@@ -1,0 +1,2 @@
+/** This module is imported only for its effect on kafkajs. */
+export {};
