@@ -21,7 +21,8 @@ async function passes(child: ChildProcess): Promise<boolean> {
 }
 
 async function runAll(): Promise<boolean> {
-  const simulation = vitest(['--project', 'simulation', ...STARVED], ['ignore', 'pipe', 'pipe']);
+  // Its report comes last, and is short so that the failures of the other tests stay in view.
+  const simulation = vitest(['--project', 'simulation', '--reporter', 'dot', ...STARVED], ['ignore', 'pipe', 'pipe']);
   setPriority(simulation.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
   const report: Buffer[] = [];
   for (const stream of [simulation.stdout!, simulation.stderr!]) stream.on('data', (chunk) => report.push(chunk));
