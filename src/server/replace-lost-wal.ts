@@ -6,7 +6,7 @@ import { MetadataCheckpointFiles } from '../broker/cluster/metadata/metadata-che
 import { encodeReplicaDescriptor as describeStateMachine } from '../broker/cluster/replica-descriptor.ts';
 import { type CheckpointCopy, RUNNING_SALVAGE_FILE } from '../broker/salvage/checkpoint-copy.ts';
 import { imageIn } from '../broker/salvage/salvage-directory.ts';
-import { readSalvage, TERMS_SKIPPED } from '../broker/salvage/salvaged-replicas.ts';
+import { FORGOTTEN_TERMS_MAX, readSalvage } from '../broker/salvage/salvaged-replicas.ts';
 import {
   decodeCheckpointPayload,
   encodeCheckpointPayload,
@@ -53,7 +53,7 @@ async function addMetadata(wal: Wal, data: Disk, copy: CheckpointCopy): Promise<
     const descriptor = describeStateMachine({ kind: 'metadata' });
     wal.createReplica(replicaId, encodeReplicaDescriptor({ groupId: METADATA_GROUP_ID, membership, descriptor }));
   }
-  wal.setHardState(replicaId, { currentTerm: term(currentTerm + TERMS_SKIPPED), votedFor: 0 });
+  wal.setHardState(replicaId, { currentTerm: term(currentTerm + FORGOTTEN_TERMS_MAX), votedFor: 0 });
   wal.lose(replicaId, WAL_LOST);
   const payload = encodeCheckpointPayload({ membership, state: saved });
   const lsn = wal.setCheckpoint(

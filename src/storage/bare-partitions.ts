@@ -1,5 +1,6 @@
 /** Reads the committed records of partition files for which neither metadata nor checkpoints are left. */
 import { join } from 'node:path';
+import { TOPIC_CHARACTERS_MAX } from '../broker/partition/log/log-files.ts';
 import { ProducerStates } from '../broker/partition/producers/producer-states.ts';
 import { PartitionTransactions } from '../broker/partition/transactions/partition-transactions.ts';
 import { TransactionScan } from '../broker/partition/transactions/transaction-scan.ts';
@@ -45,6 +46,12 @@ export async function barePartitions(
     const folders = (await replicaFolders(disk)).filter(
       ({ topic }) => !isInternalTopic(topic) && topics?.includes(topic) !== false,
     );
+    const shortened = folders.find(({ topic }) => topic.length === TOPIC_CHARACTERS_MAX);
+    if (shortened !== undefined) {
+      throw new Error(
+        `${join(path, shortened.directory)} has only the start of its topic's name, which other topics may share. Rename such folders to NAME-PARTITION.ID, with one shorter NAME for each topic`,
+      );
+    }
     // An earlier folder of the same name belongs to a deleted topic or replica.
     const newest = new Map(
       folders.sort((a, b) => a.replicaId - b.replicaId).map((each) => [`${each.topic}-${each.partition}`, each]),

@@ -113,7 +113,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'startWithoutSpace',
     file: 'src/raft/identity/properties-file.ts',
-    find: 'await setAside(',
+    find: 'await reserveReplacement(',
     replace: 'void (',
   },
   {

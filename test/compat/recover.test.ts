@@ -1,5 +1,5 @@
 /** `flotilla recover` on real brokers, with everything that remembers offsets of the lost records. */
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
@@ -233,4 +233,6 @@ test('copies the committed records of bare partition files once, and never after
   await plain.send({ topic: 'used-orders', messages: [{ value: 'other' }] });
   expect(await copy(long, '--prefix', 'used-', '--execute')).toMatchObject({ code: 1 });
   expect(await read(cluster, 'used-orders')).toEqual(['other']);
+  mkdirSync(`${long}/topics/${'a'.repeat(200)}-0.99`);
+  expect((await copy(long)).output).toContain("only the start of its topic's name");
 }, 60_000);

@@ -11,6 +11,7 @@ import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Disk } from '../../std/disk.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
+import { reserveReplacement } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { encodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
@@ -19,6 +20,8 @@ import { type CheckpointCopy, COPY_FILE, type CopiedReplica, FINAL_COPY_FILE, wr
 const TICK_MS = 1_000;
 /** A larger copy is written less often. */
 const COPY_BYTES_PER_MS = 250;
+/** The next copy may be this much larger, and still fit on a full disk. */
+const GROWTH_MAX = 1.25;
 const ROUND_MS = 30_000;
 /** Each costs a sync. With many active partitions, a round takes longer instead. */
 const CHECKPOINTS_PER_TICK = 10;
@@ -65,7 +68,7 @@ export class CheckpointCopier {
     const names = await disk.list('.');
     if (names.includes(FINAL_COPY_FILE)) await disk.rename(FINAL_COPY_FILE, COPY_FILE);
     else if (!names.includes(COPY_FILE)) return;
-    if (!hasWalVolume) await disk.removeFile(COPY_FILE);
+    if (!hasWalVolume) for (const name of [`${COPY_FILE}.tmp`, COPY_FILE]) await disk.removeFile(name);
     await disk.syncDirectory('.');
   }
 
@@ -148,15 +151,17 @@ export class CheckpointCopier {
     return { replicaId, currentTerm, payload: this.#encoded.payload };
   }
 
-  /** A full disk keeps the earlier copy. */
+  /** The earlier copy stays if even the reserved space is too small. */
   async #write(name: string, copy: CheckpointCopy): Promise<void> {
     const { disk, clock } = this.#options;
     try {
-      this.#nextCopyMs = clock.monotonicMs() + (await writeCopy(disk, name, copy)) / COPY_BYTES_PER_MS;
+      const sizeBytes = await writeCopy(disk, name, copy);
+      this.#nextCopyMs = clock.monotonicMs() + sizeBytes / COPY_BYTES_PER_MS;
       this.#written = copy;
+      if (name === COPY_FILE) await reserveReplacement(disk, name, sizeBytes * GROWTH_MAX);
     } catch (error) {
       if (!isShortage(error)) throw error;
-      await disk.removeFile(`${name}.tmp`);
+      if (name !== COPY_FILE) await disk.removeFile(`${name}.tmp`);
     }
   }
 }

@@ -7,7 +7,8 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import type { Disk } from '../../std/disk.ts';
+import { type Disk, type DiskFile, isUnreadable } from '../../std/disk.ts';
+import { replaceFile } from '../../std/replace-file.ts';
 import { readList, writeList } from '../cluster/metadata/list-codec.ts';
 
 export const COPY_FILE = 'checkpoints';
@@ -46,7 +47,7 @@ export async function writeCopy(disk: Disk, name: string, copy: CheckpointCopy):
   });
   const bytes = Buffer.concat([new Uint8Array(CHECKSUM_BYTES), ...writer.finish()]);
   bytes.writeUInt32BE(crc32c(bytes.subarray(CHECKSUM_BYTES)));
-  await replaceFile(disk, '.', name, bytes);
+  await replaceFile(disk, name, bytes, { failsWithoutSpace: true });
   return bytes.length;
 }
 
@@ -71,19 +72,18 @@ export async function readFile(disk: Disk, path: string): Promise<Uint8Array | u
   const sizeBytes = await disk.sizeOf(path);
   if (sizeBytes === undefined) return undefined;
   const file = await disk.openFile(path);
-  return file.read(0, sizeBytes).finally(() => file.close());
+  return readIfReadable(file, 0, sizeBytes).finally(() => file.close());
 }
 
-export async function replaceFile(disk: Disk, directory: string, name: string, bytes: Uint8Array): Promise<void> {
-  const path = directory === '.' ? name : `${directory}/${name}`;
-  const file = await disk.openFile(`${path}.tmp`, { create: true, failsWithoutSpace: true });
+export async function readIfReadable(
+  file: DiskFile,
+  position: number,
+  length: number,
+): Promise<Uint8Array | undefined> {
   try {
-    await file.write(0, [bytes]);
-    await file.truncate(bytes.length);
-    await file.sync();
-  } finally {
-    await file.close();
+    return await file.read(position, length);
+  } catch (error) {
+    if (isUnreadable(error)) return undefined;
+    throw error;
   }
-  await disk.rename(`${path}.tmp`, path);
-  await disk.syncDirectory(directory);
 }

@@ -13,7 +13,7 @@ import {
   type PartitionCheckpoint,
   type PartitionState,
 } from '../partition/partition-checkpoint.ts';
-import { readFile } from './checkpoint-copy.ts';
+import { readFile, readIfReadable } from './checkpoint-copy.ts';
 
 const READ_BYTES = 2 ** 20;
 
@@ -61,17 +61,21 @@ export async function logFiles(disk: Disk, directory: string): Promise<LogFile[]
   return files.sort((a, b) => a.baseOffset - b.baseOffset || a.generation - b.generation);
 }
 
-/** Ends at the first batch that is torn or corrupt. */
+/** Ends at the first batch that is torn, corrupt or unreadable. */
 export async function* intactBatches(disk: Disk, { path, sizeBytes }: LogFile, from = 0): AsyncGenerator<RecordBatch> {
   const file = await disk.openFile(path);
+  // A bad sector also fails a read that only looks ahead to it.
+  const read = async (position: number, length: number): Promise<Uint8Array | undefined> =>
+    (await readIfReadable(file, position, Math.max(length, READ_BYTES))) ?? readIfReadable(file, position, length);
   try {
-    let bytes: Uint8Array = new Uint8Array(0);
+    let bytes: Uint8Array | undefined = new Uint8Array(0);
     for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes; ) {
-      if (bytes.length < BATCH_HEADER_BYTES) bytes = await file.read(position, READ_BYTES);
-      const batchBytes = storedSizeBytes(bytes, 0);
+      if (bytes.length < BATCH_HEADER_BYTES) bytes = await read(position, BATCH_HEADER_BYTES);
+      if (bytes === undefined) return;
+      const batchBytes: number = storedSizeBytes(bytes, 0);
       if (batchBytes > STORED_BATCH_BYTES_MAX) return;
-      if (bytes.length < batchBytes) bytes = await file.read(position, Math.max(batchBytes, READ_BYTES));
-      if (storedBatchFlaw(bytes, 0, bytes.length) !== undefined) return;
+      if (bytes.length < batchBytes) bytes = await read(position, batchBytes);
+      if (bytes === undefined || storedBatchFlaw(bytes, 0, bytes.length) !== undefined) return;
       yield RecordBatch.at(bytes, 0)!;
       bytes = bytes.subarray(batchBytes);
       position += batchBytes;

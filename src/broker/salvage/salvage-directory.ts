@@ -7,6 +7,7 @@ import { decodeCheckpointPayload } from '../../raft/driver/replica-codec.ts';
 import { PENDING_SALVAGE_FILE } from '../../raft/identity/wal-directory.ts';
 import type { Disk } from '../../std/disk.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { decodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
 import { PARTITIONS_DIRECTORY, replicaDirectory } from '../partition/log/log-files.ts';
@@ -24,7 +25,6 @@ import {
   type CopiedReplica,
   FINAL_COPY_FILE,
   readCopy,
-  replaceFile,
   writeCopy,
 } from './checkpoint-copy.ts';
 import { type ExtendedState, extendState } from './extend-state.ts';
@@ -157,6 +157,6 @@ async function store(
   const reference = stateFileFor(bytes, base.index, undefined);
   if (reference === undefined) return { ...base, term, state: { kind: 'inline', bytes } };
   const name = `salvaged-${state.logEndOffset}.state`;
-  await replaceFile(disk, directory, name, bytes);
+  await replaceFile(disk, `${directory}/${name}`, bytes);
   return { ...base, term, state: { kind: 'file', ...reference, name } };
 }

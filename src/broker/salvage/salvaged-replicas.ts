@@ -16,7 +16,7 @@ import { checkedState } from './replica-files.ts';
 import { foldersOf, imageIn } from './salvage-directory.ts';
 
 /** Far more elections than fit between two copies. A replica resumes beyond them, where no forgotten vote matters. */
-export const TERMS_SKIPPED = 10_000;
+export const FORGOTTEN_TERMS_MAX = 10_000;
 
 export interface SalvagedFiles {
   /** The position of an entry that the state includes. Unless `isExact`, it may include later ones. */
@@ -58,7 +58,7 @@ export class SalvagedReplicas {
   /** The term that a replica must skip to. Undefined if it cannot have run on the lost WAL. */
   termAfterLoss(replicaId: ReplicaId, initialTerm = 0): Term | undefined {
     if (replicaId >= this.#idLimit) return undefined;
-    return term(Math.max(initialTerm, this.#rows.get(replicaId)?.currentTerm ?? 0) + TERMS_SKIPPED);
+    return term(Math.max(initialTerm, this.#rows.get(replicaId)?.currentTerm ?? 0) + FORGOTTEN_TERMS_MAX);
   }
 
   filesOf(replicaId: ReplicaId): SalvagedFiles | undefined {

@@ -5,11 +5,11 @@
 import { parse, stringify } from 'dot-properties';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { type Disk, ifThereIsSpace } from '../../std/disk.ts';
+import type { Disk } from '../../std/disk.ts';
+import { replaceFile, reserveReplacement } from '../../std/replace-file.ts';
 import { IdentityError } from './identity-error.ts';
 
 const CHECKSUM = 'checksum';
-const BLOCK_BYTES = 4096;
 
 /** Far above the size of any file that a broker writes. */
 const FILE_BYTES_MAX = 4 * 2 ** 20;
@@ -59,42 +59,14 @@ export function checksumOf(properties: ReadonlyMap<string, string>): string {
     .padStart(8, '0');
 }
 
-/**
- * Resolves when the content is durable. `path` must be directly in the data directory, and calls for it must not
- * overlap. Preallocates the next call's temporary file, so that a broker can start and link up on a full disk.
- */
+/** Calls for one path must not overlap. It works on a full disk, so that a broker can start and link up there. */
 export async function writeProperties(
   disk: Disk,
   path: string,
   properties: ReadonlyMap<string, string>,
 ): Promise<void> {
-  assert(!path.includes('/'), 'Only the data directory itself is synced');
-  const temporary = `${path}.tmp`;
   const content = { ...Object.fromEntries(properties), [CHECKSUM]: checksumOf(properties) };
   const bytes = new TextEncoder().encode(`${stringify(content, { lineWidth: null })}\n`);
-  const file = await disk.openFile(temporary, { create: true });
-  try {
-    await file.write(0, [bytes]);
-    await file.truncate(bytes.length);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(temporary, path);
-  await disk.syncDirectory('.');
-  await setAside(disk, temporary, Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES);
-}
-
-/** On a full disk it takes the space that the old content just gave back. */
-async function setAside(disk: Disk, path: string, sizeBytes: number): Promise<void> {
-  await ifThereIsSpace(async () => {
-    const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
-    try {
-      await file.write(0, [Buffer.alloc(sizeBytes, '\n')]);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await disk.syncDirectory('.');
-  });
+  await replaceFile(disk, path, bytes);
+  await reserveReplacement(disk, path, bytes.length);
 }

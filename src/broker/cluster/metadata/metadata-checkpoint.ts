@@ -3,11 +3,13 @@
  * segment is reused. The file and its directory are synced before the checkpoint is returned. The file is kept until a
  * later checkpoint is durable.
  */
+
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { StateDamageError } from '../../../raft/state-damage-error.ts';
 import { assert } from '../../../std/assert.ts';
 import { type Disk, DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { parentOf, replaceFile } from '../../../std/replace-file.ts';
 
 const INLINE_BYTES_MAX = 16 * 1024;
 const FORM = { inline: 0, file: 1 } as const;
@@ -89,17 +91,7 @@ export class MetadataCheckpointFiles {
   async #writeFile(name: string, state: Uint8Array): Promise<void> {
     await this.#disk.makeDirectory(this.#directory);
     await this.#disk.syncDirectory(parentOf(this.#directory));
-    const temporary = `${this.#directory}/${name}.tmp`;
-    const file = await this.#disk.openFile(temporary, { create: true });
-    try {
-      await file.truncate(0);
-      await file.write(0, [state]);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await this.#disk.rename(temporary, `${this.#directory}/${name}`);
-    await this.#disk.syncDirectory(this.#directory);
+    await replaceFile(this.#disk, `${this.#directory}/${name}`, state);
   }
 
   async #removeOldFiles(): Promise<void> {
@@ -112,9 +104,4 @@ export class MetadataCheckpointFiles {
 
 function fileName(index: number): string {
   return `state-${String(index).padStart(16, '0')}`;
-}
-
-function parentOf(path: string): string {
-  const slash = path.lastIndexOf('/');
-  return slash === -1 ? '.' : path.slice(0, slash);
 }

@@ -21,7 +21,7 @@ const SYNC_EARLY_BYTES = 2 * 1024 * 1024;
 /** The threshold while no other sync is running. It staggers partitions that fill at the same rate. */
 const SYNC_IDLE_BYTES = 512 * 1024;
 /** Topic names can have 249 characters, but the whole directory name must not exceed 255. */
-const TOPIC_CHARACTERS_MAX = 200;
+export const TOPIC_CHARACTERS_MAX = 200;
 
 /** The replica id alone makes the name unique. Topic and partition are there for operators. */
 export function replicaDirectory(topic: string, partition: number, replicaId: number): string {

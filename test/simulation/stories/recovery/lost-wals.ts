@@ -17,6 +17,7 @@ const CHECKPOINTED_MS = 35_000;
 async function formCluster(seed: number, hasWalVolume = true): Promise<StoryCluster> {
   const cluster = new StoryCluster(seed, undefined, {
     ...TRANSACTION_PROPERTIES,
+    'log.retention.check.interval.ms': '1000',
     ...(hasWalVolume && { 'wal.dir': 'wal' }),
   });
   cluster.ignoreHistory();
@@ -191,6 +192,28 @@ export async function walsLostInCompaction(seed: number): Promise<void> {
   await recoverAll(cluster, []);
   expectSame('The compacted topic', await valuesIn(cluster, 'state'), ['new']);
   await expectWhole(cluster, []);
+}
+
+/** The WALs are lost at the moment when retention deletes a segment from a full disk. */
+export async function walsLostWithoutSpace(seed: number): Promise<void> {
+  const cluster = await formCluster(seed);
+  const { time, random, nodes } = cluster;
+  const { disk } = nodes[0]!;
+  await cluster.createTopic('single', [{ name: 'segment.bytes', value: '8000' }], [1]);
+  const values = await write(cluster, 'long'.repeat(200), 40, 'single');
+  await time.runFor(CHECKPOINTED_MS);
+  const { log } = cluster.machinesOf('single')[0]!;
+  const { logPath } = log.segments[0]!;
+  const { capacityBytes } = disk;
+  disk.capacityBytes = disk.usedBytes;
+  await cluster.configure('single', { 'retention.bytes': '16000' });
+  await cluster.until(() => disk.lookup(logPath) === undefined, STEP_MS, 'Retention deletes nothing');
+  const kept = values.slice(log.segments[0]!.baseOffset);
+  for (const node of nodes) node.crash(random, false);
+  disk.capacityBytes = capacityBytes;
+  await startWithoutWal(cluster, nodes);
+  await recoverAll(cluster, []);
+  expectSame('The retained records', await valuesIn(cluster, 'single'), kept);
 }
 
 /** The volumes were only unmounted, and come back after the command has run. */
