@@ -13,7 +13,7 @@ import { until } from '../support/until.ts';
 import { Kubelet } from './kubelet.ts';
 import { Kubernetes } from './kubernetes.ts';
 import { Ledger } from './runbooks/ledger.ts';
-import { shellEnvironment } from './runbooks/machine.ts';
+import { SOON, shellEnvironment } from './runbooks/machine.ts';
 import { startScript } from './runbooks/shell.ts';
 import { claimSubnet } from './runbooks/site.ts';
 
@@ -111,7 +111,7 @@ test('Kubernetes starts all brokers before one is ready, and updates one after t
   }
 });
 
-test.each([1, 2])('the Kubernetes steps add a WAL volume and a pod, with brokers.per.host=%i', async (count) => {
+test.each([1, 2])('the Kubernetes steps add, replace and lose volumes (brokers.per.host=%i)', async (count) => {
   build();
   const kubernetes = new Kubernetes();
   onTestFinished(() => kubernetes.stop());
@@ -120,13 +120,14 @@ test.each([1, 2])('the Kubernetes steps add a WAL volume and a pod, with brokers
   onTestFinished(() => kubelet.stop());
   const addresses = [0, 1, 2].map((index) => `${kubelet.addressOf(index)}:9092`);
   const environment = { ...shellEnvironment(addresses), KUBECONFIG: kubernetes.accessFile };
-  const run = (script: string): Promise<string> => startScript(script, folder, environment).ends();
+  const run = (script: string): Promise<string> =>
+    startScript(kubelet.execFunction + script, folder, environment).ends();
   const manifest = readFileSync(join(DEPLOY, 'kubernetes.yaml'), 'utf8')
     .replace('path: /readyz', count === 1 ? '$&' : '$&/host')
     .replace(/^( *)node\.id=.*\n/m, (line, indent) =>
       count === 1 ? line : `${line}${indent}broker.host=pod-\${env:POD_INDEX}\n${indent}brokers.per.host=${count}\n`,
     );
-  mkdirSync(join(folder, 'deploy'));
+  cpSync(DEPLOY, join(folder, 'deploy'), { recursive: true });
   writeFileSync(join(folder, 'deploy/kubernetes.yaml'), manifest);
   await run(manual('deployment.md#in-kubernetes', 'kubectl apply', 'rollout status'));
   const orders = new Ledger('orders', addresses, run);
@@ -141,6 +142,27 @@ test.each([1, 2])('the Kubernetes steps add a WAL volume and a pod, with brokers
   expect(kubelet.readyAfterDeletions).toEqual([2, 2, 2]);
   expect(kubelet.output.match(/"wal-moved"/g)).toHaveLength(3 * count);
   expect(await (await fetch(`http://${kubelet.addressOf(0)}:8081/subjects`)).json()).toEqual([]);
+
+  const whileIdle = async (pods: string[], command: string, before?: (pod: string) => void): Promise<void> => {
+    const named = `PODS='${pods.join(' ')}'\n`;
+    await run(named + manual('recovery.md#storage-commands-in-kubernetes', 'patch', 'delete', 'exec'));
+    for (const pod of pods) {
+      before?.(pod);
+      await run(command.replace('sudo -u flotilla', `kubectl exec ${pod} --`));
+    }
+    await run(named + manual('recovery.md#storage-commands-in-kubernetes', 'undo', 'delete', 'patch'));
+  };
+  await orders.during(async () => {
+    const setAside = manual('recovery.md#replace-a-data-directory', 'set-aside').replace(/\S+$/, addresses[0]!);
+    await whileIdle(['flotilla-1'], setAside);
+    await run(manual('deployment.md#in-kubernetes', 'rollout status'));
+    expect(kubelet.readyAfterDeletions).toEqual([2, 2, 2, 2, 2]);
+    const salvage = manual('recovery.md#lost-wal-volumes', '--execute');
+    await whileIdle([...kubernetes.pods().keys()], salvage, (pod) => kubelet.loseVolume(`wal-${pod}`));
+    await expect.poll(() => run('flotilla recover'), SOON).not.toContain('waits for');
+    await run(manual('recovery.md#lost-wal-volumes', 'recover --execute'));
+    await run(manual('deployment.md#in-kubernetes', 'rollout status'));
+  });
 
   await orders.during(async () => {
     await run(manual('deployment.md#in-kubernetes', 'kubectl scale'));

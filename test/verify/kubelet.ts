@@ -14,7 +14,11 @@ interface Pod {
   readonly metadata: { name: string; annotations: Record<string, string>; labels: Record<string, string> };
   readonly spec: {
     containers: [
-      { volumeMounts: { name: string; mountPath: string }[]; readinessProbe: { httpGet: { path: string } } },
+      {
+        command?: string[];
+        volumeMounts: { name: string; mountPath: string }[];
+        readinessProbe: { httpGet: { path: string } };
+      },
     ];
     volumes: { name: string; persistentVolumeClaim?: { claimName: string } }[];
   };
@@ -43,6 +47,7 @@ export class Kubelet {
       if (type === 'ADDED') void this.restartContainer(name);
       if (type !== 'DELETED') return;
       this.#ready.delete(name);
+      rmSync(join(this.#folder, `${name}.idle`), { force: true });
       this.readyAfterDeletions.push(this.#ready.size);
       this.#brokers.get(name)?.signal('SIGTERM');
     });
@@ -51,6 +56,19 @@ export class Kubelet {
   /** The logs of the current containers. */
   get output(): string {
     return [...this.#brokers.values()].map(({ output }) => output).join('');
+  }
+
+  /** A shell function that serves `kubectl exec` for idle pods. */
+  get execFunction(): string {
+    return `kubectl() {
+      if [ $1 != exec ]; then command kubectl "$@"; return; fi
+      local pod=${this.#folder}/$2; shift 3
+      [ -e $pod.idle ] && POD_INDEX=\${pod##*-} "\${@/*broker.properties/$pod.properties}"
+    }\n`;
+  }
+
+  loseVolume(claim: string): void {
+    rmSync(join(this.#folder, claim), { recursive: true });
   }
 
   addressOf(index: number | string): string {
@@ -64,6 +82,7 @@ export class Kubelet {
     const index = pod.metadata.labels['apps.kubernetes.io/pod-index']!;
     const file = join(this.#folder, `${name}.properties`);
     writeFileSync(file, this.#propertiesOf(pod, index) + TEST_PROPERTIES);
+    if (pod.spec.containers[0].command !== undefined) return writeFileSync(join(this.#folder, `${name}.idle`), '');
     const broker = new BrokerProcess(file, { ...withFewThreads(BUILT, { POD_INDEX: index }), detached: true });
     this.#brokers.set(name, broker);
     const probe = `http://${this.addressOf(index)}:9292${pod.spec.containers[0].readinessProbe.httpGet.path}`;

@@ -161,7 +161,10 @@ async function drop(topic: string): Promise<ReadonlyMap<string, Uint8Array>> {
     const { objects } = await store.list(`kafka/${topic}/`);
     if (objects.length === 0) return dropped;
     for (const { key } of objects) dropped.set(key, (await store.read(key))!);
-    await store.remove(objects.map(({ key }) => key));
+    // A table that has lost only some of its files is corrupt, and reports another error.
+    const keys = objects.map(({ key }) => key);
+    const versions = keys.filter((key) => key.endsWith('.metadata.json'));
+    await store.remove(versions.length > 0 ? versions : keys);
   }
 }
 

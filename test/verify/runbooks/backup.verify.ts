@@ -28,7 +28,7 @@ describe.each(LAYOUTS)('with $name', ({ properties }) => {
     await payments.during(() => site.run(manual('backup.md#the-old-cluster-is-gone-for-good', 'backup reopen')));
   });
 
-  test('a topic is tiered, moves to another bucket, and stops tiering', async () => {
+  test('a topic is tiered, gets lost objects back, moves to another bucket, and stops tiering', async () => {
     const quick = 'remote.log.manager.task.interval.ms=500\nlog.retention.check.interval.ms=500\n';
     const site = await Site.start(properties + quick + manualProperties('tiered-storage.md#tiered-storage'));
     const events = site.ledger('events');
@@ -42,6 +42,10 @@ describe.each(LAYOUTS)('with $name', ({ properties }) => {
     await site.run('flotilla topics alter events local.retention.ms=1000');
     await expect.poll(localFiles, SOON).toBe('');
     await site.run(manual('tiered-storage.md#tiered-storage', 'remote.log.copy.disable'));
+    await site.run('mkdir ../lost; mv ../my-bucket/flotilla/* ../lost');
+    await site.run('flotilla consume events --timeout 5', 1);
+    await site.run('cp -a ../lost/* ../my-bucket/flotilla');
+    await events.expectAll();
     await events.during(async () => {
       await site.run('flotilla backup now; cp -a ../my-bucket ../other-bucket');
       await site.roll('remote.storage.url=s3://other-bucket/flotilla');

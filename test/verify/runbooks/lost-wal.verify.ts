@@ -49,6 +49,22 @@ describe.each(LAYOUTS)('with $name', ({ properties, isHost }) => {
     });
   });
 
+  test.runIf(isHost)('brokers whose WAL volumes were restored from old snapshots give those up', async () => {
+    const site = await Site.start(properties);
+    await site.onAll('systemctl stop flotilla; cp -a /var/lib/flotilla-wal snapshot; systemctl start flotilla');
+    await site.ready();
+    await site.orders.write();
+    await site.onAll(`systemctl stop flotilla; ${LOSE_WAL}; mv snapshot /var/lib/flotilla-wal`);
+    expect(await site.machines[0].refusal()).toContain('older');
+    const flag = manual('recovery.md#lost-wal-volumes', '--set-wal-aside');
+    await site.onAll(ON_EACH.replaceAll('--without-wal', `${flag} $&`));
+    await site.orders.during(async () => {
+      await expect.poll(() => site.run('flotilla recover'), SOON).not.toContain('waits for');
+      await site.run(ONCE);
+      await site.ready();
+    });
+  });
+
   test('the records of bare partition files go into a new cluster', async () => {
     const site = await Site.start(properties);
     await site.onAll(`systemctl stop flotilla; ${LOSE_WAL}; find /var/lib/flotilla -name 'checkpoints*' -delete`);

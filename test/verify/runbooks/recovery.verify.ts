@@ -92,7 +92,8 @@ describe.each(LAYOUTS)('with $name', ({ properties, isHost }) => {
   test('the survivor of a lost majority goes back into service', async () => {
     const site = await Site.start(properties);
     await loseMajority(site);
-    const recover = manual('recovery.md#runbook', 'recover --lost') + (isHost ? ',1002,1003' : '');
+    const byIds = manual('recovery.md#runbook', 'recover --lost');
+    const recover = isHost ? byIds.replace(/--lost.*/, '--host machine-2 --host machine-3') : byIds;
     await expect.poll(() => site.run(`${recover} || true`), SOON).toMatch(/orders-0 +continues from broker/);
     await site.orders.during(async () => {
       await site.run(`${recover} --execute`);

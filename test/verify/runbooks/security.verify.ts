@@ -34,12 +34,17 @@ test.each(LAYOUTS)('a running cluster with $name gets TLS, users, ACLs and quota
     for (const machine of site.machines) machine.configure(listeners);
     // The ledger writes to the listener without authentication.
     const authorizer = manualProperties('security.md#authorization').replace('User:admin', '$&;User:ANONYMOUS');
-    await site.roll(manualProperties('security.md#authentication').replace('…', 'secret') + authorizer);
+    const sasl = manualProperties('security.md#authentication')
+      .replace('…', 'secret')
+      .replace('mechanisms=', '$&PLAIN,');
+    await site.roll(sasl + manualProperties('security.md#plain') + authorizer);
     await asAdmin(`${manual('security.md#scram', 'users create')} --password-file password`);
     await asAdmin(manual('security.md#authorization', 'add --user alice', 'add --user billing'));
     const produce =
       'sed s/admin/alice/ admin.properties >alice; echo a | flotilla produce orders --command-config alice';
     await site.run(produce);
+    const plain = "-e 's/SCRAM-SHA-512/PLAIN/; s/scram.Scram/plain.Plain/; s/secret/her password/' -e";
+    await site.run(produce.replace('sed', `sed ${plain}`));
     await asAdmin(manual('security.md#authorization', 'acls remove'));
     await site.run(produce, 1);
     expect(await site.run(manual('security.md#quotas', 'kafka-configs.sh'))).toContain('Completed');
