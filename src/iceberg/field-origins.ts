@@ -16,9 +16,13 @@ export interface FieldOrigin {
   readonly parent: number;
   /** Names, aliases and Protobuf's field numbers. */
   readonly keys: readonly string[];
-  /** The field's name in the newest schema that has renamed it, and that schema's id. */
+  /** The field's name in the newest schema that has it, and that schema's id. */
   readonly field: string;
   readonly schemaId: number;
+  /** The earlier names of a field without a number, each with the id of the schema that replaced it. */
+  readonly former?: readonly { readonly name: string; readonly until: number }[];
+  /** The names of the Avro records that have the field. Older brokers keep this and `former`, but write neither. */
+  readonly records?: readonly string[];
 }
 
 export function fieldOrigins({ properties, location }: TableMetadata): readonly FieldOrigin[] {
@@ -32,10 +36,13 @@ export function fieldOrigins({ properties, location }: TableMetadata): readonly 
 }
 
 function isOrigin(value: Partial<FieldOrigin> | null): value is FieldOrigin {
-  const { id, parent, schemaId, field, keys } = value ?? {};
+  const { id, parent, schemaId, field, keys, former = [], records = [] } = value ?? {};
   return (
     [id, parent, schemaId].every(Number.isInteger) &&
     Array.isArray(keys) &&
-    [field, ...keys].every((text) => typeof text === 'string')
+    Array.isArray(records) &&
+    Array.isArray(former) &&
+    former.every((each) => Number.isInteger(each?.until)) &&
+    [field, ...keys, ...records, ...former.map(({ name }) => name)].every((text) => typeof text === 'string')
   );
 }

@@ -22,6 +22,8 @@ export interface TimePartitioning {
   readonly transform: TimeTransform;
   /** A column of type `timestamptz`, `timestamp` or `date`. */
   readonly column: string;
+  /** The column is yet to be added. Until then, files are not partitioned. */
+  readonly isAwaited?: boolean;
 }
 
 export const FIRST_PARTITION_FIELD_ID = 1000;
@@ -34,6 +36,7 @@ export function partitionFields(
   if (partitioning === undefined) return [];
   const { transform, column } = partitioning;
   const source = schema.fields.find(({ name }) => name === column);
+  if (source === undefined && partitioning.isAwaited === true) return [];
   if (source === undefined) throw new RangeError(`There is no column ${column} to partition by`);
   // Iceberg's Java library cannot load a table in which a partition field shares its name.
   const taken = new Set([schema, ...specs].flatMap(({ fields }) => fields.map(({ name }) => name.toLowerCase())));

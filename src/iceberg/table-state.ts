@@ -146,15 +146,26 @@ export class TableState {
         { type: 'assert-default-spec-id', 'default-spec-id': metadata['default-spec-id'] },
         { type: 'assert-last-assigned-partition-id', 'last-assigned-partition-id': lastFieldId },
       ] as const;
+      // A table that was created before its partition column has had no real default yet.
+      const isFirst = this.#options.partitioning?.isAwaited === true && specs.every((spec) => spec.fields.length === 0);
       await this.change(attempts, assertions, [
         { action: 'add-spec', spec: { 'spec-id': Math.max(...specs.map((spec) => spec['spec-id'])) + 1, fields } },
+        ...(isFirst ? [{ action: 'set-default-spec', 'spec-id': -1 } as const] : []),
       ]);
     }
   }
 
   #partitionFields(specs: readonly PartitionSpec[], lastFieldId: number): readonly PartitionField[] {
+    const { partitioning } = this.#options;
+    const hasArrived = this.#table.metadata.schemas.some(({ fields }) =>
+      fields.some(({ name }) => name === partitioning?.column),
+    );
     try {
-      return partitionFields(this.#options.partitioning, { schema: this.schema, specs, lastFieldId });
+      return partitionFields(hasArrived ? { ...partitioning!, isAwaited: false } : partitioning, {
+        schema: this.schema,
+        specs,
+        lastFieldId,
+      });
     } catch (error) {
       throw new TableError('unsupported', `Table ${this.name}: ${(error as Error).message}`, {
         cause: error,

@@ -19,8 +19,9 @@ import { parseJsonSchema } from './json-schema/parse-json-schema.ts';
 import { compareProto } from './protobuf/compare-proto.ts';
 import { parseProto } from './protobuf/parse-proto.ts';
 import { printProto } from './protobuf/print-proto.ts';
-import { decodeMessage, encodeMessage, messageJson } from './protobuf/proto-message.ts';
+import { decodeMessage, encodeMessage } from './protobuf/proto-message.ts';
 import { protoRows } from './protobuf/proto-rows.ts';
+import { wholeMessageJson } from './protobuf/unknown-fields.ts';
 import type { Row } from './row-shape.ts';
 import { SchemaError } from './schema-error.ts';
 import type { Sides, Verdict } from './verdict.ts';
@@ -97,7 +98,7 @@ function protobuf(source: SchemaSource): ParsedSchema<ReturnType<typeof parsePro
         ? Buffer.from(toBinary(FileDescriptorProtoSchema, file.proto)).toString('base64')
         : undefined,
     canRead: (writer, sides) => compareProto(file, writer.model, sides),
-    toJson: (payload) => messageJson(decodeMessage(file, payload), registry),
+    toJson: (payload) => wholeMessageJson(decodeMessage(file, payload), registry),
     fromJson: (text) => encodeMessage(file, registry, parseExactJson(text, 'The value')),
     toRow: (payload) => rows(decodeMessage(file, payload)),
   };

@@ -6,19 +6,37 @@ export interface ShapeField {
   /** What identifies the field across versions: its name and then its aliases, or `#MESSAGE:NUMBER` in Protobuf. */
   readonly keys: readonly string[];
   readonly shape: Shape;
+  /** The name and aliases of its Avro record. All fields of the record share this list. */
+  readonly record?: readonly string[];
+  /** It repeats the field with the same keys in another type, and is written only if the table has such a column. */
+  readonly isCopy?: boolean;
 }
 
-export interface StructShape {
+interface Named {
+  /** What identifies an Avro type as a branch of a union: its name and then its aliases. */
+  readonly names?: readonly string[];
+}
+
+export interface StructShape extends Named {
   readonly kind: 'struct';
   /** At least one. */
   readonly fields: readonly ShapeField[];
+  /** The fields are the branches of an Avro union, so all but one are null. */
+  readonly isUnion?: boolean;
+}
+
+interface ValueShape extends Named {
+  readonly kind: 'value';
+  readonly type: ValueType;
+  /** Set for a `long` that is a time in nanoseconds. */
+  readonly nanosOf?: 'timestamp' | 'timestamptz';
 }
 
 export type Shape =
-  | { readonly kind: 'value'; readonly type: ValueType }
+  | ValueShape
   | StructShape
-  | { readonly kind: 'list'; readonly element: Shape }
-  | { readonly kind: 'map'; readonly key: ValueType; readonly value: Shape };
+  | (Named & { readonly kind: 'list'; readonly element: Shape })
+  | (Named & { readonly kind: 'map'; readonly key: ValueType; readonly value: Shape });
 
 /**
  * A value that fits its shape. A struct is the list of its fields, and a map alternates keys and values. Decimals are
@@ -27,7 +45,7 @@ export type Shape =
 export type Datum = null | boolean | number | bigint | string | Uint8Array | readonly Datum[];
 
 export interface Row {
-  /** The same object for all rows of one schema or Protobuf message. */
+  /** Rows share it: a schema has only a few, such as one for each Protobuf message. */
   readonly shape: StructShape;
   readonly fields: readonly Datum[];
   /** JSON text with the values that fit no column. */
@@ -85,6 +103,11 @@ export class Misfits {
 
 export function valueConversion<Value>(type: ValueType, convert: (value: Value) => Datum): Conversion<Value> {
   return { shape: { kind: 'value', type }, convert };
+}
+
+/** The field of a union's struct for a shape that has names. */
+export function branchField(shape: Shape): ShapeField {
+  return { name: shape.names![0]!.split('.').at(-1)!, keys: shape.names!, shape };
 }
 
 /** The row of a value that is no record. */

@@ -14,6 +14,8 @@ export interface DeclaredColumn {
   readonly type: ValueType;
   /** How to read a number in a time column. The default is `millis`. */
   readonly unit?: keyof typeof EPOCH_SCALES | undefined;
+  /** Only `iceberg.partition.spec` names the field, so a schema may give it another type. */
+  readonly isImplied?: boolean;
 }
 
 export interface TableSettings {

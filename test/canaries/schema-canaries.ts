@@ -63,7 +63,7 @@ export const SCHEMA_CANARIES: readonly Canary[] = [
     requires: ['lake'],
     isFocused: true,
     file: 'src/modules/lake/export/encoding/typed/typed-layout.ts',
-    find: 'this.#isChanged ||= added.length > 0;',
-    replace: 'this.#isChanged ||= added.length > 0 && parent === 0;',
+    find: 'this.#isChanged ||= JSON.stringify(origins) !== before;',
+    replace: 'this.#isChanged ||= JSON.stringify(origins) !== before && parent === 0;',
   },
 ];

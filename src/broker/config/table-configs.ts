@@ -74,7 +74,7 @@ export function tableLayout(
 ): Partitioning & Pick<TableSettings, 'declared'> {
   const field = partitioning.partitionField;
   const isImplied = field !== undefined && !columns.some((column) => column.field === field);
-  return { ...partitioning, declared: isImplied ? [...columns, { field, type: 'timestamptz' }] : columns };
+  return { ...partitioning, declared: isImplied ? [...columns, { field, type: 'timestamptz', isImplied }] : columns };
 }
 
 /** Why the configs contradict each other, if they do. */

@@ -2,7 +2,7 @@
 import { fromBigEndian } from '../../std/big-endian.ts';
 import { PRECISION_MAX } from '../../std/column-types.ts';
 import type { Conversion, Datum, Row, StructShape } from '../row-shape.ts';
-import { Expansion, Misfits, scaledLong, singleColumn, valueConversion } from '../row-shape.ts';
+import { branchField, Expansion, Misfits, scaledLong, singleColumn, valueConversion } from '../row-shape.ts';
 import { branchOf } from './avro-codec.ts';
 import { avroToJson, checkedInt, decimalText, isUuid, symbolOf, uuidOf } from './avro-to-json.ts';
 import type { AvroRecord, AvroType, AvroUnion } from './avro-type.ts';
@@ -26,16 +26,25 @@ export function avroRows(root: AvroType): (value: unknown) => Row {
           : 'items' in type
             ? expansion.enter(type, 1, () => ofCollection(type, conversionOf(type.items, `${path}[]`)))
             : ofPrimitive(type, path);
-    return (nested as Conversion<unknown>) ?? valueConversion('string', (value) => avroToJson(type, value));
+    const { shape, convert } =
+      (nested as Conversion<unknown>) ?? valueConversion('string', (value) => avroToJson(type, value));
+    return { shape: type.kind === 'union' ? shape : { ...shape, names: namesOf(type) }, convert };
   }
 
-  function ofRecord({ fields }: AvroRecord, path: string): Conversion<Fields> {
+  function ofRecord(type: AvroRecord, path: string): Conversion<Fields> {
+    const { fields } = type;
+    const names = namesOf(type);
     const parts = fields.map(({ name, type }) => conversionOf(type, path === '' ? name : `${path}.${name}`));
     const keys = fields.map((_, at) => `f${at}`);
     return {
       shape: {
         kind: 'struct',
-        fields: fields.map(({ name, aliases }, at) => ({ name, keys: [name, ...aliases], shape: parts[at]!.shape })),
+        fields: fields.map(({ name, aliases }, at) => ({
+          name,
+          keys: [name, ...aliases],
+          shape: parts[at]!.shape,
+          record: names,
+        })),
       },
       convert(record) {
         const datums = new Array<Datum>(parts.length);
@@ -56,17 +65,17 @@ export function avroRows(root: AvroType): (value: unknown) => Row {
     return expansion.enter(union, branches.length, () => {
       const names = branches.map((branch) => simpleName(branchName(branch)));
       const parts = branches.map((branch, at) => conversionOf(branch, `${path}.${names[at]}`));
-      const fields = branches.map((branch, at) => ({
-        name: names[at]!,
-        keys: [branchName(branch)],
-        shape: parts[at]!.shape,
-      }));
+      // An alias does not count where it is the name of another branch.
+      const taken = new Set(branches.map(branchName));
+      const fields = parts.map(({ shape }) =>
+        branchField({ ...shape, names: shape.names!.filter((name, at) => at === 0 || !taken.has(name)) }),
+      );
       const convert = (value: object | null): Datum => {
         if (value === null) return null;
         const [index, inner] = branchOf(value);
         return branches.map((branch, at) => (branch === union.branches[index] ? parts[at]!.convert(inner) : null));
       };
-      return { shape: { kind: 'struct', fields }, convert };
+      return { shape: { kind: 'struct', fields, isUnion: true }, convert };
     });
   }
 
@@ -80,6 +89,8 @@ export function avroRows(root: AvroType): (value: unknown) => Row {
         (count: number | bigint) => scaledLong(count, factor) ?? misfits.add(path, `${count}`),
       );
     }
+    if (time !== undefined && time.kind !== 'time')
+      return { shape: { kind: 'value', type: 'long', nanosOf: time.kind }, convert: (count) => count };
     switch (type.kind) {
       case 'enum':
         return valueConversion('string', (index: number) => symbolOf(type, index));
@@ -114,12 +125,24 @@ export function avroRows(root: AvroType): (value: unknown) => Row {
   const isRecord = root.kind === 'record' && root.fields.length > 0;
   const { shape, convert } = conversionOf(root, isRecord ? '' : 'value');
   const rowShape = isRecord ? (shape as StructShape) : singleColumn(shape);
+  const isUnion = shape.kind === 'struct' && shape.isUnion === true;
+  const branchShapes = isUnion ? shape.fields.map((branch) => singleColumn({ ...shape, fields: [branch] })) : [];
   return (value) => {
     // A record that failed may have left some.
     misfits.take();
     const datum = convert(value);
+    if (isUnion) {
+      const at = Math.max(0, (datum as Datum[] | null)?.findIndex((branch) => branch !== null) ?? 0);
+      return { shape: branchShapes[at]!, fields: [datum && [(datum as Datum[])[at]!]], rest: misfits.take() };
+    }
     return { shape: rowShape, fields: isRecord ? (datum as Datum[]) : [datum], rest: misfits.take() };
   };
+}
+
+/** A widened branch keeps its column, as a renamed one does. */
+function namesOf(type: AvroType): string[] {
+  if ('name' in type) return [type.name, ...type.aliases];
+  return [type.kind, ...(type.kind === 'long' ? ['int'] : type.kind === 'double' ? ['float'] : [])];
 }
 
 function ofCollection({ kind }: AvroType, { shape, convert }: Conversion<unknown>): Conversion<readonly Fields[]> {

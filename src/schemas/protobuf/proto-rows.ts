@@ -7,6 +7,7 @@ import { parseDate } from '../../std/parse-time.ts';
 import type { Conversion, Datum, Row, StructShape } from '../row-shape.ts';
 import { Expansion, Misfits, scaledLong, singleColumn, valueConversion } from '../row-shape.ts';
 import { type DecodedMessage, messageJson } from './proto-message.ts';
+import { UNKNOWN, unknownFieldsJson } from './unknown-fields.ts';
 
 const SCALARS: Readonly<Record<ScalarType, ValueType>> = {
   [ScalarType.BOOL]: 'boolean',
@@ -35,23 +36,37 @@ export function protoRows(registry: Registry): (decoded: DecodedMessage) => Row 
   };
 }
 
+/** In a oneof, a default would hide which member is set. */
+function hasDefault(field: DescField): boolean {
+  const isSingle = field.fieldKind === 'scalar' || field.fieldKind === 'enum';
+  return isSingle && field.oneof === undefined && field.getDefaultValue() !== undefined;
+}
+
 function rowsOf(root: DescMessage, registry: Registry): (message: ReflectMessage) => Row {
   const misfits = new Misfits();
   const expansion = new Expansion<DescMessage>();
+  /** Saves most rows a second walk of their message. */
+  let mayHaveUnknown = false;
 
   function ofMessage(type: DescMessage, path: string): Conversion<ReflectMessage> {
     const known = ofWellKnown(type, path);
+    const isExtensible = !AS_JSON.test(type.typeName) || type.name === 'Any';
     const size = AS_JSON.test(type.typeName) ? 0 : type.fields.length;
     return (
       known ??
       expansion.enter(type, size, () => ofFields(type.fields, path)) ??
-      valueConversion('string', ({ message }) => messageJson({ type, message }, registry))
+      valueConversion('string', ({ message }) => {
+        mayHaveUnknown ||= isExtensible;
+        return messageJson({ type, message }, registry);
+      })
     );
   }
 
   function ofFields(fields: readonly DescField[], path: string): Conversion<ReflectMessage> {
     const parts = fields.map((field) => ofField(field, path === '' ? field.name : `${path}.${field.name}`));
-    const hasPresence = fields.map(({ presence }) => presence !== FeatureSet_FieldPresence.IMPLICIT);
+    const isNullable = fields.map(
+      (field) => field.presence !== FeatureSet_FieldPresence.IMPLICIT && !hasDefault(field),
+    );
     return {
       shape: {
         kind: 'struct',
@@ -61,10 +76,12 @@ function rowsOf(root: DescMessage, registry: Registry): (message: ReflectMessage
           shape: parts[at]!.shape,
         })),
       },
-      convert: (message) =>
-        fields.map((field, at) =>
-          hasPresence[at] && !message.isSet(field) ? null : parts[at]!.convert(message.get(field)),
-        ),
+      convert(message) {
+        mayHaveUnknown ||= message.getUnknown() !== undefined;
+        return fields.map((field, at) =>
+          isNullable[at] && !message.isSet(field) ? null : parts[at]!.convert(message.get(field)),
+        );
+      },
     };
   }
 
@@ -91,6 +108,7 @@ function rowsOf(root: DescMessage, registry: Registry): (message: ReflectMessage
   function ofWellKnown(type: DescMessage, path: string): Conversion<ReflectMessage> | undefined {
     const converted = (to: ValueType, convert: (...parts: never[]) => Datum | undefined): Conversion<ReflectMessage> =>
       valueConversion(to, (message) => {
+        mayHaveUnknown ||= message.getUnknown() !== undefined;
         const parts = type.fields.map((field) => message.get(field) as never);
         return (
           convert(...parts) ?? misfits.add(path, `{${type.fields.map(({ name }, at) => `"${name}":${parts[at]}`)}}`)
@@ -119,7 +137,10 @@ function rowsOf(root: DescMessage, registry: Registry): (message: ReflectMessage
   return (message) => {
     // A record that failed may have left some.
     misfits.take();
+    mayHaveUnknown = false;
     const datum = convert(message);
+    const unknown = mayHaveUnknown && unknownFieldsJson({ type: root, message: message.message }, registry, 'included');
+    if (unknown) misfits.add(UNKNOWN, unknown);
     return { shape: rowShape, fields: isStruct ? (datum as Datum[]) : [datum], rest: misfits.take() };
   };
 }

@@ -46,14 +46,18 @@ export async function openRecordsTable(
     origins: metadata && mode !== 'raw' ? columnOrigins(metadata) : NO_ORIGINS,
     declared,
   });
-  const partitionColumn = partitionColumnOf(planned, partitionField);
+  const isTypedBySchema = mode === 'schema' && takesSchemaType(planned, settings);
+  const partitionColumn = isTypedBySchema ? partitionField : partitionColumnOf(planned, partitionField);
   const { partitionSpec: transform } = settings;
   const column = partitionColumn ?? `${columnPrefix(mode)}timestamp`;
-  const partitioning = transform === 'none' ? undefined : { transform, column };
-  const first = newTableWith(mode, metadata === undefined ? declaredChanges(planned) : []);
+  const partitioning =
+    transform === 'none'
+      ? undefined
+      : { transform, column, isAwaited: isTypedBySchema && !planned.targets.has(column) };
+  const first = newTableWith(mode, metadata === undefined && !isTypedBySchema ? declaredChanges(planned) : []);
   const table = await openExportTable(catalog, { ...place, ...first, columns, partitioning }, machine);
 
-  if (partitionField !== undefined) {
+  if (partitionField !== undefined && !isTypedBySchema) {
     const layout = (): JsonLayout => new JsonLayout({ schema: table.schema, origins: table.origins, declared });
     await table.changeColumns(declaredChanges(layout()), table.schema);
     if (layout().declaredColumnOf(partitionField) !== partitionColumn) {
@@ -70,6 +74,15 @@ function modeOf(metadata: TableMetadata, given: TableMode): TableMode {
   const names = new Set(currentSchema(metadata).fields.map(({ name }) => name));
   const fits = (mode: TableMode): boolean => initialColumns(mode).every(({ name }) => names.has(name));
   return ([wanted, 'raw', 'json'] as const).find(fits) ?? wanted;
+}
+
+/** Whether the partition column is the one that a schema has made for the field, or is going to make. */
+function takesSchemaType(layout: JsonLayout, { partitionField, partitionSpec }: TableSettings): boolean {
+  if (!layout.pending.some(({ field, isImplied }) => field === partitionField && isImplied)) return false;
+  const type = layout.targets.get(partitionField!)?.type;
+  if (type !== undefined) return type === 'timestamp' || (type === 'date' && partitionSpec !== 'hour');
+  const isRenamed = layout.origins.typed?.some(({ parent, field }) => parent === 0 && field === partitionField);
+  return !isRenamed && partitionColumnOf(layout, partitionField) === partitionField;
 }
 
 /** The field's column, which may have yet to be added. */

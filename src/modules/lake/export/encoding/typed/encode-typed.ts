@@ -1,26 +1,19 @@
 /** Schema mode: a row has the record's own columns, and the fields of its value with the types of their schema. */
 import { type Column, isNested, leavesOf, type ValueColumn } from '../../../../../parquet/columns.ts';
-import type { ParquetWriter } from '../../../../../parquet/parquet-writer.ts';
-import type { Datum, StructShape } from '../../../../../schemas/row-shape.ts';
+import type { StructShape } from '../../../../../schemas/row-shape.ts';
 import type { EncodeResult, EncodeTask } from '../../encoder.ts';
 import { REST, SCHEMA_ID, TOMBSTONE } from '../json-layout.ts';
 import { RecordColumns } from '../record-columns.ts';
 import { columnOf, unsupported } from '../table-columns.ts';
 import { TaskOutput } from '../task-output.ts';
 import { rejectOf, walkRecords } from '../walk-records.ts';
-import { partitionTimeMs, partitionValue } from './partition-time.ts';
+import { partitionTimeMs } from './partition-time.ts';
 import { RecordReader, type TypedRow } from './record-reader.ts';
-import { rowWriter } from './row-writer.ts';
-import { type Binding, TypedLayout } from './typed-layout.ts';
+import { type ShapeWriter, shapeWriter } from './shape-writer.ts';
+import { TypedLayout } from './typed-layout.ts';
 
 /** Counting nested fields. Each costs memory in every file, here and in every reader. */
 const COLUMNS_MAX = 10_000;
-
-interface ShapeWriter {
-  /** The value of the partition column. */
-  timeOf(fields: readonly Datum[]): number | bigint | undefined;
-  write(file: ParquetWriter, fields: readonly Datum[], time: number | bigint | undefined): void;
-}
 
 export function encodeTyped(task: EncodeTask): EncodeResult {
   const ofRecord = new RecordColumns(task.schema, 'schema');
@@ -38,32 +31,19 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
   const writers = new Map<StructShape, ShapeWriter | 'pending' | 'tooWide'>();
   let isPending = false;
 
-  function shapeWriter({ fields }: StructShape, binding: Binding): ShapeWriter {
-    const write = rowWriter(columns, ofRecord.leafCount, binding);
-    const declared = task.declared?.[0];
-    const bound = timeColumn && binding.get(timeColumn.id);
-    const position = bound ?? fields.findIndex(({ name }) => name === declared?.field);
-    if (timeColumn === undefined || position === -1) return { timeOf: () => undefined, write };
-    const timeIn = partitionValue(fields[position]!, timeColumn, declared?.unit);
-    const timeLeaf = leafOf(timeColumn);
-    return {
-      timeOf: (datums) => timeIn(datums[position]!),
-      write(file, datums, time) {
-        write(file, datums);
-        // A field of another type has a column of its own, and the partition column gets its time.
-        if (bound === undefined && time !== undefined) file.leaf(timeLeaf).integer(time);
-      },
-    };
-  }
-
   function writerFor({ shape, schemaId: id = 0 }: TypedRow): ShapeWriter | 'pending' | 'tooWide' {
     const isFull = Math.max(layout.plan?.lastColumnId ?? 0, task.origins?.lastColumnId ?? 0) > COLUMNS_MAX;
     const used = isFull ? new TypedLayout(task) : layout;
     const binding = used.bind(shape, id);
     // The plan comes first: it may give this shape its columns too.
-    if (isFull && used.plan !== undefined && layout.plan === undefined) return 'tooWide';
+    if (isFull && used.plan !== undefined && layout.plan === undefined) {
+      if (used.plan.lastColumnId > task.origins!.lastColumnId!) return 'tooWide';
+      layout.bind(shape, id);
+    }
     isPending ||= layout.plan !== undefined;
-    return isPending ? 'pending' : shapeWriter(shape, binding);
+    return isPending
+      ? 'pending'
+      : shapeWriter(binding, { columns, firstLeaf: ofRecord.leafCount, timeColumn, declared: task.declared?.[0] });
   }
 
   const { partitionSpec, partitionColumn } = task;

@@ -39,7 +39,13 @@ function fieldWriters(
   return columns.map((column) => {
     const write = writerOf(column, { ...place, leaf }, binding);
     leaf += leavesOf([column]).length;
-    return { position: binding.get(column.id), write };
+    const position = binding.positions.get(column.id);
+    const convert = binding.conversions.get(column.id);
+    if (convert === undefined) return { position, write };
+    return {
+      position,
+      write: (file, datum, repetition) => write(file, datum === null ? null : convert(datum), repetition),
+    };
   });
 }
 
