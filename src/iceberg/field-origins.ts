@@ -21,8 +21,8 @@ export interface FieldOrigin {
   readonly schemaId: number;
   /** The earlier names of a field without a number, each with the id of the schema that replaced it. */
   readonly former?: readonly { readonly name: string; readonly until: number }[];
-  /** The names of the Avro records that have the field. Older brokers keep this and `former`, but write neither. */
-  readonly records?: readonly string[];
+  /** Each Avro record that has the field, with all its names. Older brokers keep this and `former`, but set neither. */
+  readonly records?: readonly (readonly string[])[];
 }
 
 export function fieldOrigins({ properties, location }: TableMetadata): readonly FieldOrigin[] {
@@ -41,8 +41,9 @@ function isOrigin(value: Partial<FieldOrigin> | null): value is FieldOrigin {
     [id, parent, schemaId].every(Number.isInteger) &&
     Array.isArray(keys) &&
     Array.isArray(records) &&
+    records.every(Array.isArray) &&
     Array.isArray(former) &&
     former.every((each) => Number.isInteger(each?.until)) &&
-    [field, ...keys, ...records, ...former.map(({ name }) => name)].every((text) => typeof text === 'string')
+    [field, ...keys, ...records.flat(), ...former.map(({ name }) => name)].every((text) => typeof text === 'string')
   );
 }

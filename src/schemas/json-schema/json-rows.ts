@@ -106,7 +106,7 @@ function rowsOf({ root, partsOf }: JsonSchemaDocument, time: Splitter): (json: J
       case 'integer':
         return LONG;
       case 'number':
-        return DOUBLE;
+        return branches.every((parts) => kindsOf(parts).includes('number')) ? DOUBLE : withCopies(DOUBLE, [LONG]);
       case 'string': {
         const formats = branches.map((parts) => parts.find(({ format }) => format !== undefined)?.format);
         const splitters = [
@@ -116,8 +116,10 @@ function rowsOf({ root, partsOf }: JsonSchemaDocument, time: Splitter): (json: J
       }
       case 'array':
         return ofArray(branches) ?? AS_TEXT;
-      default:
-        return ofObject(branches) ?? AS_TEXT;
+      default: {
+        const groups = [...groupBy(branches, isMap).values()].map((group) => ofObject(group) ?? AS_TEXT);
+        return groups.length === 1 ? groups[0]! : withCopies(AS_TEXT, groups);
+      }
     }
   }
 
@@ -174,6 +176,12 @@ function rowsOf({ root, partsOf }: JsonSchemaDocument, time: Splitter): (json: J
 function valueKindsOf(parts: Parts): Kind[] {
   const kinds = kindsOf(parts).filter((kind) => kind !== 'null');
   return kinds.includes('object') && parts.some(({ properties }) => properties !== undefined) ? ['object'] : kinds;
+}
+
+function isMap(parts: Parts): boolean {
+  return (
+    parts.every((part) => membersOf(part, 'properties').length === 0) && parts.map(otherPropertiesOf).some(isObject)
+  );
 }
 
 function withCopies(splitter: Splitter, copies: readonly Splitter[]): Splitter {

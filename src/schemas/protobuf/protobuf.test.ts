@@ -115,6 +115,21 @@ describe('Protobuf values', () => {
     expect(schema.toRow(payload).fields).toEqual([2n ** 64n - 1n]);
   });
 
+  it('keep the fields that the schema lacks, at any depth', () => {
+    const older = proto('message A { repeated B lines = 1; } message B { int32 n = 1; }');
+    const payload = hex('000a000a031a017810cf0f');
+    const unknown = { '@unknown': { 2: [{ varint: '1999' }], 'lines[1].3': [{ bytes: 'eA==' }] } };
+    expect(JSON.parse(older.toRow(payload).rest!)).toEqual(unknown);
+    expect(JSON.parse(older.toJson(payload))).toEqual({ lines: [{ n: 0 }, { n: 0 }], ...unknown });
+    expect(older.toRow(hex('000a00')).rest).toBeUndefined();
+  });
+
+  it('have the default of an unset proto2 field, except in a oneof', () => {
+    const text = `syntax = "proto2"; enum E { X = 0; Y = 1; } message A { optional int32 a = 1 [default = 1];
+      optional E e = 2 [default = Y]; optional int32 b = 3; oneof o { int32 c = 4 [default = 1]; } }`;
+    expect(schemaOf('PROTOBUF', text).toRow(hex('00')).fields).toEqual([1, 'Y', null, null]);
+  });
+
   it('show an Any of an unknown type as bytes', () => {
     const withAny = proto('import "google/protobuf/any.proto"; message A { google.protobuf.Any a = 1; }');
     expect(withAny.toJson(hex('000a090a03782f5912020801'))).toBe('{"a":{"value":"CAE=","@type":"x/Y"}}');

@@ -2,6 +2,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { type CatalogHabits, VENDORS } from '../../../../test/fakes/catalog-habits.ts';
 import { DirectCatalog } from '../../../../test/fakes/direct-catalog.ts';
 import { ownFiles } from '../../../../test/support/own-files.ts';
+import { avroRecord } from '../../../../test/support/schema-helpers.ts';
+import { RegistryClient } from '../../../admin-api/registry-client.ts';
 import { resolveTopicSettings } from '../../../broker/config/topic-config.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
@@ -109,7 +111,7 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
 describe('a table with a chosen name and layout', () => {
   const TABLE = { namespace: ['shop'], name: 'sales' };
 
-  function setUp() {
+  function setUp(schema?: object) {
     const vendor = new DirectCatalog({});
     const catalog = vendor.connect();
     const values: string[] = [];
@@ -121,6 +123,10 @@ describe('a table with a chosen name and layout', () => {
       encoder: new InlineEncoder(),
       environment: vendor.machine,
       log: SILENT_LOG,
+      registry: new RegistryClient(async () => ({
+        status: 200,
+        body: JSON.stringify({ schema: JSON.stringify(schema) }),
+      })),
       topics: () => [...topics.values()],
       source: ({ topic, topicId }) => ({ ...sourceOf(values), topic, topicId }),
       examineWarehouse: async () => {},
@@ -131,12 +137,12 @@ describe('a table with a chosen name and layout', () => {
       catalog,
       lake,
       /** Exports a record under these configs. Returns its row. */
-      async send(configs: Record<string, string>, value: object, topic = TOPIC) {
+      async send(configs: Record<string, string>, value: object | string, topic = TOPIC) {
         const all = new Map(Object.entries({ 'iceberg.mode': 'json', 'iceberg.table': 'shop.sales', ...configs }));
         const settings = resolveTopicSettings(all, new Map(), { fileValues: new Map() }).icebergExport;
         topics.set(topic.topicId, { ...topic, partitionCount: 1, settings });
         await vendor.time.runFor(1_000);
-        values.push(JSON.stringify(value));
+        values.push(typeof value === 'string' ? value : JSON.stringify(value));
         await vendor.time.runFor(60_000);
         const rows: Row[] = [];
         for await (const { content } of ownFiles(catalog, TABLE)) rows.push(...content.rows());
@@ -146,6 +152,29 @@ describe('a table with a chosen name and layout', () => {
       specs: () => vendor.server.tables.get('shop/sales')!['partition-specs'].map(({ fields }) => fields[0]?.name),
     };
   }
+
+  it.each([
+    ['date', 'day', 'date', { due: 3 }],
+    ['date', 'hour', 'timestamp', { due: 3 * 86_400e6, due__date: 3 }],
+    ['local-timestamp-millis', 'day', 'timestamp', { due: 3_000 }],
+    ['timestamp-nanos', 'day', 'timestamptz', { due: 0, due__long: 3 }],
+  ])('partitions an Avro %s by %s in a column of type %s', async (logicalType, unit, type, row) => {
+    const { send, vendor, lake } = setUp(
+      avroRecord('Bill', { due: { type: logicalType === 'date' ? 'int' : 'long', logicalType } }),
+    );
+    const three = '\0\0\0\0\x01\x06';
+    // The second spec opens the table again.
+    for (const spec of [unit, 'month'])
+      expect(await send({ 'iceberg.mode': 'schema', 'iceberg.partition.spec': `${spec}(due)` }, three)).toMatchObject(
+        row,
+      );
+    const metadata = vendor.server.tables.get('shop/sales')!;
+    const columns = currentSchema(metadata).fields.filter(({ name }) => name.startsWith('due'));
+    expect(columns.map(({ name }) => name)).toEqual(Object.keys(row));
+    expect(columns[0]!.type).toBe(type);
+    expect(metadata['partition-specs'][metadata['default-spec-id']]!.fields).toMatchObject([{ name: `due_${unit}` }]);
+    await lake.stop();
+  });
 
   it('is created with its partition column, even one whose name must change', async () => {
     const { send, specs } = setUp();

@@ -16,7 +16,7 @@ import { ColumnNames } from '../column-names.ts';
 import { OWN_NAMES, SCHEMA_ID } from '../json-layout.ts';
 import { partitionTypeOf } from './partition-time.ts';
 import { type PlannedColumn, type PlannedOrigin, StructColumns } from './struct-columns.ts';
-import { type Convert, isUnion, rowView, structView, type View } from './union-views.ts';
+import { type Convert, isUnion, rowView, structView, type View, withRecord } from './union-views.ts';
 
 /** How the rows of one shape are written. */
 export interface Binding {
@@ -107,7 +107,7 @@ export class TypedLayout {
       for (const column of whole === undefined ? bound : [whole, ...bound]) {
         positions.set(column.id, position);
         const origin = columns.use(column, field);
-        if (record !== undefined) origin.records = [...new Set([...(origin.records ?? []), ...record])];
+        if (record !== undefined) origin.records = withRecord(origin, record);
         column.type = this.#bindType(column.type, column.id, shape, matching);
       }
     }

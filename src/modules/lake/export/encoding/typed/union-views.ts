@@ -50,7 +50,7 @@ export function rowView({ fields }: StructShape, originsIn: (parent: number) => 
   if (record?.kind !== 'struct' || !holdsFields(record, top)) return { fields };
   // Where several records share the top level, only `value` tells which of them a row has.
   const isAlone =
-    isKnownIn(record, top) && top.every(({ records = [] }) => records.every((name) => record.names!.includes(name)));
+    isKnownIn(record, top) && top.every(({ records = [] }) => records.every((each) => overlap(each, record.names!)));
   const from = isAlone && !hasBranch(record, branches) ? 1 : 0;
   return {
     fields: [...record.fields, ...fields.slice(from)],
@@ -59,6 +59,12 @@ export function rowView({ fields }: StructShape, originsIn: (parent: number) => 
       ...(row as Datum[]).slice(from),
     ],
   };
+}
+
+/** The origin's records, including the one with these names. */
+export function withRecord({ records = [] }: FieldOrigin, names: readonly string[]): readonly (readonly string[])[] {
+  const at = records.findIndex((each) => overlap(each, names));
+  return at === -1 ? [...records, names] : records.with(at, [...new Set([...records[at]!, ...names])]);
 }
 
 export function isUnion(shape: Shape): shape is StructShape & { readonly isUnion: true } {
@@ -104,7 +110,7 @@ function holdsFields(shape: Shape, origins: Origins): boolean {
 }
 
 function isKnownIn({ kind, names = [] }: Shape, origins: Origins): boolean {
-  return kind === 'struct' && origins.some(({ records }) => records?.some((name) => names.includes(name)));
+  return kind === 'struct' && origins.some(({ records }) => records?.some((each) => overlap(each, names)));
 }
 
 function commonFields(shape: Shape, origins: Origins): number {
@@ -112,6 +118,10 @@ function commonFields(shape: Shape, origins: Origins): number {
   return shape.kind === 'struct' ? shape.fields.filter(({ keys }) => keys.some((key) => unnamed.has(key))).length : 0;
 }
 
+function overlap(names: readonly string[], others: readonly string[]): boolean {
+  return names.some((name) => others.includes(name));
+}
+
 function hasBranch({ names = [] }: Shape, origins: Origins): boolean {
-  return origins.some(({ keys, records }) => records === undefined && keys.some((key) => names.includes(key)));
+  return origins.some(({ keys, records }) => records === undefined && overlap(keys, names));
 }
