@@ -34,25 +34,20 @@ function viewWriter(binding: Binding, { columns, firstLeaf, timeColumn, declared
   const write = rowWriter(columns, firstLeaf, binding);
   if (timeColumn === undefined) return { timeOf: () => undefined, write };
   const bound = binding.positions.get(timeColumn.id);
-  if (bound !== undefined) {
-    const convert = binding.conversions.get(timeColumn.id) ?? ((datum) => datum);
-    return {
-      timeOf: (datums) =>
-        datums[bound] === null ? undefined : ((convert(datums[bound]!) as number | null) ?? undefined),
-      write,
-    };
-  }
+  const convert = binding.conversions.get(timeColumn.id) ?? ((datum) => datum);
+  const writtenTime = (datums: readonly Datum[]): number | bigint | null =>
+    bound === undefined || datums[bound] === null ? null : (convert(datums[bound]!) as number | bigint | null);
   const { fields } = binding.row;
   const position = fields.findIndex(({ name }) => name === declared?.field);
-  if (position === -1) return { timeOf: () => undefined, write };
+  if (position === -1 || position === bound) return { timeOf: (datums) => writtenTime(datums) ?? undefined, write };
   const timeIn = partitionValue(fields[position]!, timeColumn, declared?.unit);
   const timeLeaf = firstLeaf + leavesOf(columns.slice(0, columns.indexOf(timeColumn))).length;
   return {
-    timeOf: (datums) => timeIn(datums[position]!),
+    timeOf: (datums) => writtenTime(datums) ?? timeIn(datums[position]!),
     write(file, datums, time) {
       write(file, datums);
       // A field of another type has a column of its own, and the partition column gets its time.
-      if (time !== undefined) file.leaf(timeLeaf).integer(time);
+      if (time !== undefined && writtenTime(datums) === null) file.leaf(timeLeaf).integer(time);
     },
   };
 }
