@@ -7,9 +7,11 @@ import { messageOf } from '../std/message-of.ts';
 import type { SchemaSource, SchemaType } from '../std/schema-source.ts';
 import { avroCodec } from './avro/avro-codec.ts';
 import { avroFromJson } from './avro/avro-from-json.ts';
+import { avroOverlap, type Overlap } from './avro/avro-overlap.ts';
 import { avroRows } from './avro/avro-rows.ts';
 import { avroText } from './avro/avro-text.ts';
 import { avroToJson } from './avro/avro-to-json.ts';
+import type { AvroType } from './avro/avro-type.ts';
 import { compareAvro } from './avro/compare-avro.ts';
 import { parseAvro } from './avro/parse-avro.ts';
 import { type Json, jsonText, parseExactJson } from './exact-json.ts';
@@ -21,12 +23,20 @@ import { parseProto } from './protobuf/parse-proto.ts';
 import { printProto } from './protobuf/print-proto.ts';
 import { decodeMessage, encodeMessage, messageJson } from './protobuf/proto-message.ts';
 import { protoRows } from './protobuf/proto-rows.ts';
+import type { MessageChoice } from './record-framing.ts';
 import type { Row } from './row-shape.ts';
 import { SchemaError } from './schema-error.ts';
 import type { Sides, Verdict } from './verdict.ts';
 
+export { ConnectEnvelopes } from './connect/connect-envelopes.ts';
 /** This file is a bundle of its own, so other bundles must take the class from here to recognize its errors. */
 export { SchemaError };
+
+export interface ReadOptions {
+  readonly message?: MessageChoice | undefined;
+  /** All of Debezium's times and decimals in Avro are converted. */
+  readonly hasDebeziumTypes?: boolean | undefined;
+}
 
 export interface SchemaTexts {
   /** What the registry stores and returns. */
@@ -45,9 +55,9 @@ export interface ParsedSchema<Model = unknown> {
   formatted(format: string): string | undefined;
   /** `writer` must be of the same type. */
   canRead(writer: ParsedSchema<Model>, sides: Sides): Verdict;
-  toJson(payload: Uint8Array): string;
-  fromJson(text: string): Uint8Array;
-  toRow(payload: Uint8Array): Row;
+  toJson(payload: Uint8Array, message?: MessageChoice): string;
+  fromJson(text: string, message?: MessageChoice): Uint8Array;
+  toRow(payload: Uint8Array, options?: ReadOptions): Row;
 }
 
 export function parseSchema(source: SchemaSource): ParsedSchema {
@@ -57,16 +67,28 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     texts: (normalizes) => guarded(() => schema.texts(normalizes)),
     formatted: (format) => guarded(() => schema.formatted(format)),
     canRead: (writer, sides) => guarded(() => schema.canRead(writer, sides)),
-    toJson: (payload) => guarded(() => schema.toJson(payload)),
-    fromJson: (text) => guarded(() => schema.fromJson(text)),
-    toRow: (payload) => guarded(() => schema.toRow(payload)),
+    toJson: (payload, message) => guarded(() => schema.toJson(payload, message)),
+    fromJson: (text, message) => guarded(() => schema.fromJson(text, message)),
+    toRow: (payload, options) => guarded(() => schema.toRow(payload, options)),
   };
+}
+
+export function overlapOf(one: ParsedSchema, other: ParsedSchema): Overlap {
+  if (one.type !== 'AVRO' || other.type !== 'AVRO') return 'unknown';
+  try {
+    return avroOverlap(one.model as AvroType, other.model as AvroType);
+  } catch (error) {
+    // A chain of references can be deeper than the stack allows.
+    if (error instanceof RangeError) return 'unknown';
+    throw error;
+  }
 }
 
 function avro(source: SchemaSource): ParsedSchema<ReturnType<typeof parseAvro>> {
   const model = parseAvro(source);
   const codec = once(() => avroCodec(model));
   const rows = once(() => avroRows(model));
+  const debeziumRows = once(() => avroRows(model, true));
   return {
     type: source.type,
     model,
@@ -78,7 +100,7 @@ function avro(source: SchemaSource): ParsedSchema<ReturnType<typeof parseAvro>> 
     canRead: (writer, sides) => compareAvro(model, writer.model, sides),
     toJson: (payload) => avroToJson(model, codec().decode(payload)),
     fromJson: (text) => codec().encode(avroFromJson(model, parseExactJson(text, 'The value'))),
-    toRow: (payload) => rows()(codec().decode(payload)),
+    toRow: (payload, options) => (options?.hasDebeziumTypes ? debeziumRows() : rows())(codec().decode(payload)),
   };
 }
 
@@ -97,9 +119,9 @@ function protobuf(source: SchemaSource): ParsedSchema<ReturnType<typeof parsePro
         ? Buffer.from(toBinary(FileDescriptorProtoSchema, file.proto)).toString('base64')
         : undefined,
     canRead: (writer, sides) => compareProto(file, writer.model, sides),
-    toJson: (payload) => messageJson(decodeMessage(file, payload), registry),
-    fromJson: (text) => encodeMessage(file, registry, parseExactJson(text, 'The value')),
-    toRow: (payload) => rows(decodeMessage(file, payload)),
+    toJson: (payload, message) => messageJson(decodeMessage(file, payload, message), registry),
+    fromJson: (text, message) => encodeMessage(file, registry, parseExactJson(text, 'The value'), message),
+    toRow: (payload, options) => rows(decodeMessage(file, payload, options?.message)),
   };
 }
 

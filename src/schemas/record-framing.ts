@@ -11,6 +11,19 @@ const GUID_BYTES = 17;
 
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const;
 
+/** The topic configs that name the Protobuf message of a record without indexes. */
+export const MESSAGE_CONFIGS = { key: 'iceberg.key.message', value: 'iceberg.schema.message' } as const;
+
+export type RecordPart = keyof typeof SCHEMA_ID_HEADERS;
+
+/** Chooses among the messages of a Protobuf file. */
+export interface MessageChoice {
+  /** With or without its package. */
+  readonly name: string | undefined;
+  /** Where the user gives the name. */
+  readonly setting: string;
+}
+
 /** An id, or a GUID. */
 export type SchemaKey = number | string;
 

@@ -48,6 +48,8 @@ export const LEVEL = {
   partitionHomes: 15,
   /** A former group coordinator forwards kafkajs's offset commits. */
   forwardedCommits: 15,
+  /** Tables have decoded keys and Debezium's types, and a topic can name its schema's version and message. */
+  schemaChoices: 15,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -16,12 +16,25 @@ export interface DeclaredColumn {
   readonly unit?: keyof typeof EPOCH_SCALES | undefined;
 }
 
-export interface TableSettings {
+/** How records are decoded in schema mode. */
+export interface SchemaSettings {
+  /** The subject that reads the values that name no schema. */
+  readonly schemaSubject?: string | undefined;
+  /** The version of that subject that wrote them. */
+  readonly schemaVersion?: number | undefined;
+  /** The Protobuf messages of records without indexes. */
+  readonly messageNames?: { readonly key?: string | undefined; readonly value?: string | undefined };
+  readonly decodesKeys?: boolean;
+  /** If this is undefined, a table goes on as it was created. */
+  readonly hasDebeziumTypes?: boolean | undefined;
+}
+
+export interface TableSettings extends SchemaSettings {
   /** The levels of the namespace, if given, and then the name. */
   readonly table?: readonly string[] | undefined;
   readonly mode: TableMode;
-  /** In schema mode, its latest version reads the values that name no schema. */
-  readonly schemaSubject?: string | undefined;
+  /** A table that is created now gets Debezium's types, because every broker can write them. */
+  readonly startsWithDebeziumTypes?: boolean;
   /** Includes {@link partitionField}. */
   readonly declared?: readonly DeclaredColumn[] | undefined;
   readonly partitionSpec: PartitionSpec;

@@ -2,7 +2,7 @@
 import { PRECISION_MAX, valueTypeOf } from '../../std/column-types.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { type DeclaredColumn, EPOCH_SCALES, type PartitionSpec, type TableSettings } from '../../std/table-settings.ts';
-import { type ConfigDefinition, oneOf, text } from './config-definition.ts';
+import { boolean, type ConfigDefinition, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 type Partitioning = Pick<TableSettings, 'partitionSpec' | 'partitionField'>;
@@ -27,11 +27,50 @@ export const SCHEMA_SUBJECT: ConfigDefinition<string | undefined> = {
   ...text({
     default: '',
     allowed: 'the name of a subject',
-    documentation:
-      "With iceberg.mode=schema, this subject's latest version reads the values that do not name a schema.",
+    documentation: 'With iceberg.mode=schema, this subject reads the values that do not name a schema.',
     parse: (value) => value.trim() || undefined,
   }),
   levelOf: () => LEVEL.schemas,
+};
+
+export const SCHEMA_VERSION: ConfigDefinition<number | undefined> = {
+  ...text({
+    default: '',
+    allowed: 'the number of a version',
+    documentation:
+      'The version of iceberg.schema.subject that wrote the values. Without it, Avro that two versions read differently is rejected, and the other formats use the latest version.',
+    parse: (value) => Number(matching(/^[1-9]\d{0,8}$/, value)) || undefined,
+  }),
+  levelOf: () => LEVEL.schemaChoices,
+};
+
+export function messageName(part: 'keys' | 'values'): ConfigDefinition<string | undefined> {
+  return {
+    ...text({
+      default: '',
+      allowed: 'the name of a Protobuf message, with or without its package',
+      documentation: `The message of Protobuf ${part} that have no message indexes. The command line and the console use it too.`,
+      parse: (value) => matching(/^[A-Za-z_][\w.]*$/, value),
+    }),
+    levelOf: () => LEVEL.schemaChoices,
+  };
+}
+
+export const KEY_DECODE: ConfigDefinition<boolean> = {
+  ...boolean({
+    default: false,
+    documentation: 'With iceberg.mode=schema, decodes each key with its schema into the column _kafka_key_fields.',
+  }),
+  levelOf: () => LEVEL.schemaChoices,
+};
+
+export const DEBEZIUM_TYPES: ConfigDefinition<'auto' | 'true' | 'false'> = {
+  ...oneOf({
+    words: ['auto', 'true', 'false'],
+    default: 'auto',
+    documentation: `With iceberg.mode=schema, converts all of Debezium's times and decimals in Avro. auto does so in tables that were created at feature level ${LEVEL.schemaChoices} or higher.`,
+  }),
+  levelOf: () => LEVEL.schemaChoices,
 };
 
 export const COLUMNS: ConfigDefinition<readonly DeclaredColumn[]> = {
@@ -93,6 +132,13 @@ export function tableLayoutFlaw({
   const type = declared.find(({ field }) => field === partitionField)?.type ?? 'timestamptz';
   if (type.startsWith('timestamp') || (type === 'date' && partitionSpec !== 'hour')) return undefined;
   return `Config iceberg.partition.spec cannot take the ${partitionSpec} of ${partitionField}, whose type is ${type}: declare it as timestamptz in iceberg.columns`;
+}
+
+/** Undefined for an empty value. */
+function matching(pattern: RegExp, value: string): string | undefined {
+  if (value.trim() === '') return undefined;
+  if (!pattern.test(value.trim())) throw new RefusedConfigError('The value is not recognized');
+  return value.trim();
 }
 
 function parseColumns(value: string): readonly DeclaredColumn[] {

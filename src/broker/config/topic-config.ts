@@ -11,7 +11,18 @@ import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './confi
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
 import { throttledReplicas } from './per-broker-configs.ts';
 import { CLEANUP_POLICY, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
-import { COLUMNS, MODE, PARTITION_SPEC, SCHEMA_SUBJECT, TABLE, tableLayout } from './table-configs.ts';
+import {
+  COLUMNS,
+  DEBEZIUM_TYPES,
+  KEY_DECODE,
+  MODE,
+  messageName,
+  PARTITION_SPEC,
+  SCHEMA_SUBJECT,
+  SCHEMA_VERSION,
+  TABLE,
+  tableLayout,
+} from './table-configs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
 /** Codes of DescribeConfigs: where a value comes from. */
@@ -69,6 +80,7 @@ export const TOPIC_CONFIGS = {
       documentation: 'Interval between table commits while new records arrive.',
     }),
   ),
+  'iceberg.debezium.types': topic(DEBEZIUM_TYPES),
   'iceberg.enable': since(
     3,
     boolean({
@@ -77,6 +89,8 @@ export const TOPIC_CONFIGS = {
         'Exports each record exactly once to an Apache Iceberg table. Requires iceberg.warehouse or iceberg.catalog.uri on the brokers. Retention waits for the export, up to iceberg.retention.hold.bytes.',
     }),
   ),
+  'iceberg.key.decode': topic(KEY_DECODE),
+  'iceberg.key.message': topic(messageName('keys')),
   'iceberg.mode': topic(MODE),
   'iceberg.partition.spec': topic(PARTITION_SPEC),
   'iceberg.pause': since(
@@ -86,7 +100,9 @@ export const TOPIC_CONFIGS = {
       documentation: 'Pauses the export. Retention still waits for it.',
     }),
   ),
+  'iceberg.schema.message': topic(messageName('values')),
   'iceberg.schema.subject': topic(SCHEMA_SUBJECT),
+  'iceberg.schema.version': topic(SCHEMA_VERSION),
   'iceberg.table': topic(TABLE),
   'index.interval.bytes': topic(
     int({ default: 4096, min: 0, documentation: 'Bytes between two entries of the offset and time indexes.' }),
@@ -316,6 +332,10 @@ export function resolveTopicSettings(
     icebergExport: {
       mode: value('iceberg.mode'),
       schemaSubject: value('iceberg.schema.subject'),
+      schemaVersion: value('iceberg.schema.version'),
+      messageNames: { key: value('iceberg.key.message'), value: value('iceberg.schema.message') },
+      decodesKeys: value('iceberg.key.decode'),
+      hasDebeziumTypes: { auto: undefined, true: true, false: false }[value('iceberg.debezium.types')],
       table: value('iceberg.table'),
       ...tableLayout(value('iceberg.partition.spec'), value('iceberg.columns')),
       commitIntervalMs: value('iceberg.commit.interval.ms'),

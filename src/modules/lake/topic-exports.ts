@@ -98,7 +98,11 @@ function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<Ex
   for (const { name, topicId, partitions, configs } of topics.values()) {
     if (!configs.has('iceberg.enable') || cluster.partition(name, 0)?.isReady !== true) continue;
     const { isExported, icebergExport } = resolveTopicSettings(configs, brokerConfigs, config);
-    const settings = { ...icebergExport, hasOlderTypesOnly: featureLevel < LEVEL.typedTables };
+    const settings = {
+      ...icebergExport,
+      hasOlderTypesOnly: featureLevel < LEVEL.typedTables,
+      startsWithDebeziumTypes: featureLevel >= LEVEL.schemaChoices,
+    };
     if (isExported) yield { topic: name, topicId, partitionCount: partitions.length, settings };
   }
 }

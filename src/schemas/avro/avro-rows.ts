@@ -1,6 +1,7 @@
 /** Turns decoded Avro values into rows. docs/schemas.md has the table of types. */
 import { fromBigEndian } from '../../std/big-endian.ts';
 import { PRECISION_MAX } from '../../std/column-types.ts';
+import { debeziumConversion } from '../connect/debezium-avro.ts';
 import type { Conversion, Datum, Row, StructShape } from '../row-shape.ts';
 import { Expansion, Misfits, scaledLong, singleColumn, valueConversion } from '../row-shape.ts';
 import { branchOf } from './avro-codec.ts';
@@ -13,11 +14,13 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Buffer reads this many bytes into a number. */
 const SMALL_INTEGER_BYTES = 6;
 
-export function avroRows(root: AvroType): (value: unknown) => Row {
+export function avroRows(root: AvroType, hasDebeziumTypes = false): (value: unknown) => Row {
   const misfits = new Misfits();
   const expansion = new Expansion<AvroType>();
 
   function conversionOf(type: AvroType, path: string): Conversion<unknown> {
+    const ofDebezium = hasDebeziumTypes && path !== '' && debeziumConversion(type, path, misfits);
+    if (ofDebezium) return ofDebezium as Conversion<unknown>;
     const nested =
       type.kind === 'record'
         ? expansion.enter(type, type.fields.length, () => ofRecord(type, path))

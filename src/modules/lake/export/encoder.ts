@@ -6,7 +6,7 @@ import type { NewColumn, PlannedColumns } from '../../../iceberg/export-table.ts
 import type { TableSchema } from '../../../iceberg/table-schema.ts';
 import type { SchemaKey } from '../../../schemas/record-framing.ts';
 import type { SchemaSource } from '../../../std/schema-source.ts';
-import type { PartitionSpec, TableMode, TableSettings } from '../../../std/table-settings.ts';
+import type { PartitionSpec, SchemaSettings, TableMode, TableSettings } from '../../../std/table-settings.ts';
 
 /** Offsets `from` to `to` (exclusive) of a partition. */
 export interface RecordSlice {
@@ -25,7 +25,7 @@ export interface RecordSlice {
 export type { PartitionSpec, TableMode };
 
 /** How records become the rows and files of one table. */
-export interface RowFormat extends Pick<TableSettings, 'mode' | 'schemaSubject' | 'declared' | 'partitionSpec'> {
+export interface RowFormat extends SchemaSettings, Pick<TableSettings, 'mode' | 'declared' | 'partitionSpec'> {
   /** Without it, files are partitioned by the record's timestamp. */
   readonly partitionColumn?: string | undefined;
   /** Decimal and timestamp columns stay null, because an older broker would drop their values when it merges files. */
@@ -37,15 +37,27 @@ export type RecordSchema =
   | { readonly id: number | undefined; readonly source: SchemaSource }
   | { readonly problem: string };
 
+export interface SubjectVersion {
+  readonly version: number;
+  readonly schema: RecordSchema;
+}
+
+export interface SubjectSchemas {
+  /** The versions that may have written a value without a prefix, newest first. */
+  readonly versions: readonly SubjectVersion[];
+  /** The ids of all versions, if the values are Avro. No other id counts as a prefix then. */
+  readonly avroIds?: ReadonlySet<SchemaKey>;
+}
+
 export interface EncodeTask extends RowFormat {
   readonly schema: TableSchema;
   readonly origins?: ColumnOrigins;
   readonly slices: readonly RecordSlice[];
   /** Fingerprints of records already in the dead-letter table. They are skipped even if they fit the schema now. */
   readonly rejected: ReadonlySet<string>;
-  /** In schema mode: those that are fetched so far, and the latest of `schemaSubject`. */
+  /** In schema mode: those that are fetched so far, and those of `schemaSubject`. */
   readonly schemas?: ReadonlyMap<SchemaKey, RecordSchema>;
-  readonly latestSchema?: RecordSchema | undefined;
+  readonly subject?: SubjectSchemas | undefined;
 }
 
 export interface OffsetRange {

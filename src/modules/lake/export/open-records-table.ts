@@ -20,8 +20,11 @@ import { columnPrefix, initialColumns } from './encoding/initial-columns.ts';
 import { JsonLayout, REST, SCHEMA_ID, TOMBSTONE } from './encoding/json-layout.ts';
 import { unsupported } from './encoding/table-columns.ts';
 
+/** A table that was created with Debezium's types has this property. */
+const DEBEZIUM_PROPERTY = 'flotilla-debezium-types';
+
 /** The settings that depend on the table. */
-export type TableForm = Pick<RowFormat, 'mode' | 'partitionColumn'>;
+export type TableForm = Pick<RowFormat, 'mode' | 'partitionColumn' | 'hasDebeziumTypes'>;
 
 type Place = Omit<ExportTableOptions, 'columns' | 'partitioning' | 'properties'>;
 
@@ -51,7 +54,11 @@ export async function openRecordsTable(
   const column = partitionColumn ?? `${columnPrefix(mode)}timestamp`;
   const partitioning = transform === 'none' ? undefined : { transform, column };
   const first = newTableWith(mode, metadata === undefined ? declaredChanges(planned) : []);
-  const table = await openExportTable(catalog, { ...place, ...first, columns, partitioning }, machine);
+  const isMarked = mode === 'schema' && (settings.hasDebeziumTypes ?? settings.startsWithDebeziumTypes);
+  const properties = { ...first.properties, ...(isMarked && { [DEBEZIUM_PROPERTY]: 'true' }) };
+  const hasDebeziumTypes =
+    settings.hasDebeziumTypes ?? (metadata ? metadata.properties : properties)?.[DEBEZIUM_PROPERTY] === 'true';
+  const table = await openExportTable(catalog, { ...place, ...first, properties, columns, partitioning }, machine);
 
   if (partitionField !== undefined) {
     const layout = (): JsonLayout => new JsonLayout({ schema: table.schema, origins: table.origins, declared });
@@ -60,7 +67,7 @@ export async function openRecordsTable(
       throw new TableError('unavailable', `The columns of table ${tableName(place)} changed while it was being opened`);
     }
   }
-  return { table, form: { mode, partitionColumn } };
+  return { table, form: { mode, partitionColumn, hasDebeziumTypes } };
 }
 
 /** A table keeps the mode that it was created with. */

@@ -9,7 +9,7 @@ import {
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
 import type { SchemaKey } from '../../../schemas/record-framing.ts';
 import { messageOf } from '../../../std/message-of.ts';
-import type { EncodeResult, Encoder, EncodeTask, RecordSchema } from './encoder.ts';
+import type { EncodeResult, Encoder, EncodeTask, RecordSchema, SubjectSchemas, SubjectVersion } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 
 /** All that are kept travel to the encoder's thread with each task. */
@@ -18,6 +18,7 @@ const CALLS_MAX = 8;
 
 export function schemaFetchingEncoder(inner: Encoder, registry: RegistryClient | undefined): Encoder {
   const kept = new Map<SchemaKey, RecordSchema>();
+  let keptSubject: { readonly state: string; readonly schemas: SubjectSchemas } | undefined;
 
   async function ask<Result>(question: (client: RegistryClient) => Promise<Result>): Promise<Result> {
     if (registry === undefined) {
@@ -54,19 +55,40 @@ export function schemaFetchingEncoder(inner: Encoder, registry: RegistryClient |
         : { problem: 'The registry does not have it' };
     });
 
-  const latestOf = (subject: string): Promise<RecordSchema> =>
+  const subjectOf = (subject: string, pinned: number | undefined): Promise<SubjectSchemas> =>
     ask(async (client) => {
-      const json = await client.call<VersionJson>('GET', registryPath`/subjects/${subject}/versions/latest`);
-      return withSource(client, json, json.id);
+      // A producer may still write a version that is soft-deleted.
+      const get = (version: number | 'latest'): Promise<VersionJson> =>
+        client.call('GET', registryPath`/subjects/${subject}/versions/${version}?deleted=${version !== 'latest'}`);
+      const resolve = async (json: VersionJson): Promise<SubjectVersion> => ({
+        version: json.version,
+        schema: await withSource(client, json, json.id),
+      });
+      const chosen = await get(pinned ?? 'latest');
+      // Protobuf and JSON identify their fields, so one version reads what the others wrote.
+      if ((chosen.schemaType ?? 'AVRO') !== 'AVRO') return { versions: [await resolve(chosen)] };
+      const numbers = await client.call<number[]>('GET', registryPath`/subjects/${subject}/versions?deleted=true`);
+      const state = JSON.stringify([subject, pinned, chosen.id, numbers]);
+      if (keptSubject?.state === state) return keptSubject.schemas;
+      const all = await pMap(
+        numbers.toSorted((one, other) => other - one),
+        get,
+        { concurrency: CALLS_MAX },
+      );
+      const versions = await pMap(pinned === undefined ? all : [chosen], resolve, { concurrency: CALLS_MAX });
+      const schemas = { versions, avroIds: new Set(all.map(({ id }) => id)) };
+      if (versions.every(({ schema }) => 'source' in schema)) keptSubject = { state, schemas };
+      return schemas;
     });
 
   async function encode(task: EncodeTask): Promise<EncodeResult> {
     if (kept.size > SCHEMAS_KEPT_MAX) kept.clear();
-    const latestSchema = task.schemaSubject === undefined ? undefined : await latestOf(task.schemaSubject);
+    const subject =
+      task.schemaSubject === undefined ? undefined : await subjectOf(task.schemaSubject, task.schemaVersion);
     // A schema that is missing now may be imported before the next task.
     const schemas = new Map(kept);
     for (;;) {
-      const result = await inner.encode({ ...task, schemas, latestSchema });
+      const result = await inner.encode({ ...task, schemas, subject });
       if (result.kind !== 'missing') return result;
       const add = async (key: SchemaKey): Promise<void> => {
         const schema = await fetch(key);

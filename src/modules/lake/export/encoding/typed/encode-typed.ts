@@ -1,26 +1,33 @@
 /** Schema mode: a row has the record's own columns, and the fields of its value with the types of their schema. */
 import { type Column, isNested, leavesOf, type ValueColumn } from '../../../../../parquet/columns.ts';
 import type { ParquetWriter } from '../../../../../parquet/parquet-writer.ts';
+import type { SchemaKey } from '../../../../../schemas/record-framing.ts';
 import type { Datum, StructShape } from '../../../../../schemas/row-shape.ts';
 import type { EncodeResult, EncodeTask } from '../../encoder.ts';
 import { REST, SCHEMA_ID, TOMBSTONE } from '../json-layout.ts';
 import { RecordColumns } from '../record-columns.ts';
 import { columnOf, unsupported } from '../table-columns.ts';
-import { TaskOutput } from '../task-output.ts';
+import { TaskOutput, TaskTooLarge } from '../task-output.ts';
 import { rejectOf, walkRecords } from '../walk-records.ts';
+import { joinedRest, KEY_FIELDS, keyRow } from './key-rows.ts';
 import { partitionTimeMs, partitionValue } from './partition-time.ts';
-import { RecordReader, type TypedRow } from './record-reader.ts';
+import { RecordReader } from './record-reader.ts';
 import { rowWriter } from './row-writer.ts';
+import type { TypedRow } from './schema-decoder.ts';
 import { type Binding, TypedLayout } from './typed-layout.ts';
 
 /** Counting nested fields. Each costs memory in every file, here and in every reader. */
 const COLUMNS_MAX = 10_000;
+/** In Connect's JSON, each record can bring another schema. */
+const SHAPES_MAX = 1_000;
 
 interface ShapeWriter {
   /** The value of the partition column. */
   timeOf(fields: readonly Datum[]): number | bigint | undefined;
   write(file: ParquetWriter, fields: readonly Datum[], time: number | bigint | undefined): void;
 }
+
+type BoundWriter = (ShapeWriter & { readonly columns: readonly Column[] }) | 'pending' | 'tooWide';
 
 export function encodeTyped(task: EncodeTask): EncodeResult {
   const ofRecord = new RecordColumns(task.schema, 'schema');
@@ -33,9 +40,11 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
   ) as [number, number, number];
   const timeColumn = columns.find(({ name }) => name === task.partitionColumn) as ValueColumn | undefined;
 
-  const reader = new RecordReader(task);
+  const missing = new Set<SchemaKey>();
+  const values = new RecordReader(task, 'value', missing);
+  const keys = task.decodesKeys ? new RecordReader(task, 'key', missing) : undefined;
   const layout = new TypedLayout(task);
-  const writers = new Map<StructShape, ShapeWriter | 'pending' | 'tooWide'>();
+  const writers = new Map<StructShape, BoundWriter>();
   let isPending = false;
 
   function shapeWriter({ fields }: StructShape, binding: Binding): ShapeWriter {
@@ -56,14 +65,21 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
     };
   }
 
-  function writerFor({ shape, schemaId: id = 0 }: TypedRow): ShapeWriter | 'pending' | 'tooWide' {
+  function writerFor({ shape, schemaId: id = 0 }: TypedRow): BoundWriter {
     const isFull = Math.max(layout.plan?.lastColumnId ?? 0, task.origins?.lastColumnId ?? 0) > COLUMNS_MAX;
     const used = isFull ? new TypedLayout(task) : layout;
     const binding = used.bind(shape, id);
     // The plan comes first: it may give this shape its columns too.
     if (isFull && used.plan !== undefined && layout.plan === undefined) return 'tooWide';
     isPending ||= layout.plan !== undefined;
-    return isPending ? 'pending' : shapeWriter(shape, binding);
+    if (isPending) return 'pending';
+    return { ...shapeWriter(shape, binding), columns: columns.filter((column) => binding.has(column.id)) };
+  }
+
+  function writerOf(row: TypedRow | null): BoundWriter | undefined {
+    if (row === null) return undefined;
+    if (!writers.has(row.shape) && writers.set(row.shape, writerFor(row)).size > SHAPES_MAX) throw new TaskTooLarge();
+    return writers.get(row.shape);
   }
 
   const { partitionSpec, partitionColumn } = task;
@@ -77,32 +93,39 @@ export function encodeTyped(task: EncodeTask): EncodeResult {
       const { value } = record;
       const reject = (reason: string): void =>
         output.reject(rejectOf(record, { partition, offset, timestampMs, reason }));
-      const row = value === null ? null : reader.read(record, value);
+      const row = value === null ? null : values.read(record, value);
       if (typeof row === 'string') return reject(row);
-      if (row === undefined) return;
-      if (row?.rest !== undefined && rest === -1)
+      const decodedKey = keys === undefined || record.key === null ? null : keys.read(record, record.key);
+      if (typeof decodedKey === 'string') return reject(decodedKey);
+      if (row === undefined || decodedKey === undefined) return;
+      const key = decodedKey && keyRow(decodedKey);
+      const restText = joinedRest(key?.rest, row?.rest);
+      if (restText !== undefined && rest === -1)
         return reject(`A value fits no column, and the table has no ${REST.name}`);
-      if (row !== null && !writers.has(row.shape)) writers.set(row.shape, writerFor(row));
-      const writer = row === null ? undefined : writers.get(row.shape);
-      if (writer === 'tooWide')
+      const keyWriter = writerOf(key);
+      const writer = writerOf(row);
+      if (writer === 'tooWide' || keyWriter === 'tooWide')
         return reject(`The schema needs new columns, and the table has more than ${COLUMNS_MAX}`);
       // Once the task must be repeated, the remaining records only add to what it waits for.
-      if (writer === 'pending' || isPending || reader.missing.size > 0) return;
+      if (writer === 'pending' || keyWriter === 'pending' || isPending || missing.size > 0) return;
+      if (keyWriter !== undefined && writer?.columns.includes(keyWriter.columns[0]!))
+        return reject(`A field of the value needs the column ${KEY_FIELDS}: set iceberg.key.decode=false`);
       const time = writer?.timeOf(row!.fields);
       const file = output.fileFor(
         partitionColumn === undefined ? timestampMs : time === undefined ? null : partitionTimeMs(timeColumn!, time),
       );
       ofRecord.write(file, partition, offset, timestampMs, record);
+      keyWriter?.write(file, key!.fields, undefined);
       writer?.write(file, row!.fields, time);
       if (tombstone !== -1) file.leaf(tombstone).boolean(row === null);
       if (schemaId !== -1 && row?.schemaId !== undefined) file.leaf(schemaId).int(row.schemaId);
-      if (row?.rest !== undefined) file.leaf(rest).text(row.rest);
+      if (restText !== undefined) file.leaf(rest).text(restText);
       file.endRow();
     },
     reject: (reject) => output.reject(reject),
     endBatch: (sizeBytes) => output.endBatch(sizeBytes),
   });
-  if (reader.missing.size > 0) return { kind: 'missing', schemas: [...reader.missing] };
+  if (missing.size > 0) return { kind: 'missing', schemas: [...missing] };
   const { plan } = layout;
   return plan === undefined ? output.finish(walked) : { kind: 'columns', plan };
 }

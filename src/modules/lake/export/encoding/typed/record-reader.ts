@@ -1,89 +1,96 @@
-/** Decodes each record with the schema that it names. */
+/** Decodes the key or the value of each record with the schema that wrote it, and never guesses which one that is. */
 import type { RecordCursor } from '../../../../../kafka-protocol/record-cursor.ts';
-import { type ParsedSchema, parseSchema, SchemaError } from '../../../../../schemas/parse-schema.ts';
+import { ConnectEnvelopes } from '../../../../../schemas/parse-schema.ts';
 import {
   type FramedPayload,
+  MESSAGE_CONFIGS,
+  type RecordPart,
   readFraming,
   SCHEMA_ID_HEADERS,
   type SchemaKey,
 } from '../../../../../schemas/record-framing.ts';
-import type { Row } from '../../../../../schemas/row-shape.ts';
-import type { EncodeTask, RecordSchema } from '../../encoder.ts';
+import type { EncodeTask } from '../../encoder.ts';
 import { TaskTooLarge } from '../task-output.ts';
+import { orProblem, SchemaDecoder, type TypedRow } from './schema-decoder.ts';
+import { SubjectReader } from './subject-reader.ts';
 
 /** Bytes that are not what they should be can name another id in each record. */
 const MISSING_MAX = 1_000;
-const HEADER = Buffer.from(SCHEMA_ID_HEADERS.value);
-const UNNAMED = 'The value does not name a schema. If it has no prefix, set iceberg.schema.subject';
-
-export interface TypedRow extends Row {
-  /** Undefined for a GUID that another registry gives no id for. */
-  readonly schemaId: number | undefined;
-}
+const UNNAMED = {
+  key: 'The key does not name a schema. To keep only its bytes, set iceberg.key.decode=false',
+  value: 'The value does not name a schema. If it has no prefix, set iceberg.schema.subject',
+};
+const IF_PREFIXED = 'If it has a prefix, unset iceberg.schema.subject';
 
 /** A string is the reason to reject the record. Undefined means that its schema must be fetched first. */
 type Outcome = TypedRow | string | undefined;
 
 export class RecordReader {
-  readonly missing = new Set<SchemaKey>();
-  readonly #task: Pick<EncodeTask, 'schemas' | 'latestSchema'>;
-  readonly #parsed = new Map<RecordSchema, ParsedSchema | string>();
+  readonly #task: EncodeTask;
+  readonly #part: RecordPart;
+  readonly #missing: Set<SchemaKey>;
+  readonly #header: Buffer;
+  readonly #decoder: SchemaDecoder;
+  readonly #subject: SubjectReader | undefined;
+  readonly #envelopes = new ConnectEnvelopes();
 
-  constructor(task: Pick<EncodeTask, 'schemas' | 'latestSchema'>) {
+  /** The schemas that must be fetched are added to `missing`. */
+  constructor(task: EncodeTask, part: RecordPart, missing: Set<SchemaKey>) {
     this.#task = task;
+    this.#part = part;
+    this.#missing = missing;
+    this.#header = Buffer.from(SCHEMA_ID_HEADERS[part]);
+    this.#decoder = new SchemaDecoder({
+      message: { name: task.messageNames?.[part], setting: MESSAGE_CONFIGS[part] },
+      hasDebeziumTypes: task.hasDebeziumTypes,
+    });
+    if (part === 'value' && task.subject) this.#subject = new SubjectReader(task.subject.versions, this.#decoder);
   }
 
-  read(record: RecordCursor, value: Uint8Array): Outcome {
-    const { latestSchema: latest } = this.#task;
-    const header = record.headerCount === 0 ? undefined : headerOf(record);
-    const framed = readFraming(value, header);
-    if (latest === undefined || (framed !== undefined && header !== undefined))
-      return framed ? this.#named(framed) : UNNAMED;
-    const bare = (): Outcome => this.#decode(latest, value);
-    if (framed === undefined) return bare();
-    // Avro without a prefix can start with a zero too. Ids ascend, so a high one is more likely such a value.
-    const id = framed.schema as number;
-    const isLikelyId = id > 0 && 'id' in latest && id <= latest.id!;
-    const first = isLikelyId ? this.#named(framed) : bare();
-    if (typeof first !== 'string') return first;
-    const second = isLikelyId ? bare() : this.#named(framed);
-    return typeof second === 'string' ? first : second;
+  read(record: RecordCursor, bytes: Uint8Array): Outcome {
+    const header = record.headerCount === 0 ? undefined : headerOf(record, this.#header);
+    const framed = readFraming(bytes, header);
+    if (this.#subject === undefined) return framed ? this.#named(framed) : this.#enveloped(bytes);
+    if (framed !== undefined) return header === undefined ? this.#maybePrefixed(framed, bytes) : this.#named(framed);
+    const bare = this.#subject.read(bytes);
+    return typeof bare !== 'string' && 'ambiguity' in bare ? bare.ambiguity : bare;
+  }
+
+  /** Avro without a prefix starts with a zero too, if its first field is null, false, empty or 0. */
+  #maybePrefixed(framed: FramedPayload, value: Uint8Array): Outcome {
+    const { subject, schemaVersion } = this.#task;
+    const { avroIds } = subject!;
+    const mayBePrefix = avroIds?.has(framed.schema) ?? true;
+    const named = mayBePrefix ? this.#named(framed) : null;
+    if (named === undefined || (avroIds === undefined && typeof named !== 'string')) return named!;
+    const bare = this.#subject!.read(value);
+    if (typeof bare === 'string') return named ?? `${bare}. ${IF_PREFIXED}`;
+    if (named === null || typeof named === 'string' || schemaVersion !== undefined)
+      return 'ambiguity' in bare ? bare.ambiguity : bare;
+    return `The value can be read both with and without a prefix. ${IF_PREFIXED}. Otherwise, set iceberg.schema.version`;
   }
 
   #named({ schema: key, payload }: FramedPayload): Outcome {
     const schema = this.#task.schemas?.get(key);
-    if (schema !== undefined) return this.#decode(schema, payload, key);
-    if (this.missing.add(key).size > MISSING_MAX) throw new TaskTooLarge();
-    return undefined;
+    if (schema === undefined) {
+      if (this.#missing.add(key).size > MISSING_MAX) throw new TaskTooLarge();
+      return undefined;
+    }
+    const row = this.#decoder.decode(schema, payload);
+    return typeof row === 'string' ? `The ${this.#part} cannot be read with schema ${key}. ${row}` : row;
   }
 
-  /** Without a key, the schema is the subject's latest. */
-  #decode(schema: RecordSchema, payload: Uint8Array, key?: SchemaKey): Outcome {
-    if (!this.#parsed.has(schema)) {
-      this.#parsed.set(schema, 'source' in schema ? orProblem(() => parseSchema(schema.source)) : schema.problem);
-    }
-    const parsed = this.#parsed.get(schema)!;
-    const row = typeof parsed === 'string' ? parsed : orProblem(() => parsed.toRow(payload));
-    if (typeof row !== 'string') {
-      return { shape: row.shape, fields: row.fields, rest: row.rest, schemaId: 'id' in schema ? schema.id : undefined };
-    }
-    return `The value cannot be read with ${key === undefined ? 'the schema of iceberg.schema.subject' : `schema ${key}`}. ${row}`;
+  #enveloped(bytes: Uint8Array): Outcome {
+    const row = orProblem(() => this.#envelopes.toRow(bytes));
+    if (typeof row === 'string') return `The ${this.#part} cannot be read as Kafka Connect's JSON. ${row}`;
+    return row === undefined ? UNNAMED[this.#part] : { ...row, schemaId: undefined };
   }
 }
 
-function orProblem<Result>(work: () => Result): Result | string {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof SchemaError) return error.message;
-    throw error;
-  }
-}
-
-function headerOf(record: RecordCursor): Uint8Array | undefined {
+function headerOf(record: RecordCursor, name: Buffer): Uint8Array | undefined {
   let found: Uint8Array | undefined;
   record.eachHeader((bytes, keyStart, keyEnd, valueStart, valueEnd) => {
-    if (keyEnd - keyStart !== HEADER.length || HEADER.compare(bytes, keyStart, keyEnd) !== 0) return;
+    if (keyEnd - keyStart !== name.length || name.compare(bytes, keyStart, keyEnd) !== 0) return;
     found = valueEnd === -1 ? undefined : bytes.subarray(valueStart, valueEnd);
   });
   return found;
