@@ -46,6 +46,12 @@ export function addConsumeCommand(program: Command): void {
     )
     .option('--decode', 'print keys and values that name a schema as JSON (default on a terminal, unless --json)')
     .option('--no-decode', 'print them as they are stored')
+    .addOption(
+      new Option('--message <NAME>', 'decode Protobuf values without indexes as this message')
+        .argParser(someText)
+        .implies({ decode: true }),
+    )
+    .addOption(new Option('--key-message <NAME>', 'the same for keys').argParser(someText).implies({ decode: true }))
     .option('--key-separator <TEXT>', 'print only the key and value, separated by this text', separatorText)
     .addOption(new Option('--json', 'print each record as one line of JSON').conflicts('keySeparator'));
   addConnectionOptions(command).action((topics: string[], options: Omit<ConsumeOptions, 'topics'>) =>

@@ -44,6 +44,8 @@ export function addProduceCommand(program: Command): void {
     )
     .option('--schema <SUBJECT[@VERSION]>', 'encode each value, given as JSON, with this schema', someText)
     .option('--key-schema <SUBJECT[@VERSION]>', 'the same for each key', someText)
+    .option('--message <NAME>', "the Protobuf message of --schema (default: the topic's, or the first)", someText)
+    .option('--key-message <NAME>', 'the same for --key-schema', someText)
     .option('-H, --header <NAME=VALUE>', 'add a header to every record (repeatable)', collectHeader)
     .option('-p, --partition <N>', 'write to this partition instead of partitioning by key', wholeNumber(0))
     .option('--encoding <NAME>', 'such as windows-1252; binary converts nothing and keeps blank lines', parseEncoding)
@@ -71,7 +73,9 @@ export function addProduceCommand(program: Command): void {
 }
 
 function checkFormat(command: Command): void {
-  const { input, encoding } = command.opts<ProduceOptions>();
+  const { input, encoding, schema, keySchema, message, keyMessage } = command.opts<ProduceOptions>();
+  if (message && !schema) command.error('error: --message requires --schema');
+  if (keyMessage && !keySchema) command.error('error: --key-message requires --key-schema');
   for (const option of command.options) {
     const formats = FORMATS_OF[option.name()];
     if (formats?.includes(input) === false && command.getOptionValue(option.attributeName()) !== undefined)

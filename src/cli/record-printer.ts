@@ -7,7 +7,7 @@ import type { Isolation } from '../client/list-offsets.ts';
 import { recordToJson } from '../client/record-to-json.ts';
 import { orNamesSchema } from '../client/schemas/or-names-schema.ts';
 import { type DecodedPiece, type DecodedRecord, RecordDecoder } from '../client/schemas/record-decoder.ts';
-import { registryOf } from '../client/schemas/registry-of.ts';
+import type { MessageFlags } from '../client/schemas/topic-schema-configs.ts';
 import { nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { standardOutput } from '../node/standard-output.ts';
@@ -16,7 +16,7 @@ import { progressMeter } from './progress-meter.ts';
 import { recordLine } from './record-line.ts';
 import { hint, isTerminal, printableLines, printProblem, progress } from './terminal.ts';
 
-export interface PrintOptions {
+export interface PrintOptions extends MessageFlags {
   readonly topics: readonly string[];
   readonly key?: Buffer;
   readonly contains?: Buffer;
@@ -53,7 +53,7 @@ export class RecordPrinter {
     this.#options = options;
     const decodes = options.decode ?? (isTerminal && options.json !== true);
     const expectsRegistry = options.decode === true;
-    this.#decoder = decodes ? new RecordDecoder(registryOf(client), client.clock, { expectsRegistry }) : undefined;
+    this.#decoder = decodes ? new RecordDecoder(client, { expectsRegistry, flags: options }) : undefined;
   }
 
   get printed(): number {

@@ -131,6 +131,26 @@ test('import replays a _schemas topic, and refuses an id that means another sche
   expect(await http(other).register('new', '"long"')).toMatchObject({ id: 41 });
 });
 
+test('commands take the Protobuf message from a flag or the topic, and decode nothing by a guess', async () => {
+  const text = 'syntax = "proto3"; message Address { string street = 1; } message Sale { string id = 1; }';
+  await flotilla(`schemas register ${file('sales.proto', text)} --topic sales`);
+  const { id } = await flotillaJson<{ id: number }>(cluster, 'schemas', 'show', 'sales-value');
+  const unindexed = `\0\0\0\0${String.fromCharCode(id)}\n\x03s-1`;
+  await flotilla('topics create sales');
+  await produce('sales --schema sales-value --message Sale', '{"id":"s-0"}\n');
+  expect(await flotilla('consume sales --decode')).toContain('{"id":"s-0"}');
+  await produce('sales --input whole', unindexed);
+  await expect(flotilla('consume sales --decode')).rejects.toThrow('Set --message or the topic config');
+  expect(await flotilla('consume sales --message Sale')).toContain('{"id":"s-1"}');
+  await flotilla('topics alter sales iceberg.schema.message=Sale');
+  await produce('sales --schema sales-value', '{"id":"s-2"}\n');
+  expect(await flotilla('consume sales --decode')).toContain('{"id":"s-1"}\n{"id":"s-2"}');
+
+  await flotilla('topics create bare --config iceberg.schema.subject=orders-value');
+  await produce('bare --input whole', unindexed);
+  await expect(flotilla('consume bare --message Sale')).rejects.toThrow('is no version of');
+});
+
 test('with schema.registry.url, commands read that registry and do not change it', async () => {
   const other = await otherCluster({ 'schema.registry.url': cluster.registryUrls()[0]! });
   await flotilla('topics create prices', other);

@@ -2,14 +2,21 @@
 import type { RegistryClient } from '../../admin-api/registry-client.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import type { ParsedSchema } from '../../schemas/parse-schema.ts';
-import { type FramedPayload, readFraming, SCHEMA_ID_HEADERS, type SchemaKey } from '../../schemas/record-framing.ts';
+import {
+  type FramedPayload,
+  type MessageChoice,
+  type RecordPart,
+  readFraming,
+  SCHEMA_ID_HEADERS,
+  type SchemaKey,
+} from '../../schemas/record-framing.ts';
 import type { Clock } from '../../std/environment.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { SchemaType } from '../../std/schema-source.ts';
 import type { Piece, ReadRecord } from '../fetched-pieces.ts';
-import { isRegistryOff } from './registry-of.ts';
-
-type Part = keyof typeof SCHEMA_ID_HEADERS;
+import type { KafkaClient } from '../kafka-client.ts';
+import { isRegistryOff, registryOf } from './registry-of.ts';
+import { type MessageFlags, TopicSchemaConfigs } from './topic-schema-configs.ts';
 
 export interface SchemaNote {
   readonly id?: number | undefined;
@@ -37,21 +44,32 @@ type Found =
   | { readonly schema: ParsedSchema; readonly id: number | undefined; readonly uses: readonly SchemaNote[] }
   | { readonly problem: string; readonly isUnknown: boolean; readonly untilMs: number };
 
+type Decoded = [text?: Uint8Array | undefined, note?: SchemaNote];
+
+interface Framing extends FramedPayload {
+  readonly hasHeader: boolean;
+}
+
 const SCHEMAS_KEPT_MAX = 1_000;
 const PROBLEM_KEPT_MS = 30_000;
 
 export class RecordDecoder {
   readonly #registry: RegistryClient;
   readonly #clock: Clock;
+  readonly #configs: TopicSchemaConfigs;
   /** Without it, a cluster that has no registry is no reason for a note. */
   readonly #expectsRegistry: boolean;
   readonly #found = new Map<SchemaKey, Found>();
   /** While the registry is off or unavailable, it is not asked for each further id. */
   #outage: Found | undefined;
 
-  constructor(registry: RegistryClient, clock: Clock, { expectsRegistry = false } = {}) {
-    this.#registry = registry;
-    this.#clock = clock;
+  constructor(
+    client: KafkaClient,
+    { expectsRegistry = false, flags }: { expectsRegistry?: boolean; flags?: MessageFlags } = {},
+  ) {
+    this.#registry = registryOf(client);
+    this.#clock = client.clock;
+    this.#configs = new TopicSchemaConfigs(client, flags);
     this.#expectsRegistry = expectsRegistry;
   }
 
@@ -67,12 +85,25 @@ export class RecordDecoder {
         decoded.push(stored);
         continue;
       }
-      const [keyText, keyNote] = key ? decode(key, await this.#find(key.schema), `${topic}-key`) : [];
-      const [valueText, valueNote] = value ? decode(value, await this.#find(value.schema), `${topic}-value`) : [];
+      const [keyText, keyNote] = key ? await this.#decode(topic, 'key', key) : [];
+      const [valueText, valueNote] = value ? await this.#decode(topic, 'value', value) : [];
       const decoding = { stored, key: keyNote, value: valueNote };
       decoded.push({ ...stored, key: keyText ?? stored.key, value: valueText ?? stored.value, decoding });
     }
     return decoded;
+  }
+
+  async #decode(topic: string, part: RecordPart, framed: Framing): Promise<Decoded> {
+    const found = await this.#find(framed.schema);
+    const own = `${topic}-${part}`;
+    if ('problem' in found) return decode(framed, found, own);
+    const isOutside = (subject: string | undefined): boolean =>
+      subject !== undefined && found.uses.length > 0 && found.uses.every((use) => use.subject !== subject);
+    // Avro without a prefix can start like one.
+    if (part === 'value' && !framed.hasHeader && isOutside(own) && isOutside(await this.#configs.subject(topic)))
+      return [undefined, { problem: `Schema ${framed.schema} is no version of the topic's iceberg.schema.subject` }];
+    const mayLackIndexes = found.schema.type === 'PROTOBUF' && framed.payload[0] !== 0;
+    return decode(framed, found, own, mayLackIndexes ? await this.#configs.message(topic, part) : undefined);
   }
 
   #find(key: SchemaKey): Found | Promise<Found> {
@@ -115,19 +146,15 @@ export class RecordDecoder {
   }
 }
 
-function framingOf(record: LogRecord, part: Part): FramedPayload | undefined {
+function framingOf(record: LogRecord, part: RecordPart): Framing | undefined {
   const bytes = record[part];
-  const framed =
-    bytes && readFraming(bytes, record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value);
+  const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value;
+  const framed = bytes && readFraming(bytes, header);
   // A key that is a small 64-bit number looks like the id 0.
-  return framed === null || framed?.schema === 0 ? undefined : framed;
+  return !framed || framed.schema === 0 ? undefined : { ...framed, hasHeader: Boolean(header) };
 }
 
-function decode(
-  { payload }: FramedPayload,
-  found: Found,
-  subject: string,
-): [text?: Uint8Array | undefined, note?: SchemaNote] {
+function decode({ payload }: FramedPayload, found: Found, subject: string, message?: MessageChoice): Decoded {
   if ('problem' in found) {
     // Many binary keys start with a zero byte by chance.
     const isWorthTelling = found.problem !== '' && !(found.isUnknown && subject.endsWith('-key'));
@@ -136,7 +163,7 @@ function decode(
   const { schema, id, uses } = found;
   const note = { ...(uses.findLast((use) => use.subject === subject) ?? uses[0]), id, type: schema.type };
   try {
-    const json = schema.toJson(payload);
+    const json = schema.toJson(payload, message);
     return [Buffer.from(json.startsWith('"') ? (JSON.parse(json) as string) : json), note];
   } catch (error) {
     return [undefined, { ...note, problem: messageOf(error) }];

@@ -4,6 +4,7 @@ import { registryPath, type VersionJson } from '../../admin-api/registry-client.
 import { type OutgoingRecord, Producer } from '../../client/producer.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import { registryOf } from '../../client/schemas/registry-of.ts';
+import { TopicSchemaConfigs } from '../../client/schemas/topic-schema-configs.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
 import type { Context } from '../context.ts';
 import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
@@ -135,13 +136,15 @@ async function write(topic: string, record: Omit<OutgoingRecord, 'timestamp'>, {
 async function encoded(
   text: string,
   topic: string,
-  part: string,
+  part: 'key' | 'value',
   version: number | undefined,
   { client }: Context,
 ): Promise<Uint8Array> {
   if (version === undefined) return Buffer.from(text);
   const { recordEncoder } = await import('../../client/schemas/record-encoder.ts');
-  const { encode } = await recordEncoder(registryOf(client), `${topic}-${part}`, version);
+  const { encode } = await recordEncoder(registryOf(client), `${topic}-${part}`, version, () =>
+    new TopicSchemaConfigs(client).message(topic, part),
+  );
   try {
     // A pattern in a JSON Schema can take exponential time, and all users share this process.
     return runInNewContext('encode(text)', { encode, text }, { timeout: ENCODE_MS_MAX });

@@ -2,7 +2,6 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { type ReadOptions, type ReadRange, readPartitions } from '../../client/read-partitions.ts';
 import { orNamesSchema } from '../../client/schemas/or-names-schema.ts';
 import { type DecodedPiece, RecordDecoder } from '../../client/schemas/record-decoder.ts';
-import { registryOf } from '../../client/schemas/registry-of.ts';
 import { entryOf } from '../entry-of.ts';
 
 /** Each user has a client, and so a cache with only the schemas that this user may read. */
@@ -14,6 +13,6 @@ export function readDecoded(
   ranges: readonly ReadRange[],
   options: ReadOptions,
 ): AsyncGenerator<DecodedPiece> {
-  const decoder = entryOf(decoders, client, () => new RecordDecoder(registryOf(client), client.clock));
+  const decoder = entryOf(decoders, client, () => new RecordDecoder(client));
   return decoder.pieces(readPartitions(client, ranges, { ...options, mayMatch: orNamesSchema(options.mayMatch) }));
 }

@@ -1,40 +1,18 @@
 import { describe, expect, it, vi } from 'vitest';
 import { type CatalogHabits, VENDORS } from '../../../../test/fakes/catalog-habits.ts';
 import { DirectCatalog } from '../../../../test/fakes/direct-catalog.ts';
+import { fakeRecordSource as sourceOf, FAKE_TOPIC as TOPIC } from '../../../../test/fakes/fake-record-source.ts';
 import { ownFiles } from '../../../../test/support/own-files.ts';
 import { resolveTopicSettings } from '../../../broker/config/topic-config.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
-import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { Row } from '../../../parquet/parquet-reader.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { InlineEncoder } from './encoding/inline-encoder.ts';
 import type { ExportedTopic } from './lake.ts';
 import { Lake } from './lake.ts';
-import type { RecordSource } from './topic-cursor.ts';
 
 const INTERVAL_MS = 300_000;
 const HOUR_MS = 3_600_000;
-const TOPIC = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' };
-
-function sourceOf(values: readonly string[]): RecordSource {
-  return {
-    ...TOPIC,
-    exists: async () => true,
-    nameOf: () => TOPIC.topic,
-    positions: async () => [
-      { partition: 0, logStartOffset: 0, endOffset: values.length, epoch: 0, exportedOffset: undefined },
-    ],
-    keptUpTo: async (next) => new Map([...next].map(([partition, { offset }]) => [partition, offset])),
-    ownSince: async () => new Map([[0, 0]]),
-    noteExported: async () => {},
-    async read(_, from) {
-      const batch = Buffer.from(encodeRecordBatch([{ timestamp: 1, key: null, value: Buffer.from(values[from]!) }]));
-      batch.writeBigInt64BE(BigInt(from));
-      batch.writeInt32BE(0, 12);
-      return batch;
-    },
-  };
-}
 
 it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the habits of %s', async (_, habits) => {
   const properties = { ...habits.properties, 'history.expire.max-snapshot-age-ms': '60000' };
