@@ -21,8 +21,9 @@ import { parseJsonSchema } from './json-schema/parse-json-schema.ts';
 import { compareProto } from './protobuf/compare-proto.ts';
 import { parseProto } from './protobuf/parse-proto.ts';
 import { printProto } from './protobuf/print-proto.ts';
-import { decodeMessage, encodeMessage, messageJson } from './protobuf/proto-message.ts';
+import { decodeMessage, encodeMessage } from './protobuf/proto-message.ts';
 import { protoRows } from './protobuf/proto-rows.ts';
+import { wholeMessageJson } from './protobuf/unknown-fields.ts';
 import type { MessageChoice } from './record-framing.ts';
 import type { Row } from './row-shape.ts';
 import { SchemaError } from './schema-error.ts';
@@ -119,7 +120,7 @@ function protobuf(source: SchemaSource): ParsedSchema<ReturnType<typeof parsePro
         ? Buffer.from(toBinary(FileDescriptorProtoSchema, file.proto)).toString('base64')
         : undefined,
     canRead: (writer, sides) => compareProto(file, writer.model, sides),
-    toJson: (payload, message) => messageJson(decodeMessage(file, payload, message), registry),
+    toJson: (payload, message) => wholeMessageJson(decodeMessage(file, payload, message), registry),
     fromJson: (text, message) => encodeMessage(file, registry, parseExactJson(text, 'The value'), message),
     toRow: (payload, options) => rows(decodeMessage(file, payload, options?.message)),
   };
