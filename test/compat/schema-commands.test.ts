@@ -140,7 +140,10 @@ test('commands take the Protobuf message from a flag or the topic, and decode no
   await produce('sales --schema sales-value --message Sale', '{"id":"s-0"}\n');
   expect(await flotilla('consume sales --decode')).toContain('{"id":"s-0"}');
   await produce('sales --input whole', unindexed);
-  await expect(flotilla('consume sales --decode')).rejects.toThrow('Set --message or the topic config');
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
+  expect(await flotilla('consume sales --decode')).toContain(unindexed);
+  expect(stderr.mock.calls.join()).toContain('Set --message or the topic config iceberg.schema.message');
   expect(await flotilla('consume sales --message Sale')).toContain('{"id":"s-1"}');
   await flotilla('topics alter sales iceberg.schema.message=Sale');
   await produce('sales --schema sales-value', '{"id":"s-2"}\n');
@@ -148,7 +151,7 @@ test('commands take the Protobuf message from a flag or the topic, and decode no
 
   await flotilla('topics create bare --config iceberg.schema.subject=orders-value');
   await produce('bare --input whole', unindexed);
-  await expect(flotilla('consume bare --message Sale')).rejects.toThrow('is no version of');
+  expect(await flotilla('consume bare --message Sale')).toContain(unindexed);
 });
 
 test('with schema.registry.url, commands read that registry and do not change it', async () => {

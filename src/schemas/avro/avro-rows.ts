@@ -20,7 +20,8 @@ export function avroRows(root: AvroType, hasDebeziumTypes = false): (value: unkn
 
   function conversionOf(type: AvroType, path: string): Conversion<unknown> {
     const ofDebezium = hasDebeziumTypes && path !== '' && debeziumConversion(type, path, misfits);
-    if (ofDebezium) return ofDebezium as Conversion<unknown>;
+    if (ofDebezium)
+      return { ...(ofDebezium as Conversion<unknown>), shape: { ...ofDebezium.shape, names: namesOf(type) } };
     const nested =
       type.kind === 'record'
         ? expansion.enter(type, type.fields.length, () => ofRecord(type, path))

@@ -74,6 +74,12 @@ test.each(TIMES)('in Avro, %j turns %s into a %s', ({ type, name }, json, column
   });
 });
 
+test('in Avro, a time can be a branch of a union', () => {
+  const text = JSON.stringify(['int', { type: 'string', 'connect.name': 'io.debezium.time.IsoDate' }]);
+  const schema = parseSchema({ type: 'AVRO', text, imports: [] });
+  expect(schema.toRow(Buffer.from('\x02\x141970-01-03'), { hasDebeziumTypes: true }).fields.flat()).toContain(2);
+});
+
 test('an envelope has a valid schema and a payload in any order, and nothing else', () => {
   const envelopes = new ConnectEnvelopes();
   const schema = { type: 'struct', fields: [{ field: 'a', type: 'int8', default: 7 }] };

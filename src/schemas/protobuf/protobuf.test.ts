@@ -101,12 +101,21 @@ describe('Protobuf values', () => {
     'message A { uint64 n = 1; } message B { map<string, int32> m = 1; message C { string s = 1; } }',
   );
 
-  it('are found by their indexes, or are the first message without any', () => {
+  const named = (name: string) => ({ name, setting: '--message' });
+
+  it('are found by their indexes, and without any by their name or as the only message', () => {
     expect(schema.toJson(hex('000801'))).toBe('{"n":"1"}');
-    expect(schema.toJson(hex('0801'))).toBe('{"n":"1"}');
-    expect(schema.toJson(hex(''))).toBe('{"n":"0"}');
+    expect(schema.toJson(hex('0801'), named('A'))).toBe('{"n":"1"}');
+    expect(() => schema.toJson(hex('0801'))).toThrow('does not say which message');
+    expect(proto('message A { uint64 n = 1; }').toJson(hex(''))).toBe('{"n":"0"}');
     expect(schema.toJson(hex('0402020a0178'))).toBe('{"s":"x"}');
     expect(() => schema.toJson(hex('0008'))).toThrow(/not Protobuf of this schema/);
+  });
+
+  it('get the indexes of the named message', () => {
+    expect(schema.fromJson('{"s":"x"}', named('B.C'))).toEqual(hex('0402020a0178'));
+    const deep = proto('message A { message B { message C { message D { int32 n = 1; } } } }');
+    expect(deep.toJson(deep.fromJson('{"n":1}', named('A.B.C.D')))).toBe('{"n":1}');
   });
 
   it('keep all 64 bits', () => {

@@ -61,7 +61,8 @@ function setUp(configs: Record<string, string> = {}, { hasRegistry = true } = {}
     expect(rows).toHaveLength(records.length);
     const row = rows.find((each) => (each._kafka_offset ?? each.offset) === records.length - 1)!;
     return JSON.parse(JSON.stringify(row.reason ?? row), (_, cell) =>
- cell?.type === 'Buffer' ? Buffer.from(cell.data).toString() : cell);
+      cell?.type === 'Buffer' ? Buffer.from(cell.data).toString() : cell,
+    );
   }
 
   async function set(name: string, value: string): Promise<void> {
@@ -87,6 +88,9 @@ function setUp(configs: Record<string, string> = {}, { hasRegistry = true } = {}
       expect(await last()).toEqual(expect.stringContaining(name));
       await set(name, value);
       await vendor.time.settle(lake.exporterOf('orders')!.replay());
+      expect(await vendor.time.settle(lake.exporterOf('orders')!.verify())).toMatchObject([
+        { duplicates: 0, missing: 0 },
+      ]);
       return last();
     },
   };

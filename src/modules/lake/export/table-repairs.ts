@@ -145,7 +145,8 @@ export class TableRepairs {
       written.rejects.push(...part.rejects);
     }
     const replayed = written.files.reduce((sum, { recordCount }) => sum + recordCount, 0);
-    if (replayed === 0) {
+    // In schema mode the new reasons are stored anyway, because they may name the next config to set.
+    if (replayed === 0 && settings().mode !== 'schema') {
       // The broker may lack permission to delete.
       await rejects.files.remove(written.rejects.map((each) => each.path)).catch(() => undefined);
       return { replayed, rejects: records.length };
@@ -154,7 +155,7 @@ export class TableRepairs {
     const next = {
       ...current,
       ...identity,
-      withoutRows: withCompacted(current.withoutRows, records),
+      withoutRows: withCompacted(current.withoutRows, replayed === 0 ? [] : records),
       replayed: { file: path, records: replayed, rest: written.rejects.map(factsOf) },
     };
     const outcome = await appender.append({ files: written.files, watermark: encodeWatermark(next) });
