@@ -9,9 +9,9 @@ import { columnOf, unsupported } from '../table-columns.ts';
 import { TaskOutput, TaskTooLarge } from '../task-output.ts';
 import { rejectOf, walkRecords } from '../walk-records.ts';
 import { joinedRest, KEY_FIELDS, keyRow } from './key-rows.ts';
-import type { TypedRow } from './schema-decoder.ts';
 import { partitionTimeMs } from './partition-time.ts';
 import { RecordReader } from './record-reader.ts';
+import type { TypedRow } from './schema-decoder.ts';
 import { type ShapeWriter, shapeWriter } from './shape-writer.ts';
 import { TypedLayout } from './typed-layout.ts';
 

@@ -86,7 +86,7 @@ function unionView({ fields }: StructShape, origins: Origins): View {
   };
 }
 
-/** For columns that do not name their record. The branch keeps its own column too, so this decides only about a copy. */
+/** For columns that do not name their record. The branch keeps its own column, so this only chooses a copy. */
 function mostAlike(branches: readonly ShapeField[], origins: Origins): number {
   const unnamed = origins.filter((origin) => !branches.some(({ shape }) => hasBranch(shape, [origin])));
   const counts = branches.map(({ shape }) => commonFields(shape, unnamed));
