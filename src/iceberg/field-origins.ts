@@ -16,9 +16,13 @@ export interface FieldOrigin {
   readonly parent: number;
   /** Names, aliases and Protobuf's field numbers. */
   readonly keys: readonly string[];
-  /** The field's name in the newest schema that has renamed it, and that schema's id. */
+  /** The field's name in the newest schema that has it, and that schema's id. */
   readonly field: string;
   readonly schemaId: number;
+  /** The earlier names of a field without a number, each with the id of the schema that replaced it. */
+  readonly former?: readonly { readonly name: string; readonly until: number }[];
+  /** Each Avro record that has the field, with all its names. Older brokers keep this and `former`, but set neither. */
+  readonly records?: readonly (readonly string[])[];
 }
 
 export function fieldOrigins({ properties, location }: TableMetadata): readonly FieldOrigin[] {
@@ -32,10 +36,14 @@ export function fieldOrigins({ properties, location }: TableMetadata): readonly 
 }
 
 function isOrigin(value: Partial<FieldOrigin> | null): value is FieldOrigin {
-  const { id, parent, schemaId, field, keys } = value ?? {};
+  const { id, parent, schemaId, field, keys, former = [], records = [] } = value ?? {};
   return (
     [id, parent, schemaId].every(Number.isInteger) &&
     Array.isArray(keys) &&
-    [field, ...keys].every((text) => typeof text === 'string')
+    Array.isArray(records) &&
+    records.every(Array.isArray) &&
+    Array.isArray(former) &&
+    former.every((each) => Number.isInteger(each?.until)) &&
+    [field, ...keys, ...records.flat(), ...former.map(({ name }) => name)].every((text) => typeof text === 'string')
   );
 }

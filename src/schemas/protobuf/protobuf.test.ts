@@ -101,18 +101,42 @@ describe('Protobuf values', () => {
     'message A { uint64 n = 1; } message B { map<string, int32> m = 1; message C { string s = 1; } }',
   );
 
-  it('are found by their indexes, or are the first message without any', () => {
+  const named = (name: string) => ({ name, setting: '--message' });
+
+  it('are found by their indexes, and without any by their name or as the only message', () => {
     expect(schema.toJson(hex('000801'))).toBe('{"n":"1"}');
-    expect(schema.toJson(hex('0801'))).toBe('{"n":"1"}');
-    expect(schema.toJson(hex(''))).toBe('{"n":"0"}');
+    expect(schema.toJson(hex('0801'), named('A'))).toBe('{"n":"1"}');
+    expect(() => schema.toJson(hex('0801'))).toThrow('does not say which message');
+    expect(proto('message A { uint64 n = 1; }').toJson(hex(''))).toBe('{"n":"0"}');
     expect(schema.toJson(hex('0402020a0178'))).toBe('{"s":"x"}');
     expect(() => schema.toJson(hex('0008'))).toThrow(/not Protobuf of this schema/);
+  });
+
+  it('get the indexes of the named message', () => {
+    expect(schema.fromJson('{"s":"x"}', named('B.C'))).toEqual(hex('0402020a0178'));
+    const deep = proto('message A { message B { message C { message D { int32 n = 1; } } } }');
+    expect(deep.toJson(deep.fromJson('{"n":1}', named('A.B.C.D')))).toBe('{"n":1}');
   });
 
   it('keep all 64 bits', () => {
     const payload = schema.fromJson('{"n":18446744073709551615}');
     expect(schema.toJson(payload)).toBe('{"n":"18446744073709551615"}');
     expect(schema.toRow(payload).fields).toEqual([2n ** 64n - 1n]);
+  });
+
+  it('keep the fields that the schema lacks, at any depth', () => {
+    const older = proto('message A { repeated B lines = 1; } message B { int32 n = 1; }');
+    const payload = hex('000a000a031a017810cf0f');
+    const unknown = { '@unknown': { 2: [{ varint: '1999' }], 'lines[1].3': [{ bytes: 'eA==' }] } };
+    expect(JSON.parse(older.toRow(payload).rest!)).toEqual(unknown);
+    expect(JSON.parse(older.toJson(payload))).toEqual({ lines: [{ n: 0 }, { n: 0 }], ...unknown });
+    expect(older.toRow(hex('000a00')).rest).toBeUndefined();
+  });
+
+  it('have the default of an unset proto2 field, except in a oneof', () => {
+    const text = `syntax = "proto2"; enum E { X = 0; Y = 1; } message A { optional int32 a = 1 [default = 1];
+      optional E e = 2 [default = Y]; optional int32 b = 3; oneof o { int32 c = 4 [default = 1]; } }`;
+    expect(schemaOf('PROTOBUF', text).toRow(hex('00')).fields).toEqual([1, 'Y', null, null]);
   });
 
   it('show an Any of an unknown type as bytes', () => {

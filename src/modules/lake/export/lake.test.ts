@@ -1,40 +1,20 @@
 import { describe, expect, it, vi } from 'vitest';
 import { type CatalogHabits, VENDORS } from '../../../../test/fakes/catalog-habits.ts';
 import { DirectCatalog } from '../../../../test/fakes/direct-catalog.ts';
+import { fakeRecordSource as sourceOf, FAKE_TOPIC as TOPIC } from '../../../../test/fakes/fake-record-source.ts';
 import { ownFiles } from '../../../../test/support/own-files.ts';
+import { avroRecord } from '../../../../test/support/schema-helpers.ts';
+import { RegistryClient } from '../../../admin-api/registry-client.ts';
 import { resolveTopicSettings } from '../../../broker/config/topic-config.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
-import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { Row } from '../../../parquet/parquet-reader.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { InlineEncoder } from './encoding/inline-encoder.ts';
 import type { ExportedTopic } from './lake.ts';
 import { Lake } from './lake.ts';
-import type { RecordSource } from './topic-cursor.ts';
 
 const INTERVAL_MS = 300_000;
 const HOUR_MS = 3_600_000;
-const TOPIC = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' };
-
-function sourceOf(values: readonly string[]): RecordSource {
-  return {
-    ...TOPIC,
-    exists: async () => true,
-    nameOf: () => TOPIC.topic,
-    positions: async () => [
-      { partition: 0, logStartOffset: 0, endOffset: values.length, epoch: 0, exportedOffset: undefined },
-    ],
-    keptUpTo: async (next) => new Map([...next].map(([partition, { offset }]) => [partition, offset])),
-    ownSince: async () => new Map([[0, 0]]),
-    noteExported: async () => {},
-    async read(_, from) {
-      const batch = Buffer.from(encodeRecordBatch([{ timestamp: 1, key: null, value: Buffer.from(values[from]!) }]));
-      batch.writeBigInt64BE(BigInt(from));
-      batch.writeInt32BE(0, 12);
-      return batch;
-    },
-  };
-}
 
 it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the habits of %s', async (_, habits) => {
   const properties = { ...habits.properties, 'history.expire.max-snapshot-age-ms': '60000' };
@@ -109,7 +89,7 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
 describe('a table with a chosen name and layout', () => {
   const TABLE = { namespace: ['shop'], name: 'sales' };
 
-  function setUp() {
+  function setUp(schema?: object) {
     const vendor = new DirectCatalog({});
     const catalog = vendor.connect();
     const values: string[] = [];
@@ -121,6 +101,10 @@ describe('a table with a chosen name and layout', () => {
       encoder: new InlineEncoder(),
       environment: vendor.machine,
       log: SILENT_LOG,
+      registry: new RegistryClient(async () => ({
+        status: 200,
+        body: JSON.stringify({ schema: JSON.stringify(schema) }),
+      })),
       topics: () => [...topics.values()],
       source: ({ topic, topicId }) => ({ ...sourceOf(values), topic, topicId }),
       examineWarehouse: async () => {},
@@ -131,12 +115,12 @@ describe('a table with a chosen name and layout', () => {
       catalog,
       lake,
       /** Exports a record under these configs. Returns its row. */
-      async send(configs: Record<string, string>, value: object, topic = TOPIC) {
+      async send(configs: Record<string, string>, value: object | string, topic = TOPIC) {
         const all = new Map(Object.entries({ 'iceberg.mode': 'json', 'iceberg.table': 'shop.sales', ...configs }));
         const settings = resolveTopicSettings(all, new Map(), { fileValues: new Map() }).icebergExport;
         topics.set(topic.topicId, { ...topic, partitionCount: 1, settings });
         await vendor.time.runFor(1_000);
-        values.push(JSON.stringify(value));
+        values.push(typeof value === 'string' ? value : JSON.stringify(value));
         await vendor.time.runFor(60_000);
         const rows: Row[] = [];
         for await (const { content } of ownFiles(catalog, TABLE)) rows.push(...content.rows());
@@ -146,6 +130,29 @@ describe('a table with a chosen name and layout', () => {
       specs: () => vendor.server.tables.get('shop/sales')!['partition-specs'].map(({ fields }) => fields[0]?.name),
     };
   }
+
+  it.each([
+    ['date', 'day', 'date', { due: 3 }],
+    ['date', 'hour', 'timestamp', { due: 3 * 86_400e6, due__date: 3 }],
+    ['local-timestamp-millis', 'day', 'timestamp', { due: 3_000 }],
+    ['timestamp-nanos', 'day', 'timestamptz', { due: 0, due__long: 3 }],
+  ])('partitions an Avro %s by %s in a column of type %s', async (logicalType, unit, type, row) => {
+    const { send, vendor, lake } = setUp(
+      avroRecord('Bill', { due: { type: logicalType === 'date' ? 'int' : 'long', logicalType } }),
+    );
+    const three = '\0\0\0\0\x01\x06';
+    // The second spec opens the table again.
+    for (const spec of [unit, 'month'])
+      expect(await send({ 'iceberg.mode': 'schema', 'iceberg.partition.spec': `${spec}(due)` }, three)).toMatchObject(
+        row,
+      );
+    const metadata = vendor.server.tables.get('shop/sales')!;
+    const columns = currentSchema(metadata).fields.filter(({ name }) => name.startsWith('due'));
+    expect(columns.map(({ name }) => name)).toEqual(Object.keys(row));
+    expect(columns[0]!.type).toBe(type);
+    expect(metadata['partition-specs'][metadata['default-spec-id']]!.fields).toMatchObject([{ name: `due_${unit}` }]);
+    await lake.stop();
+  });
 
   it('is created with its partition column, even one whose name must change', async () => {
     const { send, specs } = setUp();
