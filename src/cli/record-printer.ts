@@ -85,11 +85,14 @@ export class RecordPrinter {
   }
 
   #reportUndecoded(source: TopicPartition, records: readonly DecodedRecord[]): void {
-    for (const { offset, decoding } of records) {
-      const reason = decoding?.value?.problem ?? decoding?.key?.problem;
+    for (const record of records) {
+      const { offset, decoding } = record;
+      const part = decoding?.value?.problem === undefined ? 'key' : 'value';
+      const reason = decoding?.[part]?.problem;
       if (reason === undefined || this.#reasons.has(reason) || this.#reasons.size === REASONS_MAX) continue;
       this.#reasons.add(reason);
-      const text = `Offset ${offset} of ${nameOf(source)} is printed as it is stored. ${reason}`;
+      const form = record[part] === decoding?.stored[part] ? 'as it is stored' : 'with field numbers';
+      const text = `Offset ${offset} of ${nameOf(source)} is printed ${form}. ${reason}`;
       if (this.#options.decode === true) printProblem(text);
       else hint(text);
     }

@@ -21,12 +21,12 @@ import { parseJsonSchema } from './json-schema/parse-json-schema.ts';
 import { compareProto } from './protobuf/compare-proto.ts';
 import { parseProto } from './protobuf/parse-proto.ts';
 import { printProto } from './protobuf/print-proto.ts';
-import { decodeMessage, encodeMessage } from './protobuf/proto-message.ts';
+import { decodeMessage, decodeUnnamed, encodeMessage } from './protobuf/proto-message.ts';
 import { protoRows } from './protobuf/proto-rows.ts';
 import { wholeMessageJson } from './protobuf/unknown-fields.ts';
 import type { MessageChoice } from './record-framing.ts';
 import type { Row } from './row-shape.ts';
-import { SchemaError } from './schema-error.ts';
+import { SchemaError, UnnamedMessageError } from './schema-error.ts';
 import type { Sides, Verdict } from './verdict.ts';
 
 export { ConnectEnvelopes } from './connect/connect-envelopes.ts';
@@ -57,6 +57,8 @@ export interface ParsedSchema<Model = unknown> {
   /** `writer` must be of the same type. */
   canRead(writer: ParsedSchema<Model>, sides: Sides): Verdict;
   toJson(payload: Uint8Array, message?: MessageChoice): string;
+  /** The fields by their numbers, if `toJson` threw `error` for lack of a message's name. */
+  toNumberedJson?(payload: Uint8Array, error: unknown): string | undefined;
   fromJson(text: string, message?: MessageChoice): Uint8Array;
   toRow(payload: Uint8Array, options?: ReadOptions): Row;
 }
@@ -121,6 +123,10 @@ function protobuf(source: SchemaSource): ParsedSchema<ReturnType<typeof parsePro
         : undefined,
     canRead: (writer, sides) => compareProto(file, writer.model, sides),
     toJson: (payload, message) => wholeMessageJson(decodeMessage(file, payload, message), registry),
+    toNumberedJson(payload, error) {
+      const decoded = error instanceof UnnamedMessageError ? decodeUnnamed(payload) : undefined;
+      return decoded && wholeMessageJson(decoded, registry);
+    },
     fromJson: (text, message) => encodeMessage(file, registry, parseExactJson(text, 'The value'), message),
     toRow: (payload, options) => rows(decodeMessage(file, payload, options?.message)),
   };

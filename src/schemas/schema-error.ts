@@ -2,3 +2,6 @@
 export class SchemaError extends Error {
   override name = 'SchemaError';
 }
+
+/** Nothing says which message of its file a Protobuf record is. */
+export class UnnamedMessageError extends SchemaError {}

@@ -142,7 +142,7 @@ test('commands take the Protobuf message from a flag or the topic, and decode no
   await produce('sales --input whole', unindexed);
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => stderr.mockRestore());
-  expect(await flotilla('consume sales --decode')).toContain(unindexed);
+  expect(await flotilla('consume sales --decode')).toContain('{"@unknown":{"1":[{"bytes":"cy0x"}]}}');
   expect(stderr.mock.calls.join()).toContain('Set --message or the topic config iceberg.schema.message');
   expect(await flotilla('consume sales --message Sale')).toContain('{"id":"s-1"}');
   await flotilla('topics alter sales iceberg.schema.message=Sale');

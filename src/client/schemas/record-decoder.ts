@@ -59,6 +59,8 @@ export class RecordDecoder {
   readonly #configs: TopicSchemaConfigs;
   /** Without it, a cluster that has no registry is no reason for a note. */
   readonly #expectsRegistry: boolean;
+  /** A command prints an unnamed Protobuf message by field numbers, so that its output stays JSON. */
+  readonly #showsNumbers: boolean;
   readonly #found = new Map<SchemaKey, Found>();
   /** While the registry is off or unavailable, it is not asked for each further id. */
   #outage: Found | undefined;
@@ -70,6 +72,7 @@ export class RecordDecoder {
     this.#registry = registryOf(client);
     this.#clock = client.clock;
     this.#configs = new TopicSchemaConfigs(client, flags);
+    this.#showsNumbers = flags !== undefined;
     this.#expectsRegistry = expectsRegistry;
   }
 
@@ -103,7 +106,13 @@ export class RecordDecoder {
     if (part === 'value' && !framed.hasHeader && isOutside(own) && isOutside(await this.#configs.subject(topic)))
       return [undefined, { problem: `Schema ${framed.schema} is no version of the topic's iceberg.schema.subject` }];
     const mayLackIndexes = found.schema.type === 'PROTOBUF' && framed.payload[0] !== 0;
-    return decode(framed, found, own, mayLackIndexes ? await this.#configs.message(topic, part) : undefined);
+    return decode(
+      framed,
+      found,
+      own,
+      mayLackIndexes ? await this.#configs.message(topic, part) : undefined,
+      this.#showsNumbers,
+    );
   }
 
   #find(key: SchemaKey): Found | Promise<Found> {
@@ -154,7 +163,13 @@ function framingOf(record: LogRecord, part: RecordPart): Framing | undefined {
   return !framed || framed.schema === 0 ? undefined : { ...framed, hasHeader: Boolean(header) };
 }
 
-function decode({ payload }: FramedPayload, found: Found, subject: string, message?: MessageChoice): Decoded {
+function decode(
+  { payload }: FramedPayload,
+  found: Found,
+  subject: string,
+  message?: MessageChoice,
+  showsNumbers = false,
+): Decoded {
   if ('problem' in found) {
     // Many binary keys start with a zero byte by chance.
     const isWorthTelling = found.problem !== '' && !(found.isUnknown && subject.endsWith('-key'));
@@ -166,6 +181,7 @@ function decode({ payload }: FramedPayload, found: Found, subject: string, messa
     const json = schema.toJson(payload, message);
     return [Buffer.from(json.startsWith('"') ? (JSON.parse(json) as string) : json), note];
   } catch (error) {
-    return [undefined, { ...note, problem: messageOf(error) }];
+    const numbered = showsNumbers ? schema.toNumberedJson?.(payload, error) : undefined;
+    return [numbered === undefined ? undefined : Buffer.from(numbered), { ...note, problem: messageOf(error) }];
   }
 }

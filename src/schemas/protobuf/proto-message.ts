@@ -7,7 +7,7 @@ import { type Any, AnySchema, BytesValueSchema, EmptySchema } from '@bufbuild/pr
 import { messageOf } from '../../std/message-of.ts';
 import { isList, isNumber, isObject, type Json } from '../exact-json.ts';
 import type { MessageChoice } from '../record-framing.ts';
-import { SchemaError } from '../schema-error.ts';
+import { SchemaError, UnnamedMessageError } from '../schema-error.ts';
 
 /** The last segment of a type's URL names the type. */
 const AS_BYTES = '/unknown/google.protobuf.BytesValue';
@@ -35,6 +35,11 @@ export function decodeMessage(file: DescFile, payload: Uint8Array, choice?: Mess
       return decodeAs(indexed.type, indexed.rest);
   } else if (choice?.name === undefined && file.messages.length <= 1) return decodeAs(firstMessage(file), payload);
   return decodeAs(namedMessage(file, choice), payload);
+}
+
+/** Every field is unknown in the result. Undefined if the bytes are not Protobuf. */
+export function decodeUnnamed(payload: Uint8Array): DecodedMessage | undefined {
+  return fits(EmptySchema, payload) ? decodeAs(EmptySchema, payload) : undefined;
 }
 
 /** Encodes the chosen message, or else the file's first. */
@@ -112,7 +117,9 @@ function namedMessage(file: DescFile, choice: MessageChoice | undefined): DescMe
   if (found) return found;
   const names = [...byName.keys()].slice(0, NAMES_SHOWN_MAX).join(', ') + (byName.size > NAMES_SHOWN_MAX ? ', …' : '');
   const problem = name === undefined ? 'The record does not say which message it is' : `There is no message ${name}`;
-  throw new SchemaError(choice === undefined ? problem : `${problem}. Set ${choice.setting} to one of ${names}`);
+  throw new UnnamedMessageError(
+    choice === undefined ? problem : `${problem}. Set ${choice.setting} to one of ${names}`,
+  );
 }
 
 function firstMessage({ messages: [first] }: DescFile): DescMessage {
