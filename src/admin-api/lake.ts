@@ -82,8 +82,32 @@ export interface ExportStatus {
   readonly isRejecting?: boolean;
   /** JSON fields that are not exported, because their columns were dropped. */
   readonly omittedFields?: readonly string[];
+  readonly splitFields?: readonly SplitField[];
   /** The topic's `iceberg.mode`, if the table was created with the other one. */
   readonly ignoredMode?: string | undefined;
+}
+
+/** A JSON field whose integers are in one column, and whose fractions are in another. */
+export interface SplitField {
+  readonly field: string;
+  readonly columns: readonly string[];
+  /** A {@link SplitReason}, or one that a later release has added. */
+  readonly reason: string;
+}
+
+const SPLIT_REASONS = {
+  fixed: 'the type of the first column is fixed',
+  large: 'the table was too large to rewrite',
+  inexact: 'a double could round some of its integers',
+  shared: 'another engine had added files, deletes or a branch to the table',
+  failed: 'the table could not be rewritten',
+} as const;
+
+export type SplitReason = keyof typeof SPLIT_REASONS;
+
+export function describeSplit({ field, columns, reason }: SplitField): string {
+  const why = SPLIT_REASONS[reason as SplitReason] ?? SPLIT_REASONS.failed;
+  return `Field ${field} has its integers in column ${columns[0]} and its fractions in ${columns[1]}, because ${why}`;
 }
 
 /** Offsets by partition, or one end of all. */

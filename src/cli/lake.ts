@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Export, ExportCommit, RejectReason, RewindTarget } from '../admin-api/lake.ts';
-import { LAKE } from '../admin-api/lake.ts';
+import { describeSplit, LAKE } from '../admin-api/lake.ts';
 import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { exportsOf } from '../client/lake.ts';
@@ -160,6 +160,7 @@ function* notesOn({
   rejects,
   deadLetters = rejects,
   omittedFields = [],
+  splitFields = [],
   ignoredMode,
 }: Export): Generator<string> {
   if (deadLetters > 0) {
@@ -169,6 +170,8 @@ function* notesOn({
   if (omittedFields.length > 0) {
     yield `These fields are not exported, because their columns were dropped: ${printable(omittedFields.join(', '))}`;
   }
+  for (const split of splitFields)
+    yield printable(`${describeSplit(split)}. Query coalesce(${split.columns.join(', ')})`);
   if (ignoredMode !== undefined) {
     const command = flotillaCommand('lake', 'rewind', { operand: topic }, '--to', 'earliest', '--yes');
     yield `iceberg.mode=${ignoredMode} has no effect, because a table keeps its mode. To change it, drop the table and its dead-letter table, and run: ${command}`;

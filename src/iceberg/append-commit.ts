@@ -2,6 +2,8 @@
 import type { Environment } from '../std/environment.ts';
 import { appendContent, reductionContent } from './append-content.ts';
 import type { Attempts } from './attempts.ts';
+import type { LoadedTable } from './catalog.ts';
+import { isCurrent, replacementChange, withReplacement } from './column-replacement.ts';
 import { writeDataManifest } from './data-manifest.ts';
 import type { Long } from './exact-json.ts';
 import type { AppendRequest } from './export-table.ts';
@@ -85,10 +87,16 @@ export class AppendCommit {
     return content === undefined ? 'outdated' : this.#commit(content);
   }
 
+  /** The table with the schema that it has after the commit. */
+  get #target(): LoadedTable {
+    const { replacement } = this.#options.request;
+    return replacement === undefined ? this.#state.table : withReplacement(this.#state.table, replacement);
+  }
+
   async #writeManifests(spec: PartitionSpec, before: readonly ManifestFile[]): Promise<SnapshotContent | undefined> {
     const { request, machine } = this.#options;
     const { files, reduced } = request;
-    const { table } = this.#state;
+    const table = this.#target;
     if (files.length > 0 && this.#manifest?.partition_spec_id !== spec['spec-id']) {
       const entries = files.map((file) => ({
         status: ADDED,
@@ -103,20 +111,24 @@ export class AppendCommit {
 
   async #commit(content: SnapshotContent): Promise<Long | 'again'> {
     const { request, attempts, machine } = this.#options;
-    const { watermark } = request;
+    const { watermark, replacement } = request;
     const { table, place, createsTag } = this.#state;
     const summary = { ...content.summary, ...watermarkSummary(watermark, place) };
-    const snapshot = await writeSnapshot(table, { ...content, summary }, machine);
+    // Incremental readers skip a `replace`, and fail at an `overwrite`.
+    const operation = replacement === undefined ? content.operation : 'replace';
+    const snapshot = await writeSnapshot(this.#target, { ...content, operation, summary }, machine);
+    const columns = replacement === undefined ? { requirements: [], updates: [] } : replacementChange(replacement);
     const rows = mainChange(table, snapshot);
     const mark = watermarkChange(table.metadata, place, { snapshot, watermark, createsTag });
     const schema = {
       type: 'assert-current-schema-id',
       'current-schema-id': table.metadata['current-schema-id'],
     } as const;
-    const requirements = [...rows.requirements, schema, ...mark.requirements];
+    const requirements = [...rows.requirements, schema, ...columns.requirements, ...mark.requirements];
+    const updates = [...columns.updates, ...rows.updates, ...mark.updates];
     const isCertain = this.#isCertain;
     this.#ids.add(content.id);
-    const outcome = await this.#state.commit({ requirements, updates: [...rows.updates, ...mark.updates] }, attempts);
+    const outcome = await this.#state.commit({ requirements, updates }, attempts);
     if (outcome === 'conflict') this.#rejected.push(snapshot['manifest-list']);
     if (outcome !== 'committed') return 'again';
     // Had an earlier attempt committed, this one would have conflicted.
@@ -131,9 +143,11 @@ export class AppendCommit {
 
   /** Readers would not see values that are written under the id of a dropped column. */
   #hasColumns(): boolean {
-    const { schema, name } = this.#state;
-    const earlier = new Set(this.#options.request.files.flatMap(({ writtenFor }) => writtenFor ?? []));
-    if ([...earlier].every((each) => keepsColumns(schema, each))) return true;
+    const { schema, name, table } = this.#state;
+    const { files, replacement } = this.#options.request;
+    const isPlanCurrent = replacement === undefined || isCurrent(replacement, table.metadata);
+    const earlier = new Set(files.flatMap(({ writtenFor }) => writtenFor ?? []));
+    if (isPlanCurrent && [...earlier].every((each) => keepsColumns(schema, each))) return true;
     if (this.#isCertain) return false;
     // The files must stay: catalogs reuse the id of an equal schema, so a delayed attempt could still commit.
     throw new TableError('unavailable', `The columns of table ${name} changed during a commit`);

@@ -5,6 +5,7 @@ import { AppendCommit } from './append-commit.ts';
 import { Attempts } from './attempts.ts';
 import { type Catalog, type NewTable, tableName } from './catalog.ts';
 import { type ColumnOrigins, columnOrigins, ORIGINS_PROPERTY, originsProperty } from './column-origins.ts';
+import { inventoryOf, type TableInventory } from './column-replacement.ts';
 import { dataLocation } from './data-location.ts';
 import { stringifyJson } from './exact-json.ts';
 import type {
@@ -149,6 +150,11 @@ export class CatalogTable implements ExportTable {
     });
   }
 
+  async inventory(filesMax: number): Promise<TableInventory> {
+    await this.refresh();
+    return inventoryOf(this.#state.table, filesMax, this.#machine);
+  }
+
   append(request: AppendRequest): Promise<AppendOutcome> {
     const paths = new Set(request.files.map(({ path }) => path));
     if (paths.size < request.files.length) throw new RangeError('An append lists the same data file twice');
@@ -163,10 +169,12 @@ export class CatalogTable implements ExportTable {
         if (basis !== undefined && basis['schema-id'] !== schema['schema-id']) return this.#adopt(attempts);
         const changed = withColumns({ schema, lastColumnId: metadata['last-column-id'] }, columns);
         if (changed === undefined) return this.#adopt(attempts);
-        const fields = new Map(columns.map(({ name, field }) => [name, field]));
+        const origins = new Map(
+          columns.map(({ name, field, isInferred, splitReason }) => [name, { field, isInferred, splitReason }]),
+        );
         const added = changed.schema.fields
           .slice(schema.fields.length)
-          .map(({ id, name }) => ({ id, name, field: fields.get(name) }));
+          .map(({ id, name }) => ({ id, name, ...origins.get(name) }));
         await this.#setColumns(attempts, metadata, changed, originsProperty(metadata, added));
       }
     });

@@ -17,12 +17,20 @@ export interface ColumnOrigin {
   readonly name: string;
   /** Set if the field has another name. */
   readonly field?: string | undefined;
+  /** The column is a `long` only because its first values were integers. */
+  readonly isInferred?: boolean | undefined;
+  /** The id of the `long` column whose values this one took over. */
+  readonly replaces?: number;
+  /** Why this column was added beside the field's `long` column, instead of replacing it. */
+  readonly splitReason?: string | undefined;
 }
 
 export interface ColumnOrigins {
   /** By column id, the fields whose columns have another name. */
   readonly fields: ReadonlyMap<number, string>;
   readonly dropped: readonly ColumnOrigin[];
+  /** See {@link ColumnOrigin.splitReason}. The keys are column ids. */
+  readonly splitReasons?: ReadonlyMap<number, string>;
   /** Iceberg's Java library cannot load a table in which a column has one of these names. */
   readonly partitionNames: readonly string[];
   /** For a table whose columns follow registered schemas. */
@@ -39,6 +47,7 @@ export function columnOrigins(metadata: TableMetadata): ColumnOrigins {
   return {
     fields: new Map(all.flatMap(({ id, field }) => (field === undefined ? [] : [[id, field]]))),
     dropped: all.filter(({ id }) => !current.has(id)),
+    splitReasons: new Map(all.flatMap(({ id, splitReason }) => (splitReason === undefined ? [] : [[id, splitReason]]))),
     partitionNames: metadata['partition-specs'].flatMap(({ fields }) => fields.map(({ name }) => name)),
     typed: fieldOrigins(metadata),
     lastColumnId: metadata['last-column-id'],
@@ -50,7 +59,7 @@ export function originsProperty(metadata: TableMetadata, added: readonly ColumnO
 }
 
 /** The history supplies the columns that older brokers and other engines added. */
-function knownOrigins(metadata: TableMetadata): ColumnOrigin[] {
+export function knownOrigins(metadata: TableMetadata): ColumnOrigin[] {
   const origins = new Map(storedOrigins(metadata).map((origin) => [origin.id, origin]));
   for (const { fields } of metadata.schemas) {
     for (const { id, name } of fields) if (!origins.has(id)) origins.set(id, { id, name });

@@ -6,7 +6,8 @@
  */
 
 import type { ValueType } from '../std/column-types.ts';
-import type { ColumnOrigins } from './column-origins.ts';
+import type { ColumnOrigin, ColumnOrigins } from './column-origins.ts';
+import type { ColumnReplacement, TableInventory } from './column-replacement.ts';
 import type { DataFile } from './data-file.ts';
 import type { Long } from './exact-json.ts';
 import type { FieldOrigin } from './field-origins.ts';
@@ -20,11 +21,13 @@ import type { TableSchema } from './table-schema.ts';
  */
 export type Watermark = ReadonlyMap<string, string>;
 
-export interface NewColumn {
+export interface NewColumn extends Pick<ColumnOrigin, 'isInferred' | 'splitReason'> {
   readonly name: string;
   readonly type: ValueType;
   /** The field that it is for, if that has another name. */
   readonly field?: string;
+  /** The id of an integer column. If that is replaced by a `double` column, this one is not needed. */
+  readonly siblingOf?: number;
 }
 
 /** The next schema of a table, at any depth. New columns have ids after those that the table has given out. */
@@ -52,6 +55,8 @@ export interface AppendRequest {
   readonly watermark: Watermark;
   /** If set, {@link files} must be empty. */
   readonly reduced?: readonly ReducedFile[];
+  /** If set, {@link reduced} must have a converted copy of every file. */
+  readonly replacement?: ColumnReplacement;
 }
 
 /**
@@ -75,6 +80,8 @@ export interface ExportTable {
   readonly watermark: Watermark | undefined;
   /** Reloads the table. An append that threw may still commit afterwards, and then overtakes the next one. */
   refresh(): Promise<void>;
+  /** Refreshes the table, and lists its data files unless there are more than `filesMax`. */
+  inventory(filesMax: number): Promise<TableInventory>;
   /** Rejects with a {@link TableError} if the outcome is unknown. Check the watermark after a refresh then. */
   append(request: AppendRequest): Promise<AppendOutcome>;
   /**

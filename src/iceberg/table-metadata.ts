@@ -28,7 +28,7 @@ export interface TableMetadata {
 
 export interface SortOrder {
   readonly 'order-id': number;
-  readonly fields: readonly unknown[];
+  readonly fields: readonly { readonly 'source-id': number }[];
 }
 
 export interface Snapshot {

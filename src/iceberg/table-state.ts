@@ -1,6 +1,7 @@
 /** The latest known state of an exported table, and the checks that it must pass before rows are added. */
 import type { Attempts } from './attempts.ts';
 import { type Catalog, type LoadedTable, type TableIdentifier, tableName } from './catalog.ts';
+import { columnEmptiedByRollback } from './column-replacement.ts';
 import {
   isSamePartitioning,
   type PartitionField,
@@ -120,6 +121,13 @@ export class TableState {
     }
     const reason = incompatibilityOf(this.schema, this.#options.columns);
     if (reason !== undefined) throw new TableError('unsupported', `Table ${this.name}: ${reason}`);
+    const emptied = columnEmptiedByRollback(this.#table.metadata);
+    if (emptied !== undefined) {
+      throw new TableError(
+        'rolledBack',
+        `Table ${this.name} was rolled back to before column ${emptied} became a double, so that column reads as null. Roll it forward, and delete unwanted rows instead`,
+      );
+    }
     await this.#checkHistory(attempts);
   }
 

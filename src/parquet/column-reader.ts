@@ -124,6 +124,11 @@ export class ColumnReader {
     this.#eachEntry(rows, () => this.#copyEntry(writer));
   }
 
+  /** Copies the next rows of a top-level integer column as the nearest doubles. */
+  copyAsDoubles(writer: ColumnWriter, rows: number): void {
+    this.#eachEntry(rows, () => (this.hasValue ? writer.double(Number(this.value)) : writer.absent()));
+  }
+
   /** A page never ends inside a row. */
   #eachEntry(rows: number, visit: () => void): void {
     for (let left = rows; left > 0; left--) {

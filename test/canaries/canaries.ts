@@ -737,9 +737,18 @@ export const CANARIES: readonly Canary[] = [
     bug: 'Rows and watermark are committed separately, so a crash in between duplicates the rows',
     harness: 'lake',
     file: 'src/iceberg/append-commit.ts',
-    find: 'const outcome = await this.#state.commit({ requirements, updates: [...rows.updates, ...mark.updates] }, attempts);',
+    find: 'const outcome = await this.#state.commit({ requirements, updates }, attempts);',
     replace: `if ((await this.#state.commit(rows, attempts)) !== 'committed') return 'again';
     const outcome = await this.#state.commit({ requirements: [], updates: mark.updates }, attempts);`,
+  },
+  {
+    name: 'column-replaced-over-new-file',
+    bug: 'A long column is replaced although a file was added during the conversion, whose values then read as null',
+    harness: 'story',
+    story: 'replacedColumn',
+    file: 'src/iceberg/column-replacement.ts',
+    find: 'refIdOf(metadata, MAIN) === refIdOf(basis, MAIN) &&',
+    replace: '',
   },
   {
     name: 'commit-on-stale-base',

@@ -1,10 +1,12 @@
-/** Deletes rows from a table as query engines do: with delete files, or by rewriting data files. */
+/** Changes a table as query engines do: adds data files and delete files, and rewrites data files. */
 
 import { AvroFileWriter } from '../../src/iceberg/avro-file.ts';
 import { list, optional, record, required } from '../../src/iceberg/avro-schema.ts';
 import type { Catalog, LoadedTable, TableIdentifier } from '../../src/iceberg/catalog.ts';
 import type { DataFile } from '../../src/iceberg/data-file.ts';
+import { writeDataManifest } from '../../src/iceberg/data-manifest.ts';
 import { newSnapshotId } from '../../src/iceberg/identities.ts';
+import { ADDED, toManifestDataFile } from '../../src/iceberg/manifest.ts';
 import type { ManifestFile } from '../../src/iceberg/manifest-list.ts';
 import { avroName, partitionRecord } from '../../src/iceberg/partition-spec.ts';
 import { planReplacements, replaceFiles } from '../../src/iceberg/rewrite-files.ts';
@@ -90,6 +92,15 @@ export class OtherEngine {
       this.#machine,
     );
     await this.#commit(table, { before, ...changed! });
+  }
+
+  async insert(file: DataFile): Promise<undefined> {
+    const table = await this.#load();
+    const before = (await manifestsOf(table))!;
+    const spec = table.metadata['partition-specs'][0]!;
+    const entries = [{ status: ADDED, data_file: toManifestDataFile(file, spec) }];
+    const added = await writeDataManifest(table, { spec, entries }, this.#machine);
+    await this.#commit(table, { before, kept: before, added: [added] });
   }
 
   async #addDeletes({ content, file, rows, equalityIds, day }: Deletes): Promise<void> {

@@ -7,6 +7,15 @@ test.each([
     'export-rejects',
     lakeFindings([{ table: 'kafka.orders', status: { topic: 'orders', isRejecting: true } } as never]),
   ],
+  [
+    'export-split-fields',
+    lakeFindings([
+      {
+        table: 'kafka.orders',
+        status: { splitFields: [{ field: 'a', columns: ['a', 'a__double'], reason: 'large' }] },
+      } as never,
+    ]),
+  ],
   ['tables-late', lakeFindings([{ table: 'kafka.orders', status: { lagMs: 3_600_000 } } as never])],
 ])('finds %s', (code, [...findings]) => {
   expect(findings.map((finding) => finding.code)).toEqual([code]);

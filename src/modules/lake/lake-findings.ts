@@ -1,5 +1,6 @@
 import type { Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
+import { describeSplit } from '../../admin-api/lake.ts';
 import { named } from '../../broker/findings/named.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
@@ -30,6 +31,18 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
         'The records are not valid JSON, name no known schema, cannot be decoded, or do not fit a table without _kafka_rest',
       consequence: 'They are kept in the dead-letter table, but queries of the main table do not see them',
       ...advise('See the reasons', flotillaCommand('lake', 'rejects', { operand: rejecting[0]!.status.topic })),
+    };
+  }
+  const split = exports.filter(({ status }) => (status.splitFields ?? []).length > 0);
+  if (split.length > 0) {
+    const { table, status } = split[0]!;
+    yield {
+      code: 'export-split-fields',
+      severity: 'notice',
+      problem: `A field's numbers are in two columns in ${counted(split.length, 'table')}: ${named(split.map((each) => each.table))}`,
+      cause: `${table}: ${describeSplit(status.splitFields![0]!)}`,
+      consequence: 'A query of only the first column leaves out the fractions',
+      ...advise('Query both columns with coalesce(). To see them for each table', 'flotilla lake status'),
     };
   }
   const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);

@@ -73,6 +73,7 @@ import * as lostWals from './recovery/lost-wals.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { refilledTieredReplica } from './refilled-tiered-replica.ts';
 import { removedReplica } from './removed-replica.ts';
+import { replacedColumn } from './replaced-column.ts';
 import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
 import { restoredCompactedTopic } from './restored-compacted-topic.ts';
@@ -167,6 +168,7 @@ export const STORIES = {
   lateRetry,
   leaderBeginsAgain,
   mergedFiles,
+  replacedColumn,
   movedCoordinator,
   movedOntoAbsent,
   movedWal,

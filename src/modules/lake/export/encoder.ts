@@ -101,6 +101,8 @@ export interface PickedRows {
   readonly runs: readonly number[];
   /** Set when copying to another, unpartitioned table. Maps its field ids to those of the source file. */
   readonly ids?: readonly (readonly [id: number, source: number])[];
+  /** Maps the ids of `double` columns to those of the `long` columns that they replace in the same table. */
+  readonly converted?: readonly (readonly [id: number, source: number])[];
 }
 
 export interface Encoder {

@@ -152,10 +152,10 @@ export class ExportRun {
 
   async #write(slices: readonly RecordSlice[]): Promise<WrittenFiles | 'overtaken'> {
     const { writer } = this.#options;
-    const written = await writer.write(slices, this.#rejects);
+    const written = await writer.write(slices, this.#rejects, this.#files);
     if (written !== 'needsRejects') return written;
     if (!(await this.openRejects())) return 'overtaken';
-    const again = await writer.write(slices, this.#rejects);
+    const again = await writer.write(slices, this.#rejects, this.#files);
     assert(again !== 'needsRejects', 'The dead-letter table must be open');
     return again;
   }

@@ -73,9 +73,9 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
   };
 
   const deposed = start();
-  await send(4, {});
+  await send(4, { tax: 20 });
   const lake = start();
-  await send(6, { amount: 2.5 });
+  await send(6, { amount: 2.5, tax: 0.5 });
   await deposed.stop();
   await time.runFor(HOUR_MS);
   // This commit lets the merge's snapshot expire, and the small files with it.
@@ -84,8 +84,8 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
 
   const [merged, ...others] = await readFiles();
   expect(others).toEqual([]);
-  const rows = merged!.map(({ id, amount }) => `${id} ${amount}`).sort();
-  expect(rows).toEqual(Array.from({ length: 10 }, (_, id) => `${id} ${id < 4 ? null : 2.5}`));
+  const rows = merged!.map(({ id, amount, tax }) => `${id} ${amount} ${tax}`).sort();
+  expect(rows).toEqual(Array.from({ length: 10 }, (_, id) => `${id} ${id < 4 ? 'null 20' : '2.5 0.5'}`));
   const { refs, snapshots } = server.tables.get('kafka/orders')!;
   // A tag would stop the maintenance of S3 Tables.
   expect(Object.keys(refs!)).toEqual(['main']);

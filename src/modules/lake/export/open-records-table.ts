@@ -6,6 +6,7 @@ import type { ExportTableOptions } from '../../../iceberg/catalog-table.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
 import type { ColumnOrigin } from '../../../iceberg/column-origins.ts';
 import { columnOrigins, NO_ORIGINS, ORIGINS_PROPERTY } from '../../../iceberg/column-origins.ts';
+import { REPLACE_PROPERTY } from '../../../iceberg/column-replacement.ts';
 import type { ExportTable, NewColumn } from '../../../iceberg/export-table.ts';
 import { FIELDS_PROPERTY } from '../../../iceberg/field-origins.ts';
 import { exportedSchema } from '../../../iceberg/schema-changes.ts';
@@ -86,13 +87,14 @@ function newTableWith(
   declared: readonly NewColumn[],
 ): Pick<ExportTableOptions, 'firstColumns' | 'properties'> {
   const isTyped = mode === 'schema';
-  if (declared.length === 0 && !isTyped) return { properties: {} };
+  const ofMode = { raw: {}, json: { [REPLACE_PROPERTY]: 'true' }, schema: { [FIELDS_PROPERTY]: '[]' } }[mode];
+  if (declared.length === 0 && !isTyped) return { properties: ofMode };
   const firstColumns = initialColumns(mode, [...(isTyped ? [SCHEMA_ID] : []), REST, TOMBSTONE, ...declared]);
   const origins = firstColumns.map(
     ({ id, name }): ColumnOrigin => ({ id, name, field: declared.find((each) => each.name === name)?.field }),
   );
   return {
     firstColumns,
-    properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins), ...(isTyped && { [FIELDS_PROPERTY]: '[]' }) },
+    properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins), ...ofMode },
   };
 }

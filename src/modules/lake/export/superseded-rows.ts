@@ -5,10 +5,11 @@
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, ExportTable, PlannedColumns, ReducedFile } from '../../../iceberg/export-table.ts';
-import { childrenOf, type Field, type FieldType } from '../../../iceberg/table-schema.ts';
+import { childrenOf, type Field, type FieldType, type TableSchema } from '../../../iceberg/table-schema.ts';
 import type { Random } from '../../../std/environment.ts';
 import { coveringColumns } from './covering-columns.ts';
 import type { EncodedFile, Encoder, OffsetRange } from './encoder.ts';
+import { ColumnNames } from './encoding/column-names.ts';
 import { columnOf } from './encoding/table-columns.ts';
 import { ExportError } from './export-error.ts';
 import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
@@ -104,7 +105,8 @@ export class SupersededRows {
   /** Writes the copy for `aside` if given, otherwise for the same table. */
   async #copy(content: Uint8Array, { runs }: RowRuns, aside?: ExportTable): Promise<DataFile> {
     const { table, encoder, random } = this.#options;
-    const ids = aside && pairedIds(aside.schema, table.schema);
+    const ids =
+      aside && pairedIds(aside.schema, { type: 'struct', fields: namedFor(aside.schema, table.schema.fields) });
     const target = aside ?? table;
     const picked = await encoder.pick(target.schema, content, { runs, ...(ids && { ids }) });
     const { content: pieces, ...facts }: EncodedFile = picked;
@@ -118,7 +120,7 @@ export class SupersededRows {
     const aside = await this.#options.openAside(fields);
     await aside.refresh();
     const covers = ({ schema, origins }: ExportTable): PlannedColumns | undefined =>
-      coveringColumns(schema, origins.lastColumnId!, fields, aside.location);
+      coveringColumns(schema, origins.lastColumnId!, namedFor(schema, fields), aside.location);
     const plan = covers(aside);
     if (plan !== undefined) await aside.replaceColumns(plan, { schema: aside.schema, origins: aside.origins });
     if (covers(aside) === undefined) return aside;
@@ -191,6 +193,15 @@ async function sortRows(
     }
   }
   return { staying, aside, superseded: count, deleted, found };
+}
+
+/** A column that has become a `double` since rows were last set aside gets a sibling in the `__superseded` table. */
+function namedFor(aside: TableSchema, fields: readonly Field[]): Field[] {
+  const longs = new Set(aside.fields.filter(({ type }) => type === 'long').map(({ name }) => name));
+  const names = new ColumnNames(fields.map(({ name }) => name));
+  return fields.map((field) =>
+    field.type === 'double' && longs.has(field.name) ? { ...field, name: names.take(`${field.name}__double`) } : field,
+  );
 }
 
 /** Pairs the id of each field of `target`, at any depth, with that of the field with the same path in `source`. */

@@ -7,7 +7,9 @@ import { filterBatch } from '../../../broker/partition/compaction/filter-batch.t
 import type { TableIdentifier } from '../../../iceberg/catalog.ts';
 import { CatalogMaintenance } from '../../../iceberg/catalog-maintenance.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
+import { REPLACE_PROPERTY } from '../../../iceberg/column-replacement.ts';
 import { FolderCatalog } from '../../../iceberg/folder-catalog.ts';
+import { TableError } from '../../../iceberg/table-error.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
 import type { Field } from '../../../iceberg/table-schema.ts';
 import { RecordBatch, writeBatchHeader } from '../../../kafka-protocol/record-batch.ts';
@@ -1174,6 +1176,179 @@ describe('TableExporter', () => {
     const restored = start();
     await time.runFor(5_000);
     expect(restored.status.problem).toContain('ends at offset 2');
+  });
+});
+
+describe('A long column that gets a fraction', () => {
+  const LARGE = 2n ** 53n + 1n;
+  const commit = FolderCatalog.prototype.commit;
+  const catalog = (): FolderCatalog =>
+    new FolderCatalog({ store: bucket.connect(), warehouse: 'lake', environment: { clock: time.machine(), random } });
+  let exporter: TableExporter;
+
+  beforeEach(() => {
+    settings = { ...settings, mode: 'json' };
+    properties = { [REPLACE_PROPERTY]: 'true' };
+  });
+  afterEach(() => vi.restoreAllMocks());
+
+  async function send(...values: (number | bigint)[]): Promise<void> {
+    for (const value of values) {
+      topic.valueAt = () => `{"a.b":${value}}`;
+      topic.write(0, 1);
+    }
+    exporter = exporters.at(-1) ?? start();
+    await time.runFor(25_000);
+  }
+
+  /** Finds the column by its id, as engines do. */
+  async function valuesIn(column: string, identifier = IDENTIFIER): Promise<unknown[]> {
+    const values: unknown[] = [];
+    const read = async (): Promise<void> => {
+      const { id } = currentSchema((await catalog().load(identifier))!.metadata).fields.find(
+        ({ name }) => name === column,
+      )!;
+      for await (const { content } of ownFiles(catalog(), identifier))
+        if (content.leaf(id) !== undefined) values.push(...content.rows().flatMap((row) => row[column] ?? []));
+    };
+    await time.settle(read());
+    return values.sort();
+  }
+
+  async function setBranch(name: string, id?: number | bigint): Promise<void> {
+    const table = (await time.settle(catalog().load(IDENTIFIER)))!;
+    const ref = {
+      'ref-name': name,
+      type: 'branch',
+      'snapshot-id': id ?? table.metadata['current-snapshot-id']!,
+    } as const;
+    await time.settle(catalog().commit(table, { requirements: [], updates: [{ action: 'set-snapshot-ref', ...ref }] }));
+  }
+
+  async function replaceFile(facts: { path?: string; sizeBytes?: number }): Promise<void> {
+    const [path] = await pathsOf(IDENTIFIER);
+    const { files } = (await time.settle(catalog().load(IDENTIFIER)))!;
+    const file = {
+      path: path!,
+      sizeBytes: 1,
+      recordCount: 1,
+      partition: [10],
+      columns: new Map(),
+      splitOffsets: [],
+      ...facts,
+    };
+    if (file.path !== path) await time.settle(files.create(file.path, [(await time.settle(files.read(path!)))!]));
+    await time.settle(otherEngine(IDENTIFIER).replace(path!, [file]));
+  }
+
+  function failReplacements(kind: 'refused' | 'denied'): void {
+    vi.spyOn(FolderCatalog.prototype, 'commit').mockImplementation(function (this: FolderCatalog, table, change) {
+      const isReplacement = ['schema', 'snapshot'].every((key) => change.updates.some((update) => key in update));
+      return isReplacement ? Promise.reject(new TableError(kind, 'No')) : commit.call(this, table, change);
+    });
+  }
+
+  it('has every value while several exporters run and commits fail', async () => {
+    const numberAt = (offset: number, field: number): number => offset + (offset > 6 * field ? 0.5 : 0);
+    topic.valueAt = (_, offset) =>
+      JSON.stringify(Object.fromEntries(upTo(5).map((at) => [`f${at}`, numberAt(offset, at)])));
+    topic.write(0, 1);
+    await exportOnce();
+    await underFaults(12);
+    for (const field of upTo(5)) {
+      const expected = topic.partitions.flatMap(({ end }) => upTo(end).map((offset) => numberAt(offset, field)));
+      expect(await valuesIn(`f${field}`)).toEqual(expected.sort());
+    }
+  });
+
+  it('is merged and rewound like any other', async () => {
+    for (const value of [1, 2, 3, 4, 5, 6, 7, 8.5]) await send(value);
+    await time.settle(exporter.rewind({ 0: 6 }, true));
+    await time.runFor(3_700_000);
+    expect(await pathsOf(IDENTIFIER)).toHaveLength(1);
+    expect(await valuesIn('a_b')).toEqual([1, 2, 3, 4, 5, 6, 7, 7, 8.5, 8.5]);
+    expect(exporter.status).toMatchObject({ splitFields: [], omittedFields: [] });
+  });
+
+  it('is replaced by a replay too', async () => {
+    properties = { ...properties, ...STRICT };
+    topic.valueAt = (_, offset) => (offset === 0 ? '{"a":20,"n":1}' : '{"a":12.5,"n":"x"}');
+    for (const _ of upTo(2)) {
+      topic.write(0, 1);
+      await send();
+    }
+    await renameColumn('n', 'n_before');
+    expect(await time.settle(exporter.replay())).toEqual({ replayed: 1, rejects: 0 });
+    expect(await valuesIn('a')).toEqual([12.5, 20]);
+  });
+
+  it.each<[string, string, () => unknown]>([
+    [
+      'a user added the column',
+      'fixed',
+      () =>
+        alterTable((fields) => fields.map((each) => (each.name === 'a_b' ? { ...each, name: 'a.b', id: 99 } : each))),
+    ],
+    ['a file has a large integer', 'inexact', () => send(-LARGE)],
+    ['the table is large', 'large', () => replaceFile({ sizeBytes: 2 ** 28 })],
+    [
+      'another engine wrote a file',
+      'shared',
+      () => replaceFile({ path: `${exporter.status.location}/data/0.parquet` }),
+    ],
+    ['rows were deleted', 'shared', () => time.settle(otherEngine(IDENTIFIER).deleteOffsets([0]))],
+    ['the table has a branch', 'shared', () => setBranch('audit')],
+    ['the catalog rejects the commit', 'failed', () => failReplacements('refused')],
+    ['the commit keeps failing', 'failed', () => failReplacements('denied')],
+  ])('gets a sibling if %s', async (_, reason, prepare) => {
+    await send(20);
+    await prepare();
+    await send(12.5);
+    await time.runFor(300_000);
+    expect(exporter.status).toMatchObject({ state: 'running', splitFields: [{ field: 'a.b', reason }] });
+    expect(await valuesIn('a_b__double')).toEqual([12.5]);
+  });
+
+  it.each([false, true])('does not round an integer of the same commit (in an earlier file: %s)', async (isSplit) => {
+    await send(20);
+    if (isSplit) vi.spyOn(InlineEncoder.prototype, 'encode').mockResolvedValueOnce({ kind: 'split' });
+    await send(LARGE, 12.5);
+    expect(await valuesIn('a_b')).toEqual([20, LARGE]);
+  });
+
+  it('encodes the earlier files of the same commit again', async () => {
+    await send(20);
+    vi.spyOn(InlineEncoder.prototype, 'encode').mockResolvedValueOnce({ kind: 'split' });
+    await send(30, 12.5);
+    expect(await valuesIn('a_b')).toEqual([12.5, 20, 30]);
+  });
+
+  it('keeps its type in a table of an earlier release', async () => {
+    properties = {};
+    for (const value of [20, 12.5]) await send(value);
+    expect(exporter.status.splitFields).toEqual([{ field: 'a.b', columns: ['a_b', 'a_b__double'], reason: 'fixed' }]);
+  });
+
+  it('stops the export after a rollback to the unconverted files', async () => {
+    await send(20);
+    const { metadata } = (await time.settle(catalog().load(IDENTIFIER)))!;
+    await send(12.5);
+    await setBranch('main', metadata['current-snapshot-id']!);
+    await send(1);
+    expect(exporter.status.problem).toContain('before column a_b became a double');
+  });
+
+  it('is set aside after a recovery, beside rows from when it was a long', async () => {
+    await send(20, 30);
+    topic.recover(0, 1);
+    await send();
+    topic.valueAt = () => '{"a.b":12.5}';
+    topic.write(1, 1);
+    await send();
+    topic.recover(1, 0);
+    await send();
+    expect(await valuesIn('a_b', supersededOf('records'))).toEqual([30]);
+    expect(await valuesIn('a_b__double', supersededOf('records'))).toEqual([12.5]);
   });
 });
 

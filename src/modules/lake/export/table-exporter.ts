@@ -11,6 +11,7 @@ import type {
   Replay,
   Rewind,
   RewindTarget,
+  SplitField,
   VerifiedPartition,
 } from '../../../admin-api/lake.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
@@ -57,6 +58,7 @@ export class TableExporter {
   #failures = 0;
   #rejected = { count: 0, lastMs: Number.NEGATIVE_INFINITY };
   #omittedFields: readonly string[] = [];
+  #splitFields: readonly SplitField[] = [];
   #comparesMs: number;
   #isPaused = false;
   #isStopped = false;
@@ -176,6 +178,7 @@ export class TableExporter {
       deadLetters: this.#tables.deadLetters,
       isRejecting: this.#options.clock.monotonicMs() - this.#rejected.lastMs < REJECTING_MS,
       omittedFields: this.#omittedFields,
+      splitFields: this.#splitFields,
       ignoredMode: this.#options.settings().ignoredMode,
     };
   }
@@ -242,6 +245,7 @@ export class TableExporter {
     }
     const outcome = await this.#run?.advance(positions, completeAt);
     this.#omittedFields = this.#tables.omittedFields();
+    this.#splitFields = this.#tables.splitFields();
     if (outcome === 'done') await this.#keep();
     if (outcome === 'more' || outcome === 'done') return outcome === 'more';
     this.#endRun();

@@ -129,7 +129,7 @@ export class TableRepairs {
     if (current === undefined) throw nothingYet();
     const file = await this.#find(path);
     if (file === undefined) return { replayed: 0, rejects: 0 };
-    const writer = new TableWriter({ table, format: settings(), encoder, random });
+    const writer = new TableWriter({ table, format: settings(), encoder, replacer: tables.replacer, random });
     const records = await slicesOfRejects(file);
     if (records.length === 0) return { replayed: 0, rejects: 0 };
     // Pending rejects must stay. The next exporter skips their records only while they are in the dead-letter table.
@@ -139,7 +139,7 @@ export class TableRepairs {
     if (records.some(isAhead)) return { replayed: 0, rejects: records.length };
     const written: { files: DataFile[]; rejects: DataFile[] } = { files: [], rejects: [] };
     for (const slices of withoutOverlaps(records)) {
-      const part = await writer.write(slices, { table: rejects, fingerprintsIn: async () => new Set() });
+      const part = await writer.write(slices, { table: rejects, fingerprintsIn: async () => new Set() }, written.files);
       assert(part !== 'needsRejects', 'The dead-letter table must be open');
       written.files.push(...part.files);
       written.rejects.push(...part.rejects);

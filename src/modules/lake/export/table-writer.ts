@@ -4,6 +4,7 @@ import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
 import { assert } from '../../../std/assert.ts';
 import type { Random } from '../../../std/environment.ts';
+import type { ColumnReplacer } from './column-replacer.ts';
 import type { EncodedFile, EncodeResult, Encoder, RecordSlice, RowFormat, UnreadableBatch } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import { newFilePath } from './own-file.ts';
@@ -11,12 +12,13 @@ import type { RejectsTable } from './rejects-table.ts';
 import { UnusedFiles } from './unused-files.ts';
 
 /** Ends the loop if schema changes never take effect. */
-const SCHEMA_ROUNDS_MAX = 5;
+const SCHEMA_ROUNDS_MAX = 10;
 
 export interface TableWriterOptions {
   readonly table: ExportTable;
   readonly format: RowFormat;
   readonly encoder: Encoder;
+  readonly replacer: ColumnReplacer;
   readonly random: Random;
 }
 
@@ -42,13 +44,20 @@ export class TableWriter {
     this.#options = options;
   }
 
-  /** Returns `needsRejects`, and keeps no files, if there are rejects but the dead-letter table is not open. */
-  async write(slices: readonly RecordSlice[], rejects: Rejects | undefined): Promise<WrittenFiles | 'needsRejects'> {
+  /**
+   * Returns `needsRejects`, and keeps no files, if there are rejects but the dead-letter table is not open.
+   * `uncommitted` are the files that were written for the same append before.
+   */
+  async write(
+    slices: readonly RecordSlice[],
+    rejects: Rejects | undefined,
+    uncommitted: readonly DataFile[],
+  ): Promise<WrittenFiles | 'needsRejects'> {
     this.#unused.remove();
     const created: CreatedFiles[] = [];
     let written: WrittenFiles | 'needsRejects' | undefined;
     try {
-      written = await this.#write(slices, rejects, created);
+      written = await this.#write(slices, rejects, uncommitted, created);
       return written;
     } finally {
       if (written === undefined || written === 'needsRejects') this.discard(created);
@@ -63,10 +72,11 @@ export class TableWriter {
   async #write(
     slices: readonly RecordSlice[],
     rejects: Rejects | undefined,
+    uncommitted: readonly DataFile[],
     created: CreatedFiles[],
   ): Promise<WrittenFiles | 'needsRejects'> {
     const { table, encoder } = this.#options;
-    const result = await this.encode(slices, (await rejects?.fingerprintsIn(slices)) ?? new Set());
+    const result = await this.encode(slices, (await rejects?.fingerprintsIn(slices)) ?? new Set(), uncommitted);
     if (result.kind === 'files') {
       if (result.rejects.length > 0 && rejects === undefined) return 'needsRejects';
       const { unreadable } = result;
@@ -76,8 +86,9 @@ export class TableWriter {
       return { files, unreadable, rejects: await this.#create(rejects.table, [file], created) };
     }
     const [first, second] = halves(slices);
-    const some = await this.#write(first, rejects, created);
-    const others = some === 'needsRejects' ? some : await this.#write(second, rejects, created);
+    const some = await this.#write(first, rejects, uncommitted, created);
+    const others =
+      some === 'needsRejects' ? some : await this.#write(second, rejects, [...uncommitted, ...some.files], created);
     if (some === 'needsRejects' || others === 'needsRejects') return 'needsRejects';
     return {
       files: [...some.files, ...others.files],
@@ -107,8 +118,9 @@ export class TableWriter {
   async encode(
     slices: readonly RecordSlice[],
     rejected: ReadonlySet<string>,
+    uncommitted: readonly DataFile[],
   ): Promise<Extract<EncodeResult, { kind: 'files' | 'split' }>> {
-    const { encoder, table, format } = this.#options;
+    const { encoder, table, format, replacer } = this.#options;
     for (let round = 0; round < SCHEMA_ROUNDS_MAX; round++) {
       const { schema, origins } = table;
       const result = await encoder.encode({ ...format, schema, origins, slices, rejected });
@@ -117,7 +129,7 @@ export class TableWriter {
         return { ...result, files: result.files.map((file) => ({ ...file, writtenFor: schema })) };
       assert(result.kind !== 'missing', 'The encoder must fetch the schemas of records');
       if (result.kind === 'columns') await table.replaceColumns(result.plan, { schema, origins });
-      else await table.changeColumns(result.changes, schema);
+      else await table.changeColumns(await replacer.avoidSiblings(table, { ...result, schema }, uncommitted), schema);
     }
     throw new ExportError('unsupported', `Cannot add the columns that the records need to ${table.location}`);
   }

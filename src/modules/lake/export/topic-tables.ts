@@ -1,5 +1,6 @@
 /** Opens a topic's table and dead-letter table, and works out from their watermarks where the export resumes. */
 
+import type { SplitField } from '../../../admin-api/lake.ts';
 import type { AppendOutcome, ExportTable, TableMaintenance } from '../../../iceberg/export-table.ts';
 import type { RowCount } from '../../../iceberg/row-count.ts';
 import { allFields, type Field } from '../../../iceberg/table-schema.ts';
@@ -8,6 +9,7 @@ import type { Clock, Random } from '../../../std/environment.ts';
 import { toHex } from '../../../std/hex.ts';
 import type { Log } from '../../../std/log.ts';
 import type { TableSettings } from '../../../std/table-settings.ts';
+import { ColumnReplacer } from './column-replacer.ts';
 import type { Encoder, RowFormat, TableMode } from './encoder.ts';
 import { JsonLayout } from './encoding/json-layout.ts';
 import { ExportError } from './export-error.ts';
@@ -77,6 +79,7 @@ export function remakeHint(topic: string): string {
 }
 
 export class TopicTables {
+  readonly replacer: ColumnReplacer;
   readonly #options: TopicTablesOptions;
   readonly #counters: ExportCounters;
   readonly #opened = new Map<TableKind, OpenedTable>();
@@ -89,6 +92,7 @@ export class TopicTables {
   constructor(options: TopicTablesOptions, counters: ExportCounters) {
     this.#options = options;
     this.#counters = counters;
+    this.replacer = new ColumnReplacer(options);
   }
 
   get location(): string | undefined {
@@ -113,6 +117,13 @@ export class TopicTables {
     if (table === undefined || mode === 'raw') return [];
     if (mode === 'schema') return omittedTypedFields(table);
     return table.origins.dropped.length === 0 ? [] : new JsonLayout(table).omittedFields;
+  }
+
+  /** Throws like {@link omittedFields}. */
+  splitFields(): readonly SplitField[] {
+    const table = this.#opened.get('records')?.table;
+    if (table === undefined || this.#options.settings().mode !== 'json') return [];
+    return table.origins.fields.size === 0 ? [] : new JsonLayout(table).splitFields;
   }
 
   async open(kind: TableKind): Promise<OpenedTable> {
@@ -175,7 +186,7 @@ export class TopicTables {
       {
         source,
         appender: new TableAppender(table),
-        writer: new TableWriter({ table, format, encoder, random }),
+        writer: new TableWriter({ table, format, encoder, replacer: this.replacer, random }),
         openRejects: async (current) => {
           const { table: rejects } = await this.open('rejects');
           return RejectsTable.open({ table: rejects, files: () => readFiles('rejects'), counters }, current);

@@ -25,7 +25,7 @@ export class InferredColumns {
   /** The {@link Seen} flags of the fields without a column. */
   readonly #fields = new Map<string, number>();
   /** By field, an integer column that needs a double column beside it. */
-  readonly #siblings = new Map<string, string>();
+  readonly #siblings = new Map<string, Target>();
   readonly #wider = new Map<string, NewColumn>();
   /** The current record's changes. A rejected record changes nothing. */
   #staged: (() => void)[] = [];
@@ -45,11 +45,20 @@ export class InferredColumns {
     // Fields that can keep their names choose first.
     const kept = new Set<string>();
     for (const field of this.#fields.keys()) if (names.isFree(field)) kept.add(names.take(field));
-    const added = [...this.#fields].map(([field, seen]) =>
-      kept.has(field) ? { name: field, type: typeOf(seen) } : { name: names.take(field), type: typeOf(seen), field },
+    const added = [...this.#fields].map(
+      ([field, seen]): NewColumn => ({
+        ...(kept.has(field) ? { name: field } : { name: names.take(field), field }),
+        type: typeOf(seen),
+        ...(typeOf(seen) === 'long' && { isInferred: true }),
+      }),
     );
     const siblings = [...this.#siblings].map(
-      ([field, column]): NewColumn => ({ name: names.take(`${column}__double`), type: 'double', field }),
+      ([field, { id, name, hasUnsafeIntegers }]): NewColumn => ({
+        name: names.take(`${name}__double`),
+        type: 'double',
+        field,
+        ...(hasUnsafeIntegers ? { splitReason: 'inexact' } : { siblingOf: id }),
+      }),
     );
     return [...this.#wider.values(), ...this.#layout.missing, ...added, ...siblings];
   }
@@ -75,7 +84,7 @@ export class InferredColumns {
     if (copy?.type === 'double') return false;
     const integer = targets.find(({ type, declared }) => (type === 'long' || type === 'int') && declared === undefined);
     if (integer === undefined || isClosed || (!this.#siblings.has(field) && !this.#reserveColumn(field))) return false;
-    this.#staged.push(() => this.#siblings.set(field, integer.name));
+    this.#staged.push(() => this.#siblings.set(field, integer));
     return true;
   }
 

@@ -1,5 +1,6 @@
 /** Maps the fields of JSON objects to the columns of a table. */
 
+import type { SplitField } from '../../../../admin-api/lake.ts';
 import type { ColumnOrigins } from '../../../../iceberg/column-origins.ts';
 import { NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
 import type { NewColumn } from '../../../../iceberg/export-table.ts';
@@ -21,6 +22,7 @@ export const SCHEMA_ID = { name: '_kafka_schema_id', type: 'int' } as const;
 export const OWN_NAMES: readonly string[] = [...recordColumnNames('json'), REST.name, TOMBSTONE.name];
 
 export interface Target {
+  readonly id: number;
   readonly name: string;
   readonly type: string;
   /** −1 for a type that cannot be written from JSON. */
@@ -28,6 +30,8 @@ export interface Target {
   readonly decimal: Decimal | undefined;
   /** The user asked for this type, so values are converted to it. */
   declared: DeclaredColumn | undefined;
+  /** The task has an integer for this column that a double may round. */
+  hasUnsafeIntegers: boolean;
 }
 
 export interface FieldRoute {
@@ -107,13 +111,30 @@ export class JsonLayout {
     return [...this.routes.values()].filter(({ targets }) => targets.length === 0).map(({ field }) => field);
   }
 
+  get splitFields(): SplitField[] {
+    return [...this.routes.values()].flatMap(({ field, targets: [first, ...others] }) => {
+      const sibling = others.find(({ type }) => type === 'double');
+      if (sibling === undefined || (first?.type !== 'long' && first?.type !== 'int')) return [];
+      const reason = this.origins.splitReasons?.get(sibling.id) ?? 'fixed';
+      return { field, columns: [first.name, sibling.name], reason };
+    });
+  }
+
   #add(field: Field, firstLeaf: number, hasOlderTypesOnly: boolean): Target {
     const column = columnOf(field);
     const decimal = decimalOf(field.type);
     const isTooNew = hasOlderTypesOnly && (decimal !== undefined || field.type === 'timestamp');
     const isWritable = column !== undefined && !isTooNew && !isNested(column) && column.type !== 'binary';
     const leaf = isWritable ? firstLeaf + this.columns.push(column) - 1 : -1;
-    const target = { name: field.name, type: column?.type ?? typeName(field.type), leaf, decimal, declared: undefined };
+    const target = {
+      id: field.id,
+      name: field.name,
+      type: column?.type ?? typeName(field.type),
+      leaf,
+      decimal,
+      declared: undefined,
+      hasUnsafeIntegers: false,
+    };
     this.targets.set(field.name, target);
     if (field.required) this.required.push(target);
     return target;

@@ -31,14 +31,15 @@ export function mergeFiles(schema: TableSchema, contents: readonly Uint8Array[])
   return writeRuns({ schema, partition }, readers, runsOf(readers, readers[0]?.sortedBy ?? []));
 }
 
-export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids }: PickedRows): EncodedFile {
+export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids, converted }: PickedRows): EncodedFile {
   const reader = new ParquetReader(content, decompressPage);
   const taken: Run[] = [];
   for (let at = 0; at + 1 < runs.length; at += 2) {
     taken.push({ file: 0, skipped: runs[at]!, rowCount: runs[at + 1]! });
   }
   if (ids === undefined) {
-    return writeRuns({ schema, partition: reader.metadata.get(PARTITION_KEY) ?? '[]' }, [reader], taken);
+    const partition = reader.metadata.get(PARTITION_KEY) ?? '[]';
+    return writeRuns({ schema, partition, converted: new Map(converted) }, [reader], taken);
   }
   const sources = new Map(ids);
   return writeRuns({ schema, partition: '[]', sourceOf: (id) => sources.get(id) ?? -1 }, [reader], taken);
@@ -47,12 +48,14 @@ export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids }
 interface Target {
   readonly schema: TableSchema;
   readonly partition: string;
+  /** See {@link PickedRows.converted}. */
+  readonly converted?: ReadonlyMap<number, number>;
   /** Maps an output field id to its id in the input files. */
   readonly sourceOf?: (id: number) => number;
 }
 
 function writeRuns(
-  { schema, partition, sourceOf = (id) => id }: Target,
+  { schema, partition, converted, sourceOf = (id) => converted?.get(id) ?? id }: Target,
   readers: readonly ParquetReader[],
   runs: readonly Run[],
 ): EncodedFile {
@@ -75,6 +78,7 @@ function writeRuns(
         reader?.skipRows(skipped);
         if (reader === undefined) writer.fillTo(row);
         else if (shared !== undefined) reader.copyStructure(writer, rowCount, shared);
+        else if (converted?.has(leaf.id)) reader.copyAsDoubles(writer, rowCount);
         else reader.copyRows(writer, rowCount);
       }
       return writer.finish();

@@ -56,8 +56,8 @@ export class StagedValues {
     if (type === 'string') return this.#stageText(index, kind, declared !== undefined);
     if (decimal !== undefined) return this.#stageDecimal(index, decimal);
     if (type === 'date' || type === 'timestamptz' || type === 'timestamp') return this.#stageTime(index, target);
-    if (kind === JsonKind.integer || kind === JsonKind.decimal) return this.#stageNumber(index, kind, type);
-    if (kind === JsonKind.string && declared !== undefined) return this.#stageQuotedNumber(index, type);
+    if (kind === JsonKind.integer || kind === JsonKind.decimal) return this.#stageNumber(index, kind, target);
+    if (kind === JsonKind.string && declared !== undefined) return this.#stageQuotedNumber(index, target);
     if (type !== 'boolean' || (kind !== JsonKind.true && kind !== JsonKind.false)) return 'none';
     return this.#set(index, Write.boolean, kind === JsonKind.true ? 1 : 0);
   }
@@ -121,7 +121,8 @@ export class StagedValues {
       : 'nearest';
   }
 
-  #stageNumber(index: number, kind: number, type: string): Fit {
+  #stageNumber(index: number, kind: number, target: Target): Fit {
+    const { type } = target;
     const { bytes, starts, ends } = this.#scanner;
     const start = starts[index]!;
     const end = ends[index]!;
@@ -133,6 +134,7 @@ export class StagedValues {
     if (type === 'double') return this.#set(index, Write.double, number, isExact);
     if (type === 'float') return this.#stageFloat(index, number, isExact);
     if (type !== 'long' && type !== 'int') return 'none';
+    if (typeof value === 'bigint') target.hasUnsafeIntegers = true;
     return this.#stageInteger(index, value, isExact, type);
   }
 
@@ -150,10 +152,10 @@ export class StagedValues {
     return Math.abs(value) > FLOAT_MAX ? 'wider' : fit;
   }
 
-  #stageQuotedNumber(index: number, type: string): Fit {
+  #stageQuotedNumber(index: number, target: Target): Fit {
     const text = this.#stringAt(index);
     if (!JSON_NUMBER.test(text)) return 'none';
-    return this.#stageNumber(index, /[.e]/i.test(text) ? JsonKind.decimal : JsonKind.integer, type);
+    return this.#stageNumber(index, /[.e]/i.test(text) ? JsonKind.decimal : JsonKind.integer, target);
   }
 
   #stageDecimal(index: number, { scale, precision }: Decimal): Fit {
