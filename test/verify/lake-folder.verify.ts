@@ -21,7 +21,13 @@ afterEach(async () => {
 test('DuckDB reads a folder', async () => {
   const place = join(folder, 'lake');
   await cluster.start(`iceberg.warehouse=${place}`);
+  cluster.amountOf = (id) => id;
   await cluster.sendDuring(() => cluster.killExporter());
+  const [, , integers] = (await cluster.expected()).fields!;
+  // The first fraction replaces the column.
+  cluster.amountOf = (id) => id + 0.5;
+  await cluster.sendDuring(async () => {});
+  const env = { JSON_CONDITION: `amount = id + if(id < ${integers}, 0, 0.5)` };
   const all = await cluster.expected();
-  expect(await countRows('duckdb-python', 'duckdb', { place })).toEqual(all);
+  expect(await countRows('duckdb-python', 'duckdb', { place, env })).toEqual(all);
 });

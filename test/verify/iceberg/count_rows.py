@@ -1,6 +1,7 @@
 """Counts the rows of tables that Flotilla exports: ENGINE PLACE TOPIC=MODE… PLACE is the address of a warehouse, or the URI of a REST catalog; the
 namespace is kafka. Buckets are found by AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. Spark runs the statements
 in SPARK_STATEMENTS first, a list as JSON. DuckDB and pyiceberg read the metadata files in METADATA_FILES, a JSON object by topic, if it is set.
+In the SQL engines, the rows of JSON tables must also pass JSON_CONDITION.
 
 Prints as JSON, for each topic: rows, distinct places (partition and offset), distinct keys, rows whose value belongs to their key."""
 import glob
@@ -40,6 +41,8 @@ def query(topic, table, mode, text, quote='"'):
         intact = f"concat('n', {own_key}) = name and id = cast({own_key} as bigint)"
     else:
         intact = f"""{text("value")} like concat('{{"id":', {own_key}, ',%')"""
+    if mode == "json" and "JSON_CONDITION" in os.environ:
+        intact += f" and {os.environ['JSON_CONDITION']}"
     position = f"{name(p + 'partition')} * cast(1000000000000 as bigint) + {name(p + 'offset')}"
     if topic == "typed":
         intact += f" and {TYPED_VALUES}"

@@ -212,7 +212,8 @@ function start(clusterId = 'cluster'): TableExporter {
         catalog,
         {
           ...supersededOf(kind),
-          columns,
+          columns: columns.filter(({ required }) => required),
+          firstColumns: columns,
           partitioning: undefined,
           properties: {},
           watermark: { prefix: WATERMARK_PREFIX, tag: 'flotilla' },
@@ -1202,7 +1203,7 @@ describe('A long column that gets a fraction', () => {
   }
 
   /** Finds the column by its id, as engines do. */
-  async function valuesIn(column: string, identifier = IDENTIFIER): Promise<unknown[]> {
+  async function valuesIn(column: string, identifier: TableIdentifier = IDENTIFIER): Promise<unknown[]> {
     const values: unknown[] = [];
     const read = async (): Promise<void> => {
       const { id } = currentSchema((await catalog().load(identifier))!.metadata).fields.find(
@@ -1241,7 +1242,7 @@ describe('A long column that gets a fraction', () => {
     await time.settle(otherEngine(IDENTIFIER).replace(path!, [file]));
   }
 
-  function failReplacements(kind: 'refused' | 'denied'): void {
+  function failReplacements(kind: 'unsupported' | 'denied'): void {
     vi.spyOn(FolderCatalog.prototype, 'commit').mockImplementation(function (this: FolderCatalog, table, change) {
       const isReplacement = ['schema', 'snapshot'].every((key) => change.updates.some((update) => key in update));
       return isReplacement ? Promise.reject(new TableError(kind, 'No')) : commit.call(this, table, change);
@@ -1286,8 +1287,7 @@ describe('A long column that gets a fraction', () => {
     [
       'a user added the column',
       'fixed',
-      () =>
-        alterTable((fields) => fields.map((each) => (each.name === 'a_b' ? { ...each, name: 'a.b', id: 99 } : each))),
+      () => alterTable((fields) => [...fields, { id: 99, name: 'a.b', required: false, type: 'long' }]),
     ],
     ['a file has a large integer', 'inexact', () => send(-LARGE)],
     ['the table is large', 'large', () => replaceFile({ sizeBytes: 2 ** 28 })],
@@ -1298,7 +1298,7 @@ describe('A long column that gets a fraction', () => {
     ],
     ['rows were deleted', 'shared', () => time.settle(otherEngine(IDENTIFIER).deleteOffsets([0]))],
     ['the table has a branch', 'shared', () => setBranch('audit')],
-    ['the catalog rejects the commit', 'failed', () => failReplacements('refused')],
+    ['the catalog rejects the commit', 'failed', () => failReplacements('unsupported')],
     ['the commit keeps failing', 'failed', () => failReplacements('denied')],
   ])('gets a sibling if %s', async (_, reason, prepare) => {
     await send(20);
