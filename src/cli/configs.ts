@@ -11,6 +11,7 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { collectConfig, wholeNumber } from './option-values.ts';
 import { type Column, print, show } from './terminal.ts';
+import { warnOfCodec } from './warn-of-codec.ts';
 
 interface ConfigOptions extends ConnectionOptions {
   readonly topic?: string;
@@ -107,5 +108,6 @@ async function change(client: KafkaClient, changes: readonly ConfigChange[], opt
     return { name, before: config?.value ?? null, value: config?.isSensitive && value !== null ? '(secret)' : value };
   });
   show(options, changed, CHANGES);
+  warnOfCodec(changes);
   if (options.dryRun && !options.json) print('\nDry run: the change is valid. Nothing was changed.');
 }

@@ -14,6 +14,7 @@ import { collectConfig, wholeNumber } from './option-values.ts';
 import { print } from './terminal.ts';
 import { describeTopics, listTopics } from './topic-views.ts';
 import { addTrimCommand } from './trim-topic.ts';
+import { warnOfCodec } from './warn-of-codec.ts';
 
 export function addTopicCommands(program: Command): void {
   const topics = program.command('topics').description('manage topics');
@@ -100,6 +101,7 @@ async function alter(
   if (isTwoSteps)
     await setPartitionCount(client, name, partitions, { validateOnly: true }).catch(failWith('Nothing was changed'));
   if (configs.length > 0) await alterConfigs(client, topic, configs);
+  warnOfCodec(configs);
   if (partitions !== undefined)
     await setPartitionCount(client, name, partitions).catch(failWith(isTwoSteps ? 'The configs were changed' : ''));
   print(`Changed ${name}`);

@@ -56,7 +56,7 @@ export class ClientFront {
   readonly requestMemory: MemoryBudget;
   readonly responseMemory: MemoryBudget;
   readonly forwardedMemory: MemoryBudget;
-  readonly gatewayMetrics = new GatewayMetrics();
+  readonly gatewayMetrics: GatewayMetrics;
   readonly #options: ClientFrontOptions;
   readonly audit: AuditLog;
   #listener: ClientListener | undefined;
@@ -69,6 +69,7 @@ export class ClientFront {
   constructor(options: ClientFrontOptions) {
     const { config, machine } = options;
     this.#options = options;
+    this.gatewayMetrics = new GatewayMetrics(machine.clock);
     this.audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock, machine.timers);
     this.logins = new LoginMetrics(this.audit);
     this.fetchSessions = new FetchSessions(config, machine.clock);

@@ -1,4 +1,4 @@
-/** Reports recompression that fails or lags, and recompression that the next feature level will turn on. */
+/** Reports recompression that fails, lags or may stop kafkajs, or that the next feature level will turn on. */
 
 import { advise, type Finding } from '../../admin-api/finding.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -8,12 +8,13 @@ import { named } from './named.ts';
 
 const BEHIND_MS_MAX = 5000;
 
-type Sources = Pick<MetricSources, 'cluster' | 'recompressor' | 'fileValues'>;
+type Sources = Pick<MetricSources, 'cluster' | 'recompressor' | 'fileValues'> & Partial<Pick<MetricSources, 'gateway'>>;
 
 export function* recompressionFindings(sources: Sources): Generator<Finding> {
   const { cluster, recompressor } = sources;
   const broker = cluster.brokerId;
   if (cluster.image.featureLevel < LEVEL.recompression) yield* pendingCodecs(sources);
+  else yield* codecsThatKafkajsLacks(sources);
   const failure = recompressor?.recentFailure;
   if (failure !== undefined) {
     yield {
@@ -43,13 +44,38 @@ export function* recompressionFindings(sources: Sources): Generator<Finding> {
   }
 }
 
-function* pendingCodecs({ cluster: { image }, fileValues = new Map() }: Sources): Generator<Finding> {
+/** Those of the topics whose `compression.type` is none of `harmless`, each with that type. */
+function withCodecs(
+  { cluster: { image }, fileValues = new Map() }: Sources,
+  names: Iterable<string>,
+  harmless: readonly string[],
+): string[] {
   const layers = { topicConfigs: new Map(), dynamicBrokerConfigs: image.brokerConfigs, brokerConfig: { fileValues } };
   const inherited = topicConfigCandidates('compression.type', layers)[0]!.value;
-  const topics = [...image.topics.values()].flatMap(({ name, isInternal, configs }) => {
-    const type = (configs.get('compression.type') ?? inherited).trim();
-    return isInternal || type === 'producer' ? [] : `${name} (${type})`;
+  return [...names].flatMap((name) => {
+    const topic = image.topics.get(name);
+    const type = (topic?.configs.get('compression.type') ?? inherited).trim();
+    return topic === undefined || topic.isInternal || harmless.includes(type) ? [] : `${name} (${type})`;
   });
+}
+
+function* codecsThatKafkajsLacks(sources: Sources): Generator<Finding> {
+  const fetched = sources.gateway?.fetchedTopics.recent ?? [];
+  const topics = withCodecs(sources, fetched, ['producer', 'uncompressed', 'gzip']);
+  if (topics.length === 0) return;
+  yield {
+    code: 'kafkajs-codec',
+    severity: 'notice',
+    problem: `In the last hour, kafkajs read topics whose codec it does not have built in: ${named(topics.sort())}`,
+    cause: 'The compression.type of these topics converts every new batch, and kafkajs has only gzip',
+    consequence: 'A consumer that has not registered the codec stops with KafkaJSNotImplemented, and does not restart',
+    remedy:
+      'Make sure that each consumer registers the codec in CompressionCodecs. Stored batches keep it if you change compression.type',
+  };
+}
+
+function* pendingCodecs(sources: Sources): Generator<Finding> {
+  const topics = withCodecs(sources, sources.cluster.image.topics.keys(), ['producer']);
   if (topics.length === 0) return;
   yield {
     code: 'recompression-pending',

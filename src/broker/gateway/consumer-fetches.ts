@@ -48,6 +48,8 @@ export class ConsumerFetches {
 
   async serve(request: FetchRequest, context: RequestContext, usesHomes: boolean): Promise<FetchResponse | undefined> {
     if (usesHomes && this.#sheds(request, context)) return undefined;
+    const { cluster, metrics } = this.#parts;
+    for (const { topic } of request.topics) if (cluster.image.topics.has(topic)) metrics.fetchedTopics.add(topic);
     const fetcher = this.#fetcherOf(context);
     const plan = usesHomes ? fetcher.redirects.plan(request, context) : undefined;
     if (plan?.kind === 'respond') return plan.response;

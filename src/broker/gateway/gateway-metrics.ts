@@ -1,3 +1,6 @@
+import type { Clock } from '../../std/environment.ts';
+import { FetchedTopics } from './fetched-topics.ts';
+
 /** Why a gateway closed a client's connection. */
 export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'starved' | 'stopping';
 
@@ -16,4 +19,9 @@ export class GatewayMetrics {
     starved: 0,
     stopping: 0,
   };
+  readonly fetchedTopics: FetchedTopics;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.fetchedTopics = new FetchedTopics(clock);
+  }
 }

@@ -69,7 +69,7 @@ function setUp() {
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
     findProblemsInSteps: () => findProblemsInSteps(sources),
-    gateway: new GatewayMetrics(),
+    gateway: new GatewayMetrics({ monotonicMs: () => 0 }),
     fetchSessions: broker.services.fetchSessions,
     requests,
     logins,
