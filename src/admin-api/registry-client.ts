@@ -60,6 +60,11 @@ export interface RegistryContent {
   readonly nextId?: number | undefined;
 }
 
+export interface SourceContent extends RegistryContent {
+  /** By subject, the fields of its config that this registry does not support. */
+  readonly unsupported?: ReadonlyMap<string, readonly string[]>;
+}
+
 export interface ImportJson {
   readonly added: number;
   readonly warnings: readonly string[];

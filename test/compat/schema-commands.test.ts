@@ -115,6 +115,7 @@ test('import replays a _schemas topic, and refuses an id that means another sche
     key: JSON.stringify({ keytype: 'SCHEMA', subject, version, magic: 1 }),
     value: type && JSON.stringify({ subject, version, id, schema: `"${type}"`, deleted: false }),
   });
+  const config = { key: '{"keytype":"CONFIG","subject":"a"}', value: '{"compatibilityGroup":"major","alias":null}' };
   const other = await otherCluster();
   for (const at of [cluster, other]) {
     await flotilla('topics create _schemas', at);
@@ -122,11 +123,16 @@ test('import replays a _schemas topic, and refuses an id that means another sche
     const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
     await producer.connect();
     const messages = [schema('a', 1, 2, 'int'), schema('b', 1, 40, 'long'), schema('b', 1, 40, null)];
-    await producer.send({ topic: '_schemas', messages: [{ key: '{"keytype":"NOOP"}', value: null }, ...messages] });
+    await producer.send({
+      topic: '_schemas',
+      messages: [{ key: '{"keytype":"NOOP"}', value: null }, config, ...messages],
+    });
     await producer.disconnect();
   }
   await expect(flotilla('schemas import --from-topic _schemas')).rejects.toThrow('id 2, which means another schema');
-  await flotilla('schemas import --from-topic _schemas', other);
+  expect(await flotilla('schemas import --from-topic _schemas --json', other)).toContain(
+    'subject a is copied without compatibilityGroup, which',
+  );
   expect(await flotillaJson(other, 'schemas', 'list')).toMatchObject([{ subject: 'a', id: 2 }]);
   expect(await http(other).register('new', '"long"')).toMatchObject({ id: 41 });
 });

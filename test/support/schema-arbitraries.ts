@@ -120,6 +120,7 @@ export function drawJsonSchema(draw: Draw): object {
       () => ({ type: 'array', items: [inner()], additionalItems: inner() }),
       () => ({ [draw('anyOf', 'oneOf', 'allOf')]: draw([1, 2], [1], [1, 2, 3]).map(same) }),
       () => ({ not: same() }),
+      () => ({ dependencies: { [draw('a', 'b')]: draw<unknown>(['a'], ['b'], same()) } }),
       () => (isInside ? { $ref: '#' } : {}),
     ];
     return depth === 0 ? object() : draw(...simple, ...(depth > 2 ? [] : nested))();

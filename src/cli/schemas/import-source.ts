@@ -1,7 +1,7 @@
 /** Reads what `flotilla schemas import` copies: a registry, its topic, or a file. */
 import { parse } from 'dot-properties';
 import { httpRegistry } from '../../admin-api/http-registry.ts';
-import { RegistryClient, type RegistryContent } from '../../admin-api/registry-client.ts';
+import { RegistryClient, type SourceContent } from '../../admin-api/registry-client.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { readPartitions } from '../../client/read-partitions.ts';
 import { readRegistry } from '../../client/schemas/read-registry.ts';
@@ -22,18 +22,12 @@ export interface ImportSource {
   readonly timeout: number;
 }
 
-export function readImportSource(
-  client: KafkaClient,
-  source: ImportSource,
-): Promise<RegistryContent> | RegistryContent {
+export function readImportSource(client: KafkaClient, source: ImportSource): Promise<SourceContent> | SourceContent {
   if (source.fromTopic !== undefined) return readSchemasTopic(recordsOf(client, source.fromTopic));
   return source.fromFile === undefined ? readUrl(client, source) : readFile(source.fromFile);
 }
 
-async function readUrl(
-  client: KafkaClient,
-  { from = '', fromConfig, timeout }: ImportSource,
-): Promise<RegistryContent> {
+async function readUrl(client: KafkaClient, { from = '', fromConfig, timeout }: ImportSource): Promise<SourceContent> {
   const address = from.includes('://') ? from : `http://${from}`;
   if (!URL.canParse(address) || !/^https?:/.test(address))
     throw new Error('--from must be a URL such as http://registry:8081');
@@ -71,10 +65,10 @@ async function* recordsOf(client: KafkaClient, topic: string): AsyncGenerator<Lo
   }
 }
 
-function readFile(path: string): RegistryContent {
+function readFile(path: string): SourceContent {
   const text = readTextFile(path);
   try {
-    const { versions, settings = [], nextId } = JSON.parse(text) as RegistryContent;
+    const { versions, settings = [], nextId } = JSON.parse(text) as SourceContent;
     if (
       [versions, settings].every(
         (list) => Array.isArray(list) && list.every((item) => typeof item?.subject === 'string'),

@@ -1,4 +1,5 @@
 /** What the commands of `flotilla schemas` do. */
+import type { SourceContent } from '../../admin-api/registry-client.ts';
 import {
   type CompatibilityJson,
   registryPath,
@@ -169,7 +170,12 @@ export async function importSchemas(client: KafkaClient, options: ImportSource &
   const { added, warnings } = await importRegistry(registryOf(client), content, options);
   const subjects = new Set(content.versions.map(({ subject }) => subject)).size;
   const versions = content.versions.length;
-  if (options.json) return print(JSON.stringify({ subjects, versions, added, warnings, isDryRun: options.dryRun }));
+  const omitted = omittedSettings(content);
+  if (options.json)
+    return print(
+      JSON.stringify({ subjects, versions, added, warnings: [...warnings, ...omitted], isDryRun: options.dryRun }),
+    );
+  for (const warning of omitted) printError(`flotilla: ${printable(warning)}`);
   for (const warning of warnings) printError(`flotilla: ${printable(warning)}. Clients can still fetch it`);
   const known = versions > added ? `; ${versions - added} were here already` : '';
   print(
@@ -184,9 +190,18 @@ export async function importSchemas(client: KafkaClient, options: ImportSource &
 }
 
 export async function exportSchemas(client: KafkaClient): Promise<void> {
-  const { versions, settings } = await readRegistry(registryOf(client), () => {});
+  const content = await readRegistry(registryOf(client), () => {});
+  const { versions, settings } = content;
+  for (const warning of omittedSettings(content)) printError(`flotilla: ${printable(warning)}`);
   const lines = (items: readonly object[]): string => `[\n${items.map((item) => JSON.stringify(item)).join(',\n')}\n]`;
   print(`{"versions":${lines(versions)},"settings":${lines(settings)}}`);
+}
+
+function omittedSettings({ unsupported }: SourceContent): string[] {
+  return [...(unsupported ?? [])].flatMap(([subject, names]) => {
+    const config = subject === '' ? 'The global config' : `The config of subject ${subject}`;
+    return names.length === 0 ? [] : `${config} is copied without ${names.join(', ')}, which Flotilla does not support`;
+  });
 }
 
 function subjectOf({ subject, topic }: FileOptions): string {

@@ -1,15 +1,17 @@
 /** Reads all that a registry has, with the routes that every implementation of the API serves. */
+
 import pMap from 'p-map';
-import type { RegistryClient, RegistryContent, SettingsJson, VersionJson } from '../../admin-api/registry-client.ts';
+import type { RegistryClient, SettingsJson, SourceContent, VersionJson } from '../../admin-api/registry-client.ts';
 import { registryPath } from '../../admin-api/registry-client.ts';
 import { RegistryError } from '../../admin-api/registry-error.ts';
+import { unsupportedSettings } from '../../admin-api/unsupported-settings.ts';
 
 const CALLS_MAX = 8;
 
 export async function readRegistry(
   registry: RegistryClient,
   report: (done: number, total: number) => void,
-): Promise<RegistryContent> {
+): Promise<SourceContent> {
   /** Some registries lack the routes of modes and contexts. */
   const optional = <Result>(path: string): Promise<Result | undefined> =>
     registry.call<Result>('GET', path).catch((error: unknown) => {
@@ -17,9 +19,12 @@ export async function readRegistry(
       throw error;
     });
 
+  const unsupported = new Map<string, string[]>();
+
   async function settingsOf(subject: string): Promise<SettingsJson[]> {
     const suffix = subject === '' ? '' : registryPath`/${subject}?defaultToGlobal=false`;
     const config = await optional<{ compatibilityLevel?: string; normalize?: boolean }>(`/config${suffix}`);
+    unsupported.set(subject, unsupportedSettings(config ?? {}));
     const { mode } = (await optional<{ mode?: string }>(`/mode${suffix}`)) ?? {};
     const { compatibilityLevel: compatibility, normalize } = config ?? {};
     return (compatibility ?? normalize ?? mode) === undefined ? [] : [{ subject, compatibility, normalize, mode }];
@@ -45,7 +50,7 @@ export async function readRegistry(
   await pMap(subjects, read, { concurrency: CALLS_MAX });
   const bySubject = (one: { subject: string }, other: { subject: string }): number =>
     Number(one.subject > other.subject) - Number(one.subject < other.subject);
-  return { versions: versions.sort(bySubject), settings: settings.sort(bySubject) };
+  return { versions: versions.sort(bySubject), settings: settings.sort(bySubject), unsupported };
 }
 
 export function contextsRefused(names: readonly string[]): Error {

@@ -1,5 +1,7 @@
 /** Replays the topic in which Confluent's registry, Karapace and Redpanda keep their state. */
-import type { RegistryContent, SettingsJson, VersionJson } from '../../admin-api/registry-client.ts';
+
+import type { SettingsJson, SourceContent, VersionJson } from '../../admin-api/registry-client.ts';
+import { unsupportedSettings } from '../../admin-api/unsupported-settings.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { bufferOf } from '../bytes-as-text.ts';
@@ -19,9 +21,10 @@ type Value = VersionJson & {
 
 export async function readSchemasTopic(
   records: AsyncIterable<LogRecord> | Iterable<LogRecord>,
-): Promise<RegistryContent> {
+): Promise<SourceContent> {
   const subjects = new Map<string, Map<number, VersionJson>>();
   const settings = new Map<string, SettingsJson>();
+  const unsupported = new Map<string, string[]>();
   let nextId = 1;
   for await (const record of records) {
     const key = jsonOf<Key>(record, 'key');
@@ -42,6 +45,7 @@ export async function readSchemasTopic(
         nextId = Math.max(nextId, (value?.id ?? 0) + 1);
         break;
       case 'CONFIG':
+        unsupported.set(subject, unsupportedSettings(value));
         set({ compatibility: value?.compatibilityLevel ?? undefined, normalize: value?.normalize ?? undefined });
         break;
       case 'MODE':
@@ -63,7 +67,7 @@ export async function readSchemasTopic(
   );
   const contexts = new Set([...versions, ...kept].flatMap(({ subject }) => /^:(\.[^:]+):/.exec(subject)?.[1] ?? []));
   if (contexts.size > 0) throw contextsRefused([...contexts]);
-  return { versions, settings: kept, nextId };
+  return { versions, settings: kept, nextId, unsupported };
 }
 
 function jsonOf<Json>(record: LogRecord, part: 'key' | 'value'): Json | undefined {

@@ -86,14 +86,27 @@ describe('the compatibility of Avro schemas', () => {
     expect(problemsOf('AVRO', reader, writer)).toEqual([expect.stringContaining(reason)]);
   });
 
-  it('warns of a changed unit or scale, and of a default of the wrong type', () => {
+  it('warns of a changed unit or scale', () => {
     const timed = (unit: string) => avro(withField({ type: 'long', logicalType: `timestamp-${unit}` }));
     expect(timed('micros').canRead(timed('millis'), SIDES)).toEqual({
       problems: [],
       warnings: [expect.stringContaining('in ms in version 1')],
     });
-    const { warnings } = avro(withField('int', { default: null })).canRead(avro(avroRecord('Order', {})), SIDES);
-    expect(warnings).toEqual([expect.stringContaining('not of its type')]);
+  });
+
+  it.each([
+    ['string', null, ''],
+    [['null', 'int'], 'null', null],
+    ['int', 2 ** 31, -(2 ** 31)],
+    ['long', 1.5, 0],
+    [{ type: 'array', items: 'int' }, ['1'], [1]],
+    [{ type: 'map', values: 'int' }, { a: null }, { a: 1 }],
+    [avroRecord('Inner', { a: 'null' }), {}, { a: null }],
+  ])('rejects a default that is not a %j, if the reader needs it', (type, wrong, right) => {
+    const [reader, without] = [withField(type, { default: wrong }), avroRecord('Order', {})];
+    expect(problemsOf('AVRO', reader, without)).toEqual([expect.stringContaining('not of its type')]);
+    expect(problemsOf('AVRO', reader, reader)).toEqual([]);
+    expect(problemsOf('AVRO', withField(type, { default: right }), without)).toEqual([]);
   });
 });
 

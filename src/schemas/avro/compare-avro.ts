@@ -1,5 +1,9 @@
-/** The specification's rules of schema resolution, with the verdicts of `SchemaCompatibility` in Avro for Java. */
-import { isList, isNumber, isObject, type Json, shortJson } from '../exact-json.ts';
+/**
+ * The specification's rules of schema resolution, with the verdicts of `SchemaCompatibility` in Avro for Java. Unlike
+ * there, a default counts only if it is of its field's type, because readers fail on any other.
+ */
+import { scaledNumber } from '../../std/scaled-number.ts';
+import { isList, isNumber, isObject, type Json, memberOf, shortJson } from '../exact-json.ts';
 import type { Sides, Verdict } from '../verdict.ts';
 import type { AvroField, AvroRecord, AvroType, NamedType } from './avro-type.ts';
 import { avroDecimalOf, branchName, simpleName, timeMeaningOf } from './avro-type.ts';
@@ -86,10 +90,11 @@ class Comparison {
       const fix = isReaderNew ? 'Give it a default' : 'Keep it, or first release a version that gives it a default';
       return [`${path} has no default in ${reader}, and ${writer} lacks it. ${fix}`];
     }
-    if (!couldBe(type, fallback)) {
-      this.warnings.add(`${path} has the default ${shortJson(fallback)} in ${reader}, which is not of its type`);
-    }
-    return [];
+    if (couldBe(type, fallback)) return [];
+    const fix = isReaderNew ? 'Correct the default' : 'Keep it, or first release a version that corrects the default';
+    return [
+      `${path} has the default ${shortJson(fallback)} in ${reader}, which is not of its type, and ${writer} lacks it. ${fix}`,
+    ];
   }
 
   #mismatch(reader: AvroType, writer: AvroType, path: string): string {
@@ -129,16 +134,26 @@ function couldBe(type: AvroType, value: Json): boolean {
     case 'boolean':
       return typeof value === 'boolean';
     case 'int':
-    case 'long':
-      return isNumber(value);
+    case 'long': {
+      const scaled = isNumber(value) ? scaledNumber(value.value, 0, 19) : undefined;
+      if (scaled?.isExact !== true) return false;
+      return BigInt.asIntN(type.kind === 'int' ? 32 : 64, BigInt(scaled.value)) === BigInt(scaled.value);
+    }
     case 'float':
     case 'double':
       return isNumber(value) || value === 'NaN' || value === 'Infinity' || value === '-Infinity';
     case 'array':
-      return isList(value);
+      return isList(value) && value.every((item) => couldBe(type.items, item));
     case 'map':
+      return isObject(value) && Object.values(value).every((item) => couldBe(type.items, item!));
     case 'record':
-      return isObject(value);
+      return (
+        isObject(value) &&
+        type.fields.every((field) => {
+          const given = [memberOf(value, field.name), field.default].find((each) => each !== undefined);
+          return given !== undefined && couldBe(field.type, given);
+        })
+      );
     case 'enum':
       return type.symbols.some((symbol) => symbol === value);
     default:

@@ -1,6 +1,6 @@
 /**
- * Resolves the names of an Avro schema and keeps all its attributes, which avsc drops. Like Confluent's registry, it
- * checks neither namespaces nor defaults, because schemas in use break both rules.
+ * Resolves the names of an Avro schema and keeps all its attributes, which avsc drops. It checks neither namespaces
+ * nor defaults, because schemas in use break both rules. The comparison checks the defaults that a reader needs.
  */
 import type { SchemaSource } from '../../std/schema-source.ts';
 import type { Json, JsonObject } from '../exact-json.ts';

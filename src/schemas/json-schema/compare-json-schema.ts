@@ -10,7 +10,7 @@ import {
   shortJson,
 } from '../exact-json.ts';
 import type { Sides, Verdict } from '../verdict.ts';
-import { type JsonSchema, KEYWORDS, subschemasOf } from './keywords.ts';
+import { isSchema, type JsonSchema, KEYWORDS, subschemasOf } from './keywords.ts';
 import type { JsonSchemaDocument } from './parse-json-schema.ts';
 import type { Kind, Parts } from './value-facts.ts';
 import * as facts from './value-facts.ts';
@@ -18,17 +18,16 @@ import * as facts from './value-facts.ts';
 /** Unions multiply the cases. */
 const STEPS_MAX = 200_000;
 const DEPTH_MAX = 500;
+/** A `not` counts as this many levels, which soon ends a recursion through it. */
+const NEGATION_DEPTH = 100;
 const PROBLEMS_MAX = 100;
 /** A reader's keywords that the writer must have in the same form, by the kind of value that they restrict. */
 const OPAQUE: readonly (readonly [Kind | undefined, ...keywords: string[]])[] = [
-  [undefined, 'not'],
   [undefined, 'if', 'then', 'else'],
   [undefined, '$dynamicRef'],
   [undefined, '$recursiveRef'],
   ['string', 'format'],
   ['array', 'contains', 'minContains', 'maxContains'],
-  ['object', 'dependencies'],
-  ['object', 'dependentSchemas'],
 ];
 const SIZES = [
   ['string', 'Length'],
@@ -246,15 +245,19 @@ class Proof {
       kinds.includes('array'),
       (wanted) => !wanted || parts.some(({ uniqueItems }) => uniqueItems === true),
     );
-    check('dependentRequired', kinds.includes('object'), (wanted) =>
-      Object.entries(wanted as JsonObject).every(([name, needed]) => {
-        const ensured = [
-          ...facts.requiredOf(parts),
-          ...parts.flatMap((other) => memberOf(other.dependentRequired, name) ?? []),
-        ];
-        return (needed as string[]).every((each) => ensured.includes(each));
-      }),
-    );
+    const isShared = (keyword: string): boolean => parts.some((other) => this.#isSameKeyword(part, other, keyword));
+    for (const keyword of ['dependencies', 'dependentRequired', 'dependentSchemas']) {
+      check(
+        keyword,
+        kinds.includes('object'),
+        (wanted) =>
+          isShared(keyword) ||
+          Object.entries(wanted as JsonObject).every(([name, needed]) =>
+            this.#ensuresDependency(parts, keyword, name, needed!),
+          ),
+      );
+    }
+    check('not', true, (excluded) => isShared('not') || this.#excludes(parts, excluded as JsonSchema));
     check('unevaluatedProperties', kinds.includes('object'), () => facts.isSimple(part));
     check('unevaluatedItems', kinds.includes('array'), () => facts.isSimple(part));
     for (const [kind, ...keywords] of OPAQUE) {
@@ -263,6 +266,33 @@ class Proof {
       check(keywords[0]!, kind === undefined || kinds.includes(kind), () => parts.some(isSame));
     }
     return stricter;
+  }
+
+  /** Whether the writer's objects that have the property `name` also have the `needed` names, or pass that schema. */
+  #ensuresDependency(parts: Parts, keyword: string, name: string, needed: Json): boolean {
+    const { partsOf } = this.#writer;
+    if (facts.kindsOf(parts.flatMap((part) => facts.propertyOf(part, name) ?? []).flatMap(partsOf)).length === 0)
+      return true;
+    const own = parts.map((part) => memberOf(part[keyword], name));
+    const narrowed = [...parts, ONLY.get('object')!, ...own.filter(isSchema).flatMap(partsOf)];
+    if (isSchema(needed)) return this.#accepts(needed, { parts: narrowed, decided: [], path: '' }).length === 0;
+    const ensured = [name, ...facts.requiredOf(narrowed), ...own.filter(isList).flat()];
+    return (needed as string[]).every((each) => ensured.includes(each));
+  }
+
+  /** Whether no value of the writer passes `excluded`, for example because its own `not` excludes at least as much. */
+  #excludes(parts: Parts, excluded: JsonSchema): boolean {
+    if (this.#isDisjoint(this.#reader.partsOf(excluded), parts, 0)) return true;
+    return parts.some(({ not }) => {
+      if (!isSchema(not)) return false;
+      // The reverse proof shares the limits, but none of the assumptions.
+      const reverse = new Proof(this.#writer, this.#reader, this.#sides);
+      reverse.#steps = this.#steps;
+      reverse.#depth = this.#depth + NEGATION_DEPTH;
+      const problems = reverse.of(not, [excluded], '');
+      this.#steps = reverse.#steps;
+      return problems.length === 0;
+    });
   }
 
   #ofProperties(part: JsonObject, { parts, path }: Written): Problems {

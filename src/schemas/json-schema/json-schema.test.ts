@@ -102,6 +102,25 @@ describe('the compatibility of JSON Schemas', () => {
     expect(problemsOf('JSON', reader, writer)).toEqual([expect.stringContaining(reason)]);
   });
 
+  it.each([
+    [{ not: integer }, { not: { type: 'number' } }],
+    [{ not: integer }, text],
+    [{ dependencies: { a: ['b'] } }, { dependencies: { a: ['b', 'c'], d: ['a'] } }],
+    [{ dependencies: { a: open({ b: { type: 'number' } }) } }, { dependencies: { a: open({ b: integer }) } }],
+    [{ dependentSchemas: { a: { required: ['b'] } } }, { dependentSchemas: { a: { required: ['b', 'c'] } } }],
+    [closed({ a: text, b: text }, { dependentRequired: { b: ['a'] } }), closed({ a: text })],
+  ])('takes %j for looser than %j', (looser, stricter) => {
+    expect(problemsOf('JSON', looser, stricter)).toEqual([]);
+    expect(problemsOf('JSON', stricter, looser)).not.toEqual([]);
+  });
+
+  it('ends a recursion through "not"', () => {
+    const negated = (b: object) => open({ a: { not: { $ref: '#' } }, b });
+    expect(problemsOf('JSON', negated({ type: 'number' }), negated(integer))).toEqual([
+      expect.stringContaining('"not"'),
+    ]);
+  });
+
   it('names each place where a changed definition is used', () => {
     const order = (zip: object) =>
       open({ from: { $ref: '#/$defs/a' }, to: { $ref: '#/$defs/a' } }, { $defs: { a: open({ zip }) } });

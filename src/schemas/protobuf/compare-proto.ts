@@ -40,11 +40,19 @@ export function compareProto(reader: DescFile, writer: DescFile, sides: Sides): 
       if (match !== undefined) compareFields(field, match);
       if (isRequired(field) && !isRequired(match)) problems.push(requiredOnlyIn(field, here));
     }
+    // A oneof that was renamed is recognized by its fields.
+    const kept = new Set<DescField['oneof']>(
+      written.oneofs.filter(
+        ({ name, fields }) =>
+          read.oneofs.some((oneof) => oneof.name === name) ||
+          fields.some(({ number }) => readFields.get(number)?.oneof !== undefined),
+      ),
+    );
     for (const field of written.fields) {
       const match = readFields.get(field.number);
       if (isRequired(field) && match === undefined) problems.push(requiredOnlyIn(field, there));
-      const isKept = read.oneofs.some(({ name }) => name === field.oneof?.name);
-      if (isKept && match?.oneof?.name !== field.oneof?.name) {
+      // The reader would take the oneof for unset.
+      if (match === undefined && kept.has(field.oneof)) {
         problems.push(
           `${nameOf(field)} is in oneof ${field.oneof!.name} in ${there}, but not in ${here}. Both must have it`,
         );

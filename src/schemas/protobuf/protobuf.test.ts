@@ -74,6 +74,8 @@ describe('the compatibility of Protobuf schemas', () => {
     ['int32 renamed = 1; string added = 3;', 'int32 a = 1; bool removed = 2;'],
     ['uint64 a = 1; bytes b = 2; repeated string c = 3;', 'enum E { X = 0; } E a = 1; string b = 2; string c = 3;'],
     ['oneof o { int32 a = 1; int32 added = 2; }', 'int32 a = 1;'],
+    ['oneof o { int32 a = 1; } int32 b = 2;', 'oneof o { int32 a = 1; int32 b = 2; }'],
+    ['oneof o { int32 a = 1; } oneof p { int32 b = 2; }', 'oneof o { int32 a = 1; int32 b = 2; }'],
     ['optional int32 a = 1; message Added {}', 'int32 a = 1;'],
   ])('allows %s after %s', (reader, writer) => expect(problems(reader, writer)).toEqual([]));
 
@@ -81,6 +83,7 @@ describe('the compatibility of Protobuf schemas', () => {
     ['sint32 a = 1;', 'int32 a = 1;', 'A.a (field 1) is int32 in version 1, but sint32 in the new schema'],
     ['repeated int32 a = 1;', 'int32 a = 1;', 'but repeated int32'],
     ['map<string, string> a = 1;', 'map<string, int32> a = 1;', 'is map<string, int32>'],
+    ['oneof renamed { int32 a = 1; }', 'oneof o { int32 a = 1; int32 b = 2; }', 'A.b (field 2) is in oneof o'],
     ['', 'message B {}', 'Message A.B is in version 1, but not in the new schema'],
     ['oneof o { int32 a = 1; }', 'oneof o { int32 a = 1; int32 b = 2; }', 'A.b (field 2) is in oneof o'],
     ['oneof o { int32 a = 1; int32 b = 2; }', 'int32 a = 1; int32 b = 2;', 'Oneof o of the new schema takes in'],

@@ -33,7 +33,10 @@ test('Avro has the verdicts and the stored text of the Java library', () => {
   const input = pairs.map((pair) => `${pair.join('\t')}\n`).join('');
   const lines = execFileSync('avro-verdicts', { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split('\n');
   const wrong = pairs.flatMap(([reader, writer], at) => {
-    const verdict = problemsOf('AVRO', reader, writer).length === 0 ? 'COMPATIBLE' : 'INCOMPATIBLE';
+    // Java's check takes any default for valid, although its reader does not.
+    const verdict = problemsOf('AVRO', reader, writer).every((problem) => problem.includes('not of its type'))
+      ? 'COMPATIBLE'
+      : 'INCOMPATIBLE';
     const ours = `${verdict}\t${schemaOf('AVRO', reader).texts(false).stored}`;
     return ours === lines[at] ? [] : [{ writer, ours, java: lines[at] }];
   });

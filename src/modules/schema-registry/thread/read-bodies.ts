@@ -1,6 +1,8 @@
 /** Reads the JSON bodies of requests. Unknown fields are ignored, and null counts as absent. */
+
 import { REFERENCES_MAX } from '../../../admin-api/registry-client.ts';
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
+import { unsupportedSettings } from '../../../admin-api/unsupported-settings.ts';
 import type { RegistrySettings, SubjectVersion } from '../../../broker/cluster/schemas/schema-edit.ts';
 import { STRING_BYTES_MAX } from '../../../kafka-protocol/byte-reader.ts';
 import { messageOf } from '../../../std/message-of.ts';
@@ -88,6 +90,13 @@ function schemaOf(fields: Fields): SchemaBody {
 }
 
 function settingsOf(fields: Fields): RegistrySettings {
+  const unsupported = unsupportedSettings(fields);
+  if (unsupported.length > 0) {
+    throw new RegistryError(
+      REGISTRY_ERROR.invalidLevel,
+      `This registry does not support "${unsupported.join('" or "')}" in a config. Register rules and metadata with each schema`,
+    );
+  }
   const compatibility = oneOf(fields.compatibility, COMPATIBILITY_LEVELS, 'compatibility', REGISTRY_ERROR.invalidLevel);
   const mode = oneOf(fields.mode, REGISTRY_MODES, 'mode', REGISTRY_ERROR.invalidMode);
   const normalize = fields.normalize ?? undefined;
