@@ -48,7 +48,7 @@ export const LEVEL = {
   partitionHomes: 15,
   /** A former group coordinator forwards kafkajs's offset commits. */
   forwardedCommits: 15,
-  /** Tables have decoded keys and Debezium's types, and a topic can name its schema's version and message. */
+  /** Tables have decoded keys, Debezium's types and replaced columns. A topic can name its version and message. */
   schemaChoices: 15,
 } as const;
 

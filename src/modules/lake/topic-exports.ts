@@ -101,7 +101,7 @@ function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<Ex
     const settings = {
       ...icebergExport,
       hasOlderTypesOnly: featureLevel < LEVEL.typedTables,
-      startsWithDebeziumTypes: featureLevel >= LEVEL.schemaChoices,
+      hasNewDefaults: featureLevel >= LEVEL.schemaChoices,
     };
     if (isExported) yield { topic: name, topicId, partitionCount: partitions.length, settings };
   }

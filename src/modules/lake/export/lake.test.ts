@@ -24,7 +24,13 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
   const warn = vi.fn();
   const start = (): Lake => {
     const partitionSpec = habits.rejectsTransforms ? 'none' : 'day';
-    const settings = { mode: 'json', partitionSpec, commitIntervalMs: INTERVAL_MS, isPaused: false } as const;
+    const settings = {
+      mode: 'json',
+      partitionSpec,
+      commitIntervalMs: INTERVAL_MS,
+      isPaused: false,
+      hasNewDefaults: true,
+    } as const;
     const lake = new Lake({
       ownership: { clusterId: 'cluster', refusal: () => undefined, predecessor: () => undefined },
       namespace: ['kafka'],

@@ -59,8 +59,7 @@ export async function openRecordsTable(
       ? undefined
       : { transform, column, isAwaited: isTypedBySchema && !planned.targets.has(column) };
   const first = newTableWith(mode, metadata === undefined && !isTypedBySchema ? declaredChanges(planned) : []);
-  const isMarked = mode === 'schema' && (settings.hasDebeziumTypes ?? settings.startsWithDebeziumTypes);
-  const properties = { ...first.properties, ...(isMarked && { [DEBEZIUM_PROPERTY]: 'true' }) };
+  const properties = { ...first.properties, ...marksOf(mode, settings) };
   const hasDebeziumTypes =
     settings.hasDebeziumTypes ?? (metadata ? metadata.properties : properties)?.[DEBEZIUM_PROPERTY] === 'true';
   const table = await openExportTable(catalog, { ...place, ...first, properties, columns, partitioning }, machine);
@@ -73,6 +72,12 @@ export async function openRecordsTable(
     }
   }
   return { table, form: { mode, partitionColumn, hasDebeziumTypes } };
+}
+
+/** The properties that tell a new table from one whose columns must stay as they are. */
+function marksOf(mode: TableMode, { hasDebeziumTypes, hasNewDefaults }: TableSettings): Record<string, string> {
+  if (mode === 'json' && hasNewDefaults) return { [REPLACE_PROPERTY]: 'true' };
+  return mode === 'schema' && (hasDebeziumTypes ?? hasNewDefaults) ? { [DEBEZIUM_PROPERTY]: 'true' } : {};
 }
 
 /** A table keeps the mode that it was created with. */
@@ -107,14 +112,13 @@ function newTableWith(
   declared: readonly NewColumn[],
 ): Pick<ExportTableOptions, 'firstColumns' | 'properties'> {
   const isTyped = mode === 'schema';
-  const ofMode = { raw: {}, json: { [REPLACE_PROPERTY]: 'true' }, schema: { [FIELDS_PROPERTY]: '[]' } }[mode];
-  if (declared.length === 0 && !isTyped) return { properties: ofMode };
+  if (declared.length === 0 && !isTyped) return { properties: {} };
   const firstColumns = initialColumns(mode, [...(isTyped ? [SCHEMA_ID] : []), REST, TOMBSTONE, ...declared]);
   const origins = firstColumns.map(
     ({ id, name }): ColumnOrigin => ({ id, name, field: declared.find((each) => each.name === name)?.field }),
   );
   return {
     firstColumns,
-    properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins), ...ofMode },
+    properties: { [ORIGINS_PROPERTY]: JSON.stringify(origins), ...(isTyped && { [FIELDS_PROPERTY]: '[]' }) },
   };
 }
