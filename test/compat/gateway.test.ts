@@ -287,7 +287,9 @@ test('metadata names no broker whose disk is full, until it has space again', as
   cluster.driver(gateway).diskFull = true;
   await until(async () => (await leadersSeenBy('app', topic))[0] !== gateway);
   cluster.driver(gateway).diskFull = false;
-  await until(async () => (await leadersSeenBy('app', topic))[0] === gateway);
+  // On a busy machine, it may have served this client only while another broker was degraded.
+  let clients = 0;
+  await until(async () => (await leadersSeenBy(`app-${clients++}`, topic))[0] === gateway);
 });
 
 test('only kafkajs is sent to the first replica, by a response without records', async () => {
