@@ -8,7 +8,7 @@ import { TypedTable } from '../support/typed-table.ts';
 import { FORMATS, UNKNOWN_NUMBER, type Value } from './formats.ts';
 import { branchesOf, type ModelField, type ModelType, recordsIn, type Version, Versions } from './versions.ts';
 
-interface Chain {
+export interface Chain {
   readonly format: SchemaType;
   readonly versions: readonly Version[];
   readonly texts: readonly string[];
@@ -41,7 +41,7 @@ export async function checkChain(format: SchemaType, seed: number): Promise<numb
   }
 }
 
-function drawChain(format: SchemaType, random: SeededRandom): Chain {
+export function drawChain(format: SchemaType, random: SeededRandom): Chain {
   const source = new Versions(random, format);
   const versions = [source.first()];
   const texts = [FORMATS[format].text(versions[0]!, [])];
@@ -60,7 +60,25 @@ function drawChain(format: SchemaType, random: SeededRandom): Chain {
   };
 }
 
-async function fill(table: TypedTable, { format, versions, texts }: Chain, random: SeededRandom): Promise<Value[]> {
+async function fill(table: TypedTable, chain: Chain, random: SeededRandom): Promise<Value[]> {
+  const records = drawRecords(
+    chain,
+    chain.texts.map((text) => table.register(text, chain.format)),
+    random,
+  );
+  for (const pending = records.map(({ bytes }) => bytes); pending.length > 0; ) {
+    assert.deepEqual(table.write(...pending.splice(0, random.between(1, 10))), []);
+    if (random.chance(0.1)) await table.merge();
+  }
+  return records.map(({ value }) => value);
+}
+
+/** Old and new versions write in turn. `ids` has the id of each version. */
+export function drawRecords(
+  { format, versions }: Chain,
+  ids: readonly number[],
+  random: SeededRandom,
+): { value: Value; bytes: Buffer }[] {
   let lastSerial = 0;
   const draw = (from: ModelType): Value => {
     const type = random.pick(branchesOf(from));
@@ -77,26 +95,24 @@ async function fill(table: TypedTable, { format, versions, texts }: Chain, rando
       hasUnknown: type.kind === 'record' && format !== 'AVRO' && random.chance(0.1),
     };
   };
-  const ids = texts.map((text) => table.register(text, format));
+  const all = versions.map((version, at) => ({ version, id: ids[at]! }));
   // Only numbers identify a field across a version that the table has not seen yet.
-  const order = format === 'PROTOBUF' && random.chance(0.5) ? random.shuffle(ids) : ids;
-  const turns = order.flatMap((id, at) => [
-    id,
+  const order = format === 'PROTOBUF' && random.chance(0.5) ? random.shuffle(all) : all;
+  const turns = order.flatMap((each, at) => [
+    each,
     random.pick(order.slice(0, at + 1)),
     random.pick(order.slice(0, at + 1)),
   ]);
-  const records = turns.flatMap((id) => versions[id - 1]!.map((root) => ({ id, value: draw(root) })));
-  const pending = records.map(({ id, value }) =>
-    Buffer.concat([Buffer.of(0, 0, 0, 0, id), FORMATS[format].encode(versions[id - 1]!, value)]),
+  return turns.flatMap(({ id, version }) =>
+    version.map(draw).map((value) => ({
+      value,
+      bytes: Buffer.concat([Buffer.of(0, 0, 0, id >> 8, id), FORMATS[format].encode(version, value)]),
+    })),
   );
-  while (pending.length > 0) {
-    assert.deepEqual(table.write(...pending.splice(0, random.between(1, 10))), []);
-    if (random.chance(0.1)) await table.merge();
-  }
-  return records.map(({ value }) => value);
 }
 
-function compare(chain: Chain, values: readonly Value[], rows: readonly Record<string, unknown>[]): number {
+/** Returns the number of values that it has found. */
+export function compare(chain: Chain, values: readonly Value[], rows: readonly Record<string, unknown>[]): number {
   assert.equal(rows.length, values.length);
   const isNameOf = namesOf(chain);
   /** By field and type: the columns that have had all of its values so far. */

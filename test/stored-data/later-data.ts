@@ -24,6 +24,7 @@ export const SINCE = {
   hosts: 12,
   consumerGroups: 13,
   schemas: 14,
+  schemaChoices: 15,
   checkpointCopy: 15,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;

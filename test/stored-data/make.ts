@@ -86,6 +86,14 @@ async function declareTable(topic: string): Promise<void> {
     'columns=price decimal(18,8), "a b" timestamptz seconds',
     'partition.spec=day(at)',
   ];
+  if (level >= SINCE.schemaChoices)
+    configs.push(
+      'key.decode=true',
+      'key.message=Id',
+      'schema.message=Order',
+      'schema.version=2',
+      'debezium.types=true',
+    );
   await cluster.cli('topics', 'alter', topic, ...configs.map((config) => `iceberg.${config}`));
 }
 

@@ -15,6 +15,7 @@ export interface RunningCommand {
   readonly exitCode: Promise<number | null>;
   /** Presses Ctrl-C, and waits for the command to end. */
   interrupt(): Promise<void>;
+  kill(): Promise<void>;
 }
 
 export interface PageCommand {
@@ -30,7 +31,7 @@ export interface PageCommand {
  * block that follows "as `FILE`:" is saved there. The test fails if it ends before it has taken every command.
  */
 export class PageSession {
-  readonly #directory = mkdtempSync(join(tmpdir(), 'flotilla-page-'));
+  readonly directory = mkdtempSync(join(tmpdir(), 'flotilla-page-'));
   readonly #cluster: ScriptCluster;
   readonly #left: { command: string; shown: string }[];
   #alias = `alias flotilla="node '${ROOT}/dist/src/flotilla.cjs'"`;
@@ -46,12 +47,12 @@ export class PageSession {
       shown: shown!,
     }));
     for (const [, name, content] of text.matchAll(/\sas\s`([\w.-]+)`:\n\n```\w+\n(.*?)```/gs)) {
-      writeFileSync(join(this.#directory, name!), content!);
+      writeFileSync(join(this.directory, name!), content!);
     }
-    for (const name of ['dist', 'node_modules']) symlinkSync(join(ROOT, name), join(this.#directory, name));
-    writeFileSync(join(this.#directory, 'cluster.sh'), `#!/bin/sh\nexec '${ROOT}/cluster.sh' "$@"\n`, { mode: 0o755 });
+    for (const name of ['dist', 'node_modules']) symlinkSync(join(ROOT, name), join(this.directory, name));
+    writeFileSync(join(this.directory, 'cluster.sh'), `#!/bin/sh\nexec '${ROOT}/cluster.sh' "$@"\n`, { mode: 0o755 });
     onTestFinished(() => {
-      rmSync(this.#directory, { recursive: true });
+      rmSync(this.directory, { recursive: true });
       expect(this.#left.map(({ command }) => command)).toEqual([]);
     });
   }
@@ -76,7 +77,7 @@ export class PageSession {
 
   #start(command: string): RunningCommand {
     const child = spawn('bash', ['-O', 'expand_aliases', '-o', 'pipefail', '-c', `${this.#alias}\n${command}`], {
-      cwd: this.#directory,
+      cwd: this.directory,
       env: this.#cluster.environment,
       stdio: ['ignore', 'pipe', 'pipe'],
       // Gives it a process group, so that a signal reaches the shell's children too.
@@ -91,6 +92,6 @@ export class PageSession {
       await exitCode;
     };
     onTestFinished(() => end('SIGKILL'));
-    return { output: () => chunks.join(''), exitCode, interrupt: () => end('SIGINT') };
+    return { output: () => chunks.join(''), exitCode, interrupt: () => end('SIGINT'), kill: () => end('SIGKILL') };
   }
 }

@@ -1,18 +1,16 @@
 /** Kafka Connect, distributed and with exactly-once sources, while a broker and the worker of the source are killed. */
-import { execFile, execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { pairsOf } from '../support/cluster-layout.ts';
 import { callRest } from './call-rest.ts';
 import { freePorts } from './free-ports.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
 import { RunningProgram } from './running-program.ts';
+import { startPostgres } from './start-postgres.ts';
 
-const NOBODY = 65_534;
 const cluster = new KillableCluster();
 
 function startWorker(group: string, address: string): RunningProgram {
@@ -54,28 +52,6 @@ async function startConnect(group: string) {
       await cluster.untilGrown(topic);
     },
   };
-}
-
-/** Resolves to a function that runs SQL. */
-async function startPostgres(port: number): Promise<(sql: string) => Promise<unknown>> {
-  const data = join(cluster.directory, 'postgres');
-  mkdirSync(data);
-  // PostgreSQL refuses to run as root.
-  const isRoot = process.getuid?.() === 0;
-  if (isRoot) {
-    chmodSync(cluster.directory, 0o711);
-    chownSync(data, NOBODY, NOBODY);
-  }
-  const options = { cwd: data, ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}) };
-  const bin = execFileSync('pg_config', ['--bindir'], { encoding: 'utf8' }).trim();
-  execFileSync(join(bin, 'initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--no-sync'], options);
-  const address = ['-h', '127.0.0.1', '-p', `${port}`];
-  const settings = ['-D', data, '-k', data, '-c', 'wal_level=logical'];
-  const server = new RunningProgram(join(bin, 'postgres'), [...address, ...settings], options);
-  onTestFinished(() => server.kill('SIGQUIT'));
-  const run = (sql: string) => promisify(execFile)(join(bin, 'psql'), [...address, '-U', 'postgres', '-c', sql]);
-  await vi.waitFor(() => run('select 1'), PATIENTLY);
-  return run;
 }
 
 test('a file gets into a topic exactly once, and from there into another file', async ({ annotate }) => {

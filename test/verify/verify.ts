@@ -23,6 +23,7 @@ interface Check {
 }
 
 const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
+const POSTGRESQL = 'apt-get install -y --no-install-recommends postgresql';
 const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.8.0';
 /** Unpacks a Debian package without installing it or starting its service. */
 const unpack = (name: string): string =>
@@ -122,7 +123,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'streams-count-and-join': `${JAVA_PROGRAM} streams-count-and-join programs streams CountAndJoin`,
       'connect-worker': `${JAVA_PROGRAM} connect-worker programs connect org.apache.kafka.connect.cli.ConnectDistributed`,
       'flink-copy': `${JAVA_PROGRAM} flink-copy programs flink FlinkCopy`,
-      pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
+      pg_ctlcluster: POSTGRESQL,
+    },
+  },
+  /** Three minutes. Needs Java 17, Maven and Python 3. */
+  'change-data-capture': {
+    tests: ['change-data-capture.verify.ts'],
+    programs: {
+      'connect-standalone.sh': `${JAVA_PROGRAM} connect-standalone.sh programs connect org.apache.kafka.connect.cli.ConnectStandalone`,
+      duckdb: 'test/verify/install-duckdb.sh',
+      pg_ctlcluster: POSTGRESQL,
     },
   },
   /** Two minutes. Needs Java 17 and Maven. */
@@ -236,7 +246,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Five minutes. Needs what `iceberg` needs. */
   schemas: {
-    tests: ['clients', 'kills', 'formats', 'tables', 'manual', 'fuzz'].map((name) => `schemas/${name}.verify.ts`),
+    tests: ['clients', 'kills', 'formats', 'tables', 'evolved', 'manual', 'fuzz'].map(
+      (name) => `schemas/${name}.verify.ts`,
+    ),
     programs: {},
     clients: {
       duckdb: 'test/verify/install-duckdb.sh',
