@@ -62,6 +62,8 @@ const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` }
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
 /** CommonJS serves both import and require. No banner: applications may bundle it again. */
 const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: false };
+/** For libraries, and for programs that print no stack traces. */
+const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
 interface Bundle {
   readonly source: string;
@@ -72,7 +74,7 @@ interface Bundle {
 
 /** By name in dist/src, where the bundles find each other. */
 const BUNDLES: Readonly<Record<string, Bundle>> = {
-  'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: COMMAND },
+  'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: { ...COMMAND, ...SHORT_NAMES } },
   'flotilla-broker.cjs': { source: 'src/bin/flotilla-broker.ts', kind: COMMAND },
   'flotilla-broker.js': { source: 'src/bin/flotilla-broker.ts', kind: ES_MODULE },
   'main.cjs': { source: 'src/bin/main.ts' },
@@ -82,11 +84,12 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'serve-console.cjs': { source: 'src/bin/serve-console.ts' },
   'aws-sdk.cjs': {
     source: 'src/node/s3/aws-sdk.ts',
-    kind: { mainFields: ['module', 'main'], minifyIdentifiers: true },
+    kind: { ...SHORT_NAMES, mainFields: ['module', 'main'] },
   },
-  'foreign-parquet.cjs': { source: 'src/modules/lake/export/foreign-parquet.ts', kind: { minifyIdentifiers: true } },
-  'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts' },
-  'local.cjs': { source: 'src/bin/local.ts' },
+  'foreign-parquet.cjs': { source: 'src/modules/lake/export/foreign-parquet.ts', kind: SHORT_NAMES },
+  'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts', kind: SHORT_NAMES },
+  'web-tokens.cjs': { source: 'src/broker/security/sasl/web-tokens.ts', kind: SHORT_NAMES },
+  'local.cjs': { source: 'src/bin/local.ts', kind: SHORT_NAMES },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
   'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
@@ -116,7 +119,7 @@ for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
   const outfile = builtProgram(name);
   const { metafile } = await build({ ...options, ...kind, entryPoints: [source], outfile, metafile: true });
   inputs.push(...Object.keys(metafile.inputs));
-  if (kind === COMMAND) chmodSync(outfile, 0o755);
+  if (kind?.banner === COMMAND.banner) chmodSync(outfile, 0o755);
   if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
 }
 for (const [path, code] of Object.entries(FORWARDERS)) {

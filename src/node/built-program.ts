@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 export const PACKAGE_ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Large libraries in bundles of their own. Node would otherwise parse them at each start. */
-export const LAZY_LIBRARIES = ['aws-sdk', 'foreign-parquet', 'parse-schema'] as const;
+export const LAZY_LIBRARIES = ['aws-sdk', 'foreign-parquet', 'parse-schema', 'web-tokens'] as const;
 
 export function builtProgram(name: string): string {
   return join(PACKAGE_ROOT, 'dist', 'src', name);

@@ -86,7 +86,7 @@ export class TokenVerifier {
   }
 
   async #judge(token: string): Promise<VerifiedToken> {
-    const { errors, jwtVerify } = await import('jose');
+    const { errors, jwtVerify } = await import('./web-tokens.ts');
     const { clock, rules } = this.#options;
     const { issuer, audiences, userClaim, skewSeconds } = rules;
     const options = {
@@ -144,7 +144,7 @@ export class TokenVerifier {
   async #read(): Promise<void> {
     const { clock, log, readKeys } = this.#options;
     try {
-      const { createLocalJWKSet } = await import('jose');
+      const { createLocalJWKSet } = await import('./web-tokens.ts');
       const text = Buffer.from(await readKeys()).toString();
       this.#keys = createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
       this.#readMs = clock.monotonicMs();
