@@ -234,5 +234,5 @@ test('copies the committed records of bare partition files once, and never after
   expect(await copy(long, '--prefix', 'used-', '--execute')).toMatchObject({ code: 1 });
   expect(await read(cluster, 'used-orders')).toEqual(['other']);
   mkdirSync(`${long}/topics/${'a'.repeat(200)}-0.99`);
-  expect((await copy(long)).output).toContain("only the start of its topic's name");
+  await expect(copy(long)).rejects.toThrow("only the start of its topic's name");
 }, 60_000);

@@ -20,6 +20,7 @@ test('names the topics whose codec the next feature level turns on', () => {
 
 test('names the topics that kafkajs read in the last hour, if it lacks their codec', () => {
   const broker = new FakeBroker();
+  broker.featureLevel = LEVEL.recompression;
   for (const codec of ['lz4', 'gzip', 'zstd']) broker.addTopic(codec, [1], { 'compression.type': codec });
   let nowMs = 0;
   const sources = { cluster: broker.services.cluster, gateway: new GatewayMetrics({ monotonicMs: () => nowMs }) };

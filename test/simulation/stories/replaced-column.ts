@@ -110,6 +110,6 @@ export async function replacedColumn(seed: number): Promise<void> {
   });
   await send(5, 6, -7.75);
   await cluster.until(() => isLost, STEP_MS, 'Nothing is committed');
-  await restartAll(cluster);
+  await cluster.step(restartAll(cluster));
   await compare();
 }
