@@ -8,6 +8,7 @@ import type { SchemaSource, SchemaType } from '../std/schema-source.ts';
 import { avroCodec } from './avro/avro-codec.ts';
 import { avroFromJson } from './avro/avro-from-json.ts';
 import { avroOverlap, type Overlap } from './avro/avro-overlap.ts';
+import { AvroProbe } from './avro/avro-probe.ts';
 import { avroRows } from './avro/avro-rows.ts';
 import { avroText } from './avro/avro-text.ts';
 import { avroToJson } from './avro/avro-to-json.ts';
@@ -61,6 +62,8 @@ export interface ParsedSchema<Model = unknown> {
   toNumberedJson?(payload: Uint8Array, error: unknown): string | undefined;
   fromJson(text: string, message?: MessageChoice): Uint8Array;
   toRow(payload: Uint8Array, options?: ReadOptions): Row;
+  /** A quick test, which is false only for a payload that this schema did not write. */
+  mayHaveWritten?(payload: Uint8Array): boolean;
 }
 
 export function parseSchema(source: SchemaSource): ParsedSchema {
@@ -91,6 +94,7 @@ function avro(source: SchemaSource): ParsedSchema<ReturnType<typeof parseAvro>> 
   const model = parseAvro(source);
   const codec = once(() => avroCodec(model));
   const rows = once(() => avroRows(model));
+  const probe = new AvroProbe();
   const debeziumRows = once(() => avroRows(model, true));
   return {
     type: source.type,
@@ -104,6 +108,7 @@ function avro(source: SchemaSource): ParsedSchema<ReturnType<typeof parseAvro>> 
     toJson: (payload) => avroToJson(model, codec().decode(payload)),
     fromJson: (text) => codec().encode(avroFromJson(model, parseExactJson(text, 'The value'))),
     toRow: (payload, options) => (options?.hasDebeziumTypes ? debeziumRows() : rows())(codec().decode(payload)),
+    mayHaveWritten: (payload) => probe.mayBe(model, payload),
   };
 }
 

@@ -122,6 +122,12 @@ describe('Avro values', () => {
     );
   });
 
+  it('are not ruled out for being long, or for having blocks with sizes', () => {
+    const list = avro({ type: 'array', items: 'int' });
+    for (const bytes of [list.fromJson(JSON.stringify(Array(5_000).fill(1))), hex('0304020400')])
+      expect(list.mayHaveWritten!(bytes)).toBe(true);
+  });
+
   it('are encoded as avsc encodes them', () => {
     const schema = avroRecord('R', {
       e: { type: 'enum', name: 'E', symbols: ['A', 'B'] },
@@ -185,6 +191,9 @@ describe('Avro values', () => {
             continue;
           }
           decoded++;
+          const valid = schema.fromJson(json);
+          expect(schema.mayHaveWritten!(valid)).toBe(true);
+          if (text !== 'bytes') expect(schema.mayHaveWritten!(Buffer.of(...valid, 0))).toBe(false);
           const { shape, fields } = schema.toRow(payload);
           expect(fields).toHaveLength(shape.fields.length);
           expect(JSON.parse(schema.toJson(schema.fromJson(json)))).toEqual(JSON.parse(json));

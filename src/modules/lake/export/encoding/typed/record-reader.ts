@@ -63,6 +63,7 @@ export class RecordReader {
     const mayBePrefix = avroIds?.has(framed.schema) ?? true;
     const named = mayBePrefix ? this.#named(framed) : null;
     if (named === undefined || (avroIds === undefined && typeof named !== 'string')) return named!;
+    if (named !== null && !this.#subject!.mayRead(value)) return named;
     const bare = this.#subject!.read(value);
     if (typeof bare === 'string') return named ?? `${bare}. ${IF_PREFIXED}`;
     if (named === null || typeof named === 'string' || schemaVersion !== undefined)

@@ -21,6 +21,7 @@ export class SubjectReader {
   /** The one that read the last value comes first. */
   readonly #candidates: Candidate[] = [];
   readonly #problem: string | undefined;
+  #switches = 0;
 
   constructor(newestFirst: readonly SubjectVersion[], decoder: SchemaDecoder) {
     this.#decoder = decoder;
@@ -32,16 +33,23 @@ export class SubjectReader {
     }
   }
 
+  mayRead(value: Uint8Array): boolean {
+    return this.#candidates.some((candidate) => mayHaveWritten(candidate, value));
+  }
+
   /** A string says why no version reads the value. */
   read(value: Uint8Array): TypedRow | Ambiguity | string {
     if (this.#problem !== undefined) return this.#problem;
     const candidates = this.#candidates;
+    // Where versions alternate, a probe saves most failures. The last candidate is decoded anyway for its reason.
     let problem: string | undefined;
     for (let at = 0; at < candidates.length; at++) {
       const candidate = candidates[at]!;
+      if (this.#switches > 1 && at < candidates.length - 1 && !mayHaveWritten(candidate, value)) continue;
       const row = this.#decoder.decode(candidate.schema, value);
       if (typeof row !== 'string') {
         if (at > 0) candidates.unshift(...candidates.splice(at, 1));
+        this.#switches += Number(at > 0);
         return this.#agreed(candidate, row, value);
       }
       problem ??= unreadable(candidate, row);
@@ -56,6 +64,7 @@ export class SubjectReader {
       .sort((one, other) => one.version - other.version);
     let newest = row;
     for (const rival of first.rivals) {
+      if (!mayHaveWritten(rival, value)) continue;
       const other = this.#decoder.decode(rival.schema, value);
       if (typeof other === 'string') continue;
       if (orProblem(() => first.parsed.toJson(value) === rival.parsed.toJson(value)) !== true) {
@@ -66,6 +75,10 @@ export class SubjectReader {
     }
     return newest;
   }
+}
+
+function mayHaveWritten({ parsed }: Candidate, value: Uint8Array): boolean {
+  return parsed.mayHaveWritten?.(value) !== false;
 }
 
 function unreadable({ version }: SubjectVersion, problem: string): string {
