@@ -1,7 +1,7 @@
 /** Subjects and their versions, and records that are shown, found and written with a schema. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { Producer } from '../../../src/client/producer.ts';
 import { avroRecord } from '../../support/schema-helpers.ts';
 import { lookOver } from './look-over.ts';
@@ -47,4 +47,26 @@ it('writes a record with the latest version, and finds it by an exact 64-bit fie
   await lookOver(page, 'schemas-records');
   await page.getByLabel('JSON field').pressSequentially('id = 9007199254740993\n');
   await sees(page, /\s1 found/);
+});
+
+it('decodes Protobuf without indexes only once the topic names its message', async () => {
+  await stage.flotilla('topics', 'create', 'parcels', '--partitions', '1');
+  const text = 'syntax = "proto3"; message Address { string street = 1; } message Parcel { string code = 1; }';
+  await register('parcel.proto', text, '-t', 'parcels');
+  const value = Buffer.concat([Buffer.of(0, 0, 0, 0, 4, 10, 3), Buffer.from('p-1'), Buffer.of(16, 7)]);
+  await (await Producer.open(stage.client, 'parcels')).send([{ timestamp: Date.now(), value }]);
+  const page = await stage.open('/messages?topic=parcels');
+  await sees(page, 'iceberg.schema.message');
+  await lookOver(page, 'schemas-unnamed-message');
+  await stage.flotilla('topics', 'alter', 'parcels', 'iceberg.schema.message=Parcel');
+  await expect
+    .poll(
+      async () => {
+        await page.reload();
+        await sees(page, 'parcels-value');
+        return page.locator('body').innerText();
+      },
+      { timeout: 30_000, interval: 1_000 },
+    )
+    .toMatch(/"code".*p-1.*@unknown/s);
 });
