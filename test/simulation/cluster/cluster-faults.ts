@@ -230,6 +230,11 @@ export class ClusterFaults {
       this.#startNode(node);
       return;
     }
+    if (this.#upgrade.upgradeIfLatecomer(node, error)) {
+      log(`broker ${node.brokerId} is too old for the new cluster, and is upgraded`);
+      this.#crash(node, false);
+      return;
+    }
     if (this.#full.has(node) && isDiskError(error)) {
       log(`broker ${node.brokerId} stops on its full disk: ${(error as Error).message}`);
       this.#crash(node, false);

@@ -81,6 +81,14 @@ export class RollingUpgrade {
     return latecomers.length > 0;
   }
 
+  /** A latecomer that was already connected is not rejected. It stops at the entry with the first feature level. */
+  upgradeIfLatecomer(node: SimulatedNode, error: unknown): boolean {
+    const isRegistered = this.#options.nodes.some((each) => imageOf(each)?.brokers.has(brokerId(node.brokerId)));
+    if (isRegistered || this.#mayBeRaised || !String(error).includes('start a newer version')) return false;
+    node.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
+    return true;
+  }
+
   async #run(isWanted: () => boolean): Promise<void> {
     const { nodes, random } = this.#options;
     const client = this.#client();

@@ -15,6 +15,7 @@ import {
 } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { tieredTopicOf } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { eraOf } from '../../../src/std/term-era.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
 import type { AppliedBatches } from './applied-batches.ts';
@@ -76,14 +77,16 @@ export class TierOracle {
     for (const { name, topicId, partitions, configs } of image.topics.values()) {
       for (const { partition, groupId } of partitions) {
         const state = this.#states.get(groupId) ?? TierState.NONE;
-        const oldest = backup.oldestRowOf({ topicId, partition });
+        const leader = nodes.map(({ driver }) => driver?.get(groupId)).find((group) => group?.isReady === true);
+        const row = backup.oldestRowOf({ topicId, partition });
+        // A row from before a recovery frees nothing, because its index and term cannot be compared.
+        const oldest = row !== undefined && eraOf(row.term) === eraOf(leader?.currentTerm ?? 0) ? row : undefined;
         for (const { nonce, index } of state.dropped) {
           const isOver = !needed.has(nonce) && (oldest?.index ?? 0) >= index;
           if (isOver) return `${name}-${partition} has a dropped object that no point needs: ${nonce}`;
           needed.add(nonce);
         }
         for (const { nonce } of state.extents) needed.add(nonce);
-        const leader = nodes.map(({ driver }) => driver?.get(groupId)).find((group) => group?.isReady === true);
         waiting.set(tieredFolder({ topicId, partition }), { from: oldest?.term ?? 0, to: leader?.currentTerm ?? 0 });
         if (configs.get('remote.storage.enable') !== 'true') continue;
         if (!(leader?.stateMachine instanceof PartitionStateMachine)) return `${name}-${partition} has no leader`;
