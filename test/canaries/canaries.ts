@@ -1365,8 +1365,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'deletion-forgotten-at-once',
     bug: 'Compaction removes a tombstone together with its record, so a consumer misses the deletion',
-    harness: 'cluster',
-    requires: ['compaction'],
+    harness: 'story',
+    story: 'compactedReplicas',
     file: 'src/broker/partition/compaction/clean-log.ts',
     find: 'isTombstone && offset < Math.min(removeTo, this.#unreadableOffset)',
     replace: 'isTombstone',
