@@ -58,12 +58,12 @@ export const SCHEMA_CANARIES: readonly Canary[] = [
   },
   {
     name: 'typed-rows-before-their-columns',
-    bug: 'Rows are written although their schema needs columns that the table lacks',
+    bug: 'Rows are written although their schema needs nested or wider columns that the table lacks',
     harness: 'schemas',
     requires: ['lake'],
     isFocused: true,
     file: 'src/modules/lake/export/encoding/typed/typed-layout.ts',
-    find: 'this.#isChanged ||= JSON.stringify(origins) !== before;',
-    replace: 'this.#isChanged ||= JSON.stringify(origins) !== before && parent === 0;',
+    find: 'return this.#isChanged',
+    replace: 'return this.#schema.fields.length > this.#task.schema.fields.length',
   },
 ];
