@@ -34,6 +34,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
   ...Object.fromEntries(readdirSync(join(ROOT, 'src/modules')).map((name) => [name, []])),
   transactions: ['groups'],
+  queues: ['groups'],
   remote: ['transactions'],
   restore: ['remote', 'transactions', 'groups'],
 };
@@ -54,7 +55,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   gateway: ['cluster', 'config', 'coordinator', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security'],
   findings: ['cluster', 'config', 'metrics', 'partition'],
-  '.': ['cluster', 'config', 'coordinator', 'http', 'network', 'replicas', 'security'],
+  '.': ['cluster', 'config', 'coordinator', 'handlers', 'http', 'network', 'replicas', 'security'],
   http: ['cluster', 'config', 'security'],
 };
 /** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */

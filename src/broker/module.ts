@@ -16,6 +16,7 @@ import type { ClusterController } from './cluster/controller/cluster-controller.
 import type { ClusterTime } from './cluster/time/cluster-time.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
 import type { Coordinator } from './coordinator/coordinator.ts';
+import type { HandlerServices } from './handlers/handler-services.ts';
 import type { HttpListenerRules, Identified } from './http/http-clients.ts';
 import type { AnyHandler } from './network/dispatch.ts';
 import type { PartitionHooks } from './replicas/partition-hooks.ts';
@@ -55,6 +56,8 @@ export interface BrokerModule {
 /** What a running module adds to the broker. */
 export interface ModuleParts {
   readonly handlers?: readonly AnyHandler[];
+  /** For handlers that share the limits and counters of the core's. */
+  createHandlers?(services: HandlerServices): readonly AnyHandler[];
   readonly commands?: readonly ServedCommand[];
   metrics?(registry: Registry): void;
   findings?(): Iterable<Finding>;

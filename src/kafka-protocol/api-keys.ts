@@ -1,4 +1,5 @@
 /** Every Kafka API that has a schema. A broker serves only those with a handler. */
+
 import type { AnyApi } from './api.ts';
 import { backupApi, doctorApi, lakeApi, placementApi, recoveryApi, restoreApi } from './command-api.ts';
 import { addOffsetsToTxnApi } from './messages/add-offsets-to-txn.ts';
@@ -57,6 +58,14 @@ import { offsetForLeaderEpochApi } from './messages/offset-for-leader-epoch.ts';
 import { produceApi } from './messages/produce.ts';
 import { saslAuthenticateApi } from './messages/sasl-authenticate.ts';
 import { saslHandshakeApi } from './messages/sasl-handshake.ts';
+import { shareAcknowledgeApi, shareFetchApi } from './messages/share-fetch.ts';
+import { shareGroupDescribeApi } from './messages/share-group-describe.ts';
+import { shareGroupHeartbeatApi } from './messages/share-group-heartbeat.ts';
+import {
+  alterShareGroupOffsetsApi,
+  deleteShareGroupOffsetsApi,
+  describeShareGroupOffsetsApi,
+} from './messages/share-group-offsets.ts';
 import { syncGroupApi } from './messages/sync-group.ts';
 import { txnOffsetCommitApi } from './messages/txn-offset-commit.ts';
 import { unregisterBrokerApi } from './messages/unregister-broker.ts';
@@ -123,6 +132,13 @@ export const ALL_APIS: readonly AnyApi[] = [
   consumerGroupDescribeApi,
   listConfigResourcesApi,
   describeTopicPartitionsApi,
+  shareGroupHeartbeatApi,
+  shareGroupDescribeApi,
+  shareFetchApi,
+  shareAcknowledgeApi,
+  describeShareGroupOffsetsApi,
+  alterShareGroupOffsetsApi,
+  deleteShareGroupOffsetsApi,
 ];
 
 export const ApiKey = {
@@ -185,6 +201,13 @@ export const ApiKey = {
   ConsumerGroupDescribe: 69,
   ListConfigResources: 74,
   DescribeTopicPartitions: 75,
+  ShareGroupHeartbeat: 76,
+  ShareGroupDescribe: 77,
+  ShareFetch: 78,
+  ShareAcknowledge: 79,
+  DescribeShareGroupOffsets: 90,
+  AlterShareGroupOffsets: 91,
+  DeleteShareGroupOffsets: 92,
 } as const;
 
 /** Name of an API key, for logs and metrics. */

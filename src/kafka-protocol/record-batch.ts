@@ -195,14 +195,20 @@ export function claimedCodec(bytes: Uint8Array): number | undefined {
   return bytes.length < RECORD_BATCH_HEADER_BYTES ? undefined : bytes[CRC_START + 1]! & CODEC_MASK;
 }
 
-/** A copy of the batch with its records in another codec. Of the header, only codec, length and CRC change. */
-export function withRecords(batch: RecordBatch, codec: number, records: Uint8Array): Uint8Array {
+/** A copy of the batch with other records. In the header, only codec, count, length and CRC change. */
+export function withRecords(
+  batch: RecordBatch,
+  codec: number,
+  records: Uint8Array,
+  count = batch.recordCount,
+): Uint8Array {
   const bytes = new Uint8Array(RECORD_BATCH_HEADER_BYTES + records.length);
   bytes.set(batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES));
   bytes.set(records, RECORD_BATCH_HEADER_BYTES);
   const view = new DataView(bytes.buffer);
   view.setInt32(8, bytes.length - LENGTH_OVERHEAD_BYTES);
   view.setInt16(CRC_START, (batch.attributes & ~CODEC_MASK) | codec);
+  view.setInt32(57, count);
   view.setUint32(17, crc32c(bytes.subarray(CRC_START)));
   return bytes;
 }

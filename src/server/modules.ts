@@ -4,6 +4,7 @@ import type { BrokerCore, BrokerModule } from '../broker/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
 import type { CreateExports } from '../modules/lake/module.ts';
 import { lakeModule } from '../modules/lake/module.ts';
+import { queuesModule } from '../modules/queues/module.ts';
 import { remoteModule } from '../modules/remote/module.ts';
 import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
 import { restoreModule } from '../modules/restore/module.ts';
@@ -26,12 +27,14 @@ export function createModules(
   const groups = groupsModule(core);
   const remote = createRemoteStorage?.(core);
   const registry = schemaRegistryModule(core, createRegistry);
+  const recordRefusal = (): string | undefined => remote?.ownership.refusal;
   return [
     groups,
     transactionsModule(core, groups.coordinator),
+    queuesModule(core, groups.coordinator, recordRefusal),
     restoreModule(core, openStore, remote),
     registry,
-    lakeModule(core, createExports, { recordRefusal: () => remote?.ownership.refusal, registry: registry.client }),
+    lakeModule(core, createExports, { recordRefusal, registry: registry.client }),
     remoteModule(core, openStore, remote),
   ];
 }

@@ -50,6 +50,8 @@ export const LEVEL = {
   forwardedCommits: 15,
   /** Tables have decoded keys, Debezium's types and replaced columns. A topic can name its version and message. */
   schemaChoices: 15,
+  /** Share groups (KIP-932), with dead letters and backoff. */
+  shareGroups: 15,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -10,7 +10,7 @@ export interface MemoryPool {
  * proposed: not applied yet. received: from other leaders, not flushed yet. entries: recent WAL entries.
  * tail: the newest records, and those not yet in partition files. cold: from the bucket, for consumers.
  * copies: being uploaded to the bucket. restored: from a backup, for consumers. sessions: fetch sessions.
- * recompressed: converted to their topic's codec, not answered yet.
+ * recompressed: converted to their topic's codec, not answered yet. queued: read ahead for share groups.
  */
 export type MemoryPoolName =
   | 'requests'
@@ -24,4 +24,5 @@ export type MemoryPoolName =
   | 'cold'
   | 'copies'
   | 'restored'
+  | 'queued'
   | 'sessions';

@@ -8,6 +8,7 @@ import { GroupState } from '../../src/modules/groups/group-state.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { logIndex, term } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
+import { DEFAULT_CONFIG } from './default-config.ts';
 import type { FakeBroker } from './fake-broker.ts';
 
 const CONFIG = {
@@ -21,6 +22,7 @@ const CONFIG = {
   assignors: ['uniform', 'range'],
   migrationPolicy: 'bidirectional',
   ordersConnections: true,
+  shareProperties: DEFAULT_CONFIG,
 } as const;
 
 export function fakeCoordinator(broker: FakeBroker, random = new SeededRandom(1)): GroupCoordinator {

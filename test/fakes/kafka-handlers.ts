@@ -2,6 +2,9 @@ import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinat
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
+import { LedShares } from '../../src/modules/queues/led-shares.ts';
+import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
+import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
 import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
@@ -17,6 +20,16 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   handlers.add(findCoordinatorHandler([groups, transactions]));
   for (const handler of groupHandlers(groups, audit)) handlers.add(handler);
   for (const handler of transactionHandlers({ ...broker.services, transactions, groups })) handlers.add(handler);
+  const unused = () => undefined;
+  const shares = new LedShares({
+    ...broker.services,
+    stampMs: () => 0,
+    coordinatorOf: unused,
+    onDeadRecords: unused,
+    fail: unused,
+  });
+  const sessions = new ShareSessions(10, async () => undefined);
+  for (const handler of shareHandlers({ ...broker.services, shares, sessions })) handlers.add(handler);
   return handlers;
 }
 

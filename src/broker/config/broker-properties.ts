@@ -24,6 +24,7 @@ import { RAFT_TLS_PROPERTIES } from './raft-tls-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { REGISTRY_PROPERTIES } from './registry-properties.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
+import { SHARE_PROPERTIES } from './share-configs.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
 import { CLEANUP_POLICY, type CleanupPolicy, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import { TIER_PROPERTIES } from './tier-properties.ts';
@@ -356,6 +357,7 @@ export const BROKER_PROPERTIES = {
     documentation: 'Maximum length of offset commit metadata, in characters.',
   }),
   ...GROUP_PROPERTIES,
+  ...SHARE_PROPERTIES,
 
   // Raft
   'replica.lag.time.max.ms': long({

@@ -1,8 +1,10 @@
 /** Defines the configs of groups, and resolves the times that a KIP-848 group runs with. */
+
 import type { BrokerConfig } from './broker-config.ts';
 import { type ConfigDefinition, int } from './config-definition.ts';
 import { GROUP_PROPERTIES } from './group-properties.ts';
 import { INERT_GROUP_CONFIGS } from './inert-group-configs.ts';
+import { SHARE_CONFIGS } from './share-configs.ts';
 
 type Configs = ReadonlyMap<string, string>;
 
@@ -23,6 +25,7 @@ export const GROUP_CONFIGS: Readonly<Record<string, ConfigDefinition<unknown>>> 
   'consumer.assignment.interval.ms': time('consumer.assignment.interval.ms', 0),
   'consumer.heartbeat.interval.ms': time('consumer.heartbeat.interval.ms', 1),
   'consumer.session.timeout.ms': time('consumer.session.timeout.ms', 1),
+  ...SHARE_CONFIGS,
   ...INERT_GROUP_CONFIGS,
 };
 

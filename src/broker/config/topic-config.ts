@@ -221,6 +221,10 @@ export const TOPIC_CONFIGS = {
     'log.roll.ms',
     { property: 'log.roll.hours', factor: 3_600_000 },
   ),
+  'errors.deadletterqueue.group.enable': since(
+    LEVEL.shareGroups,
+    boolean({ default: false, documentation: 'Share groups may write their dead letters to this topic.' }),
+  ),
   ...INERT_TOPIC_CONFIGS,
 };
 

@@ -7,10 +7,11 @@ import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-pro
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
 import { whyNoEffect } from '../config/config-effects.ts';
-import { boundedTime, GROUP_CONFIGS, GROUP_TIMES, isGroupTime } from '../config/group-config.ts';
+import { boundedTime, GROUP_CONFIGS, isGroupTime } from '../config/group-config.ts';
 import { outOfBounds } from '../config/group-config-rules.ts';
 import { PER_BROKER_CONFIGS } from '../config/per-broker-configs.ts';
 import { defaultReplicationFactor, isReplicationFactor } from '../config/replication-factor.ts';
+import { isInheritedShareConfig } from '../config/share-configs.ts';
 import {
   CONFIG_SOURCE,
   type ConfigCandidate,
@@ -48,9 +49,10 @@ export function describeGroupConfigs(
   const configs = cluster.image.groupConfigs.get(groupId);
   return Object.entries(GROUP_CONFIGS).map(([name, definition]) => {
     const value = configs?.get(name);
-    const candidates: ConfigCandidate[] = isGroupTime(name)
-      ? propertyCandidates({ cluster, config }, GROUP_TIMES[name].property)
-      : [{ name, value: definition.defaultText!, source: CONFIG_SOURCE.default }];
+    const candidates: ConfigCandidate[] =
+      isGroupTime(name) || isInheritedShareConfig(name)
+        ? propertyCandidates({ cluster, config }, `group.${name}`)
+        : [{ name, value: definition.defaultText!, source: CONFIG_SOURCE.default }];
     if (value !== undefined) candidates.unshift({ name, value, source: CONFIG_SOURCE.group });
     const entry = toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
     if (value === undefined || !isGroupTime(name)) return entry;

@@ -56,9 +56,10 @@ export class ClientThrottle {
     if (key === ApiKey.Produce && producer !== undefined) {
       ms = producer.waitMs(nowMs);
       cause = 'produce';
-    } else if (key === ApiKey.Fetch && consumer !== undefined) {
+    } else if ((key === ApiKey.Fetch || key === ApiKey.ShareFetch) && consumer !== undefined) {
       ms = consumer.waitMs(nowMs);
-      isWithheld = ms >= 1;
+      // A ShareFetch has locked its records, and carries the results of acknowledgements.
+      isWithheld = ms >= 1 && key === ApiKey.Fetch;
       if (!isWithheld) ms = consumer.record(answerBytes, nowMs);
       cause = 'fetch';
     }

@@ -11,6 +11,7 @@
  *     6  compaction/compaction-state.ts | this replica's to int64, removeTo int64
  *        | count int32 × (segment number int32, generation int32, gapsTo int64)
  *     8  version int8 (2) | length int32 | transactions/partition-transactions.ts
+ *    15  version int8 (4) | length int32 | shares/partition-shares.ts
  *     5  tier/tier-state.ts
  *
  * An idle partition's state takes a few hundred bytes and is inline. A large state is a file next to the segments.
@@ -33,8 +34,9 @@ import { TierState } from './tier/tier-state.ts';
 
 const VERSION = 0;
 const NOT_EXPORTED = -1;
-/** Must differ from the version bytes of the other optional sections. */
+/** These must differ from the version bytes of the other optional sections. */
 const TRANSACTIONS_VERSION = 2;
+const SHARES_VERSION = 4;
 const NO_BYTES = new Uint8Array(0);
 /** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
@@ -50,6 +52,8 @@ export interface PartitionState {
   readonly producers: Uint8Array;
   /** Encoded. Empty if the partition never had a transaction. */
   readonly transactions: Uint8Array;
+  /** Encoded. Empty if no share group reads the partition. */
+  readonly shares: Uint8Array;
   readonly segments: readonly SegmentDescription[];
   readonly extension: Uint8Array;
   /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
@@ -164,16 +168,13 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
   }
   writer.int32(state.extension.length);
   writer.raw(state.extension);
-  const { exportedOffset, compaction, transactions, tier } = state;
+  const { exportedOffset, compaction, transactions, shares, tier } = state;
   const isCompacted = compaction.to > 0;
-  const hasMore = isCompacted || transactions.length > 0 || !tier.isNone;
+  const hasMore = isCompacted || transactions.length > 0 || shares.length > 0 || !tier.isNone;
   if (exportedOffset !== undefined || hasMore) writer.int64(exportedOffset ?? NOT_EXPORTED);
   if (isCompacted) writeCompacted(writer, state);
-  if (transactions.length > 0) {
-    writer.int8(TRANSACTIONS_VERSION);
-    writer.int32(transactions.length);
-    writer.raw(transactions);
-  }
+  writeSection(writer, TRANSACTIONS_VERSION, transactions);
+  writeSection(writer, SHARES_VERSION, shares);
   if (!tier.isNone) writer.raw(tier.encode());
   return Buffer.concat(writer.finish());
 }
@@ -207,7 +208,8 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const nextVersion = (): number | undefined => bytes[bytes.length - reader.remaining];
   const isCompacted = isCompactionVersion(nextVersion());
   const { compaction, compacted } = isCompacted ? readCompacted(reader, segments) : NEVER_COMPACTED;
-  const transactions = nextVersion() === TRANSACTIONS_VERSION ? readTransactions(reader) : NO_BYTES;
+  const transactions = nextVersion() === TRANSACTIONS_VERSION ? readSection(reader) : NO_BYTES;
+  const shares = nextVersion() === SHARES_VERSION ? readSection(reader) : NO_BYTES;
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
   return {
     logStartOffset,
@@ -216,6 +218,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
     epochs,
     producers,
     transactions,
+    shares,
     segments,
     extension,
     exportedOffset,
@@ -227,7 +230,14 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
 
 const NEVER_COMPACTED = { compaction: NOT_COMPACTED, compacted: NOTHING_COMPACTED };
 
-function readTransactions(reader: ByteReader): Uint8Array {
+function writeSection(writer: ByteWriter, version: number, bytes: Uint8Array): void {
+  if (bytes.length === 0) return;
+  writer.int8(version);
+  writer.int32(bytes.length);
+  writer.raw(bytes);
+}
+
+function readSection(reader: ByteReader): Uint8Array {
   reader.int8();
   return reader.view(reader.int32());
 }

@@ -21,17 +21,20 @@
  *     30 to 33         8      see transactions/transaction-command.ts
  *     40               9      see digested-batches.ts
  *     evictProducers   10     beforeMs int64 | the leader's applied index int64
+ *     60 to 63         15     see shares/share-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings
  * (limits, timestamp type) take effect before proposing, so apply does not depend on them.
  */
+
 import { assert } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
+import { decodeShareChange, type ShareChange } from './shares/share-command.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
 import type { TieredExtent } from './tier/tiered-extent.ts';
 import {
@@ -80,6 +83,7 @@ export type PartitionCommand =
   /** Records below `next` are exported to Iceberg, so retention and compaction may remove them. */
   | { readonly kind: 'exported'; readonly timeMs: number; readonly next: number }
   | { readonly kind: 'extension'; readonly timeMs: number; readonly body: Uint8Array }
+  | { readonly kind: 'share'; readonly timeMs: number; readonly change: ShareChange }
   | CompactionCommand
   | TransactionCommand
   | TierCommand;
@@ -273,7 +277,9 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
     case KIND.compacted:
       assert(payload.length === COMMON_BYTES + 8, 'A compacted command has the wrong length');
       return { kind: 'compacted', timeMs, to: readInt64(payload, COMMON_BYTES) };
-    default:
-      return decodeTransactionCommand(payload);
+    default: {
+      const change = decodeShareChange(payload);
+      return change === undefined ? decodeTransactionCommand(payload) : { kind: 'share', timeMs, change };
+    }
   }
 }

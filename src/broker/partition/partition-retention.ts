@@ -44,6 +44,15 @@ export class PartitionRetention {
     confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
   }
 
+  /** Where the log would start if retention kept only this fraction of its time and size. */
+  startAt(fraction: number, nowMs: number): number {
+    const { log, stateMachine, settings } = this.#options;
+    const { cleanupPolicy, retentionMs, retentionBytes } = settings();
+    if (cleanupPolicy === 'compact') return 0;
+    const limits = { retentionMs: fraction * retentionMs, retentionBytes: fraction * retentionBytes };
+    return retentionLogStart(this.#sized(this.#aged(log.parts)), limits, nowMs, stateMachine.timeMs) ?? 0;
+  }
+
   /** Releases this partition's retention hold. */
   release(): void {
     this.#options.hold?.release(this.#options.log);

@@ -4,6 +4,7 @@
  * Apply is a pure function of state and entry, so every replica computes the same offsets, results and epochs. File
  * layout and caching are local. A rejected batch takes no offset. Applied records are visible immediately.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type {
   AppliedEntry,
@@ -55,6 +56,7 @@ import {
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import { ProducerStates } from './producers/producer-states.ts';
+import { PartitionShares } from './shares/partition-shares.ts';
 import { TierState } from './tier/tier-state.ts';
 import { controlBatch } from './transactions/control-batch.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
@@ -110,6 +112,7 @@ export class PartitionStateMachine implements StateMachine {
   readonly #extension: PartitionExtension | undefined;
   #producers = new ProducerStates();
   #transactions = new PartitionTransactions(this.#producers);
+  #shares = new PartitionShares();
   #index: LogIndex = logIndex(0);
   #term: Term = term(0);
   #timeMs = -1;
@@ -166,6 +169,10 @@ export class PartitionStateMachine implements StateMachine {
 
   get transactions(): PartitionTransactions {
     return this.#transactions;
+  }
+
+  get shares(): PartitionShares {
+    return this.#shares;
   }
 
   /** All transactions below this offset are decided. Never moves back. */
@@ -275,8 +282,8 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /**
-   * Returns BatchResult[] for batches, an error code for moveLogStart and endTransactions, a boolean for tiered, and
-   * the extension's result or a TransactionalResult for extension commands.
+   * Returns BatchResult[] for batches, an error code for moveLogStart, endTransactions and share, a boolean for
+   * tiered, and the extension's result or a TransactionalResult for extension commands.
    */
   apply(entry: AppliedEntry): unknown {
     assert(entry.index === this.#index + 1, `Entry ${entry.index} is applied after ${this.#index}`);
@@ -456,6 +463,7 @@ export class PartitionStateMachine implements StateMachine {
       epochs,
       producers: encodeProducers(this.#producers),
       transactions: this.#transactions.encode(),
+      shares: this.#shares.encode(),
       extension,
       exportedOffset: this.#exportedOffset,
       compaction: this.#compaction,
@@ -495,6 +503,8 @@ export class PartitionStateMachine implements StateMachine {
         return this.#applyTransactionalExtension(command, term);
       case 'endTransactions':
         return this.#applyEnds(command, term);
+      case 'share':
+        return this.#shares.apply(command.change, this.#index, this.log);
       case 'compact':
         this.#compaction = withCompaction(this.#compaction, {
           ...command,
@@ -572,6 +582,7 @@ export class PartitionStateMachine implements StateMachine {
       this.log.moveStart(to);
       this.#tier = this.#tier.moveLogStart(to, this.#index);
       this.#transactions.aborted.forgetBelow(to);
+      this.#shares.moveLogStart(to);
     }
     return ErrorCode.NONE;
   }
@@ -673,6 +684,9 @@ export class PartitionStateMachine implements StateMachine {
     this.log.reset(state.logStartOffset, state.logEndOffset, new EpochTable(state.epochs), segments);
     this.#producers = decodeProducers(state.producers);
     this.#transactions = PartitionTransactions.decode(state.transactions, this.#producers);
+    this.#shares = PartitionShares.decode(state.shares);
+    // A backup may lack the oldest records.
+    this.#shares.moveLogStart(state.logStartOffset);
     this.#extension?.restoreState(state.extension);
     this.#timeMs = state.timeMs;
     this.#exportedOffset = state.exportedOffset;

@@ -2,6 +2,7 @@
  * Implements {@link PartitionLog} on a Raft group. Everything that depends on the clock or on settings is decided here,
  * before proposing, so that apply stays deterministic.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   type BadRecord,
@@ -41,6 +42,8 @@ import { type ArrivedBatch, RecompressionLine } from './recompression/recompress
 import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
+import { encodeShareCommand, type ShareChange } from './shares/share-command.ts';
+import type { ShareState } from './shares/share-state.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
@@ -571,6 +574,16 @@ export class Partition implements PartitionLog {
   /** The pieces must not be modified afterwards. An applied outcome carries the extension's result. */
   proposeExtension(pieces: readonly Uint8Array[], done: (outcome: ProposalOutcome) => void): void {
     this.group.propose([encodeExtensionHeader(this.#nextTimeMs() ?? -1), ...pieces], done);
+  }
+
+  /** By the id of the share group. */
+  get shares(): ReadonlyMap<string, ShareState> {
+    return this.#stateMachine.shares.groups;
+  }
+
+  /** An applied outcome carries an error code. */
+  proposeShare(change: ShareChange, done: (outcome: ProposalOutcome) => void): void {
+    this.group.propose([encodeShareCommand(change)], done);
   }
 
   /** The leader's housekeeping; call every few minutes. If `nowMs` is undefined, nothing expires by age. */

@@ -31,6 +31,7 @@ export const NO_PARTITION: CapturedPartition = {
     epochs: [],
     producers: encodeProducers(new ProducerStates()),
     transactions: new Uint8Array(0),
+    shares: new Uint8Array(0),
     segments: [],
     extension: new Uint8Array(0),
     exportedOffset: undefined,

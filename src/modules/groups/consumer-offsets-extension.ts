@@ -79,7 +79,8 @@ function effectsOf(
  * at once. Offsets are capped at the restored log end, or consumers would skip new records.
  */
 export function restoredGroups(groups: readonly GroupSnapshot[], { timeMs, endOf }: RestoredLogs): GroupSnapshot[] {
-  return groups.map(({ group, offsets, consumers }) => ({
+  return groups.map(({ group, offsets, consumers, share }) => ({
+    share: share && { ...share, members: [] },
     consumers: consumers && wholeChange(emptyConsumerState(group.generation + 1)),
     group: {
       ...group,

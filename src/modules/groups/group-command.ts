@@ -24,6 +24,12 @@ import {
 import { assert } from '../../std/assert.ts';
 import { consumerChangeFields, fromStoredChange, toStoredChange } from './consumer/consumer-change-codec.ts';
 import type { ConsumerChange } from './consumer/consumer-state.ts';
+import {
+  type ShareGroupChange,
+  type ShareGroupState,
+  shareChangeFields,
+  shareGroupFields,
+} from './share/share-group-state.ts';
 
 export interface CommittedOffset {
   readonly offset: number;
@@ -84,6 +90,7 @@ export type GroupCommand =
   | ({ readonly kind: 'commitOffsets' } & OffsetCommit)
   /** These offsets take effect when their transaction commits. */
   | ({ readonly kind: 'commitPending' } & OffsetCommit)
+  | ({ readonly kind: 'changeShareGroup'; readonly groupId: string } & ShareGroupChange)
   | { readonly kind: 'deleteGroup'; readonly groupId: string }
   | {
       readonly kind: 'changeConsumerGroup';
@@ -154,6 +161,7 @@ const changeConsumerGroup = define('ChangeConsumerGroup', {
   timestampMs: int64('0+'),
   change: struct('0+', consumerChangeFields),
 });
+const changeShareGroup = define('ChangeShareGroup', { groupId: string('0+'), ...shareChangeFields });
 const deleteGroup = define('DeleteGroup', { groupId: string('0+') });
 const deleteOffsets = define('DeleteOffsets', {
   groupId: string('0+'),
@@ -161,7 +169,7 @@ const deleteOffsets = define('DeleteOffsets', {
   committedBeforeMs: int64('0+'),
   dropGroupIfEmpty: bool('0+'),
 });
-const snapshot = new Message('GroupSnapshot', { min: 0, max: 2 }, VERSIONS, {
+const snapshot = new Message('GroupSnapshot', { min: 0, max: 3 }, VERSIONS, {
   formatVersion: int8('0+'),
   groups: array('0+', {
     ...durableGroup,
@@ -173,6 +181,7 @@ const snapshot = new Message('GroupSnapshot', { min: 0, max: 2 }, VERSIONS, {
       commitTimestampMs: int64('0+'),
     }),
     consumers: nullableStruct('2+', consumerChangeFields),
+    share: nullableStruct('3+', shareGroupFields),
   }),
 });
 
@@ -185,6 +194,7 @@ const KIND = {
   deleteOffsets: 5,
   commitPending: 6,
   changeConsumerGroup: 7,
+  changeShareGroup: 8,
 } as const;
 
 /** A group's full state, for checkpoints. */
@@ -194,6 +204,8 @@ export interface GroupSnapshot {
   readonly pending: readonly PendingOffset[];
   /** The whole state of a KIP-848 group. */
   readonly consumers?: ConsumerChange | undefined;
+  /** The whole state of a share group, for which `group` only has the id. */
+  readonly share?: ShareGroupState | undefined;
 }
 
 export interface PendingOffset {
@@ -222,6 +234,9 @@ export function encodeGroupCommand(command: GroupCommand): Uint8Array {
       break;
     case 'changeConsumerGroup':
       changeConsumerGroup.write(writer, { ...command, change: toStoredChange(command.change) }, VERSION);
+      break;
+    case 'changeShareGroup':
+      changeShareGroup.write(writer, command, VERSION);
       break;
     case 'deleteGroup':
       deleteGroup.write(writer, command, VERSION);
@@ -252,6 +267,8 @@ export function decodeGroupCommand(command: Uint8Array): GroupCommand {
       const { change, ...fields } = changeConsumerGroup.read(reader, VERSION);
       return { kind: 'changeConsumerGroup', ...fields, change: fromStoredChange(change) };
     }
+    case KIND.changeShareGroup:
+      return { kind: 'changeShareGroup', ...changeShareGroup.read(reader, VERSION) };
     case KIND.deleteGroup:
       return { kind: 'deleteGroup', ...deleteGroup.read(reader, VERSION) };
     case KIND.deleteOffsets:
@@ -266,8 +283,10 @@ const SNAPSHOT_FORMAT = 0;
 const SNAPSHOT_FORMAT_PENDING = 1;
 /** Likewise, used only if there is a KIP-848 group. */
 const SNAPSHOT_FORMAT_CONSUMERS = 2;
+const SNAPSHOT_FORMAT_SHARES = 3;
 
 function formatOf(groups: readonly GroupSnapshot[]): number {
+  if (groups.some(({ share }) => share !== undefined)) return SNAPSHOT_FORMAT_SHARES;
   if (groups.some(({ consumers }) => consumers !== undefined)) return SNAPSHOT_FORMAT_CONSUMERS;
   return groups.some(({ pending }) => pending.length > 0) ? SNAPSHOT_FORMAT_PENDING : SNAPSHOT_FORMAT;
 }
@@ -279,8 +298,9 @@ export function groupSnapshotPieces(groups: readonly GroupSnapshot[]): Iterable<
 }
 
 export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVersion = formatOf(groups)): Uint8Array {
-  const flat = groups.map(({ group, offsets, pending, consumers }) => ({
+  const flat = groups.map(({ group, offsets, pending, consumers, share }) => ({
     ...group,
+    share,
     consumers: consumers && toStoredChange(consumers),
     // Spreading two objects takes several times as long, and there may be millions.
     offsets: offsets.map(({ topic, partition, value }) => {
@@ -294,9 +314,10 @@ export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVers
 
 export function decodeGroupSnapshot(encoded: Uint8Array): GroupSnapshot[] {
   const formatVersion = encoded[0] ?? SNAPSHOT_FORMAT;
-  assert(formatVersion <= SNAPSHOT_FORMAT_CONSUMERS, `Unknown format ${formatVersion} of a group snapshot`);
+  assert(formatVersion <= SNAPSHOT_FORMAT_SHARES, `Unknown format ${formatVersion} of a group snapshot`);
   const { groups } = snapshot.decodeOwn(encoded, formatVersion);
-  return groups.map(({ offsets, pending, consumers, ...group }) => ({
+  return groups.map(({ offsets, pending, consumers, share, ...group }) => ({
+    ...(share && { share }),
     group: ownGroup(group),
     ...(consumers && { consumers: fromStoredChange(consumers) }),
     offsets: offsets.map(({ topic, partition, ...value }) => ({ topic, partition, value })),

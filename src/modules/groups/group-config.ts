@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import type { SHARE_PROPERTIES } from '../../broker/config/share-configs.ts';
 
 export interface GroupConfig {
   readonly initialRebalanceDelayMs: number;
@@ -12,6 +13,7 @@ export interface GroupConfig {
   readonly assignors: BrokerConfig['group.consumer.assignors'];
   readonly migrationPolicy: BrokerConfig['group.consumer.migration.policy'];
   readonly ordersConnections: boolean;
+  readonly shareProperties: Pick<BrokerConfig, keyof typeof SHARE_PROPERTIES>;
 }
 
 export function groupConfigOf(config: BrokerConfig): GroupConfig {
@@ -26,5 +28,6 @@ export function groupConfigOf(config: BrokerConfig): GroupConfig {
     assignors: config['group.consumer.assignors'],
     migrationPolicy: config['group.consumer.migration.policy'],
     ordersConnections: config['transaction.connection.order.enable'],
+    shareProperties: config,
   };
 }

@@ -16,6 +16,9 @@ import { type GroupConfig, groupConfigOf } from './group-config.ts';
 import { GroupShard } from './group-shard.ts';
 import { GroupTransactions } from './group-transactions.ts';
 import { mayBeDeleted } from './may-be-deleted.ts';
+import { refuseShareGroup, type Verdict } from './share/refuse-share-group.ts';
+import type { ShareGroups } from './share/share-groups.ts';
+import { ShareOffsets } from './share/share-offsets.ts';
 
 const REFRESH_TIMEOUT_MS = 2000;
 
@@ -31,6 +34,7 @@ export interface CommittedPosition {
 
 export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, GroupShard> {
   readonly config: GroupConfig;
+  readonly shareOffsets: ShareOffsets;
 
   constructor(core: CoordinatorCore) {
     const { config } = core;
@@ -43,6 +47,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       expiryIntervalMs: config['offsets.retention.check.interval.ms'],
     });
     this.config = groupConfigOf(config);
+    this.shareOffsets = new ShareOffsets(core.cluster);
   }
 
   /** Why the cluster cannot have KIP-848 groups yet, if it cannot. */
@@ -50,6 +55,14 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     const { featureLevel } = this.core.cluster.image;
     if (featureLevel >= LEVEL.consumerGroups) return undefined;
     return needsLevel('group.protocol=consumer', LEVEL.consumerGroups, featureLevel);
+  }
+
+  shareGroupsOf(groupId: string): ShareGroups | Verdict {
+    const shard = this.shardOf(groupId);
+    return (
+      refuseShareGroup(groupId, this.core.cluster.image) ??
+      (typeof shard === 'number' ? { errorCode: shard } : shard.shares)
+    );
   }
 
   protected createExtension(): ConsumerOffsetsExtension {
@@ -77,7 +90,10 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
   }
 
   protected expire(): void {
-    for (const shard of this.shards()) shard.offsets.expire();
+    for (const shard of this.shards()) {
+      shard.offsets.expire();
+      shard.shares.expire();
+    }
   }
 
   override awaitsMember(groupId: string, memberId: string): boolean {

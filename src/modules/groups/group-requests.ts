@@ -96,7 +96,7 @@ export type ConsumerStateName = 'Assigning' | 'Reconciling' | 'Stable' | 'Empty'
 
 export interface GroupSummary {
   readonly groupId: string;
-  readonly type: 'classic' | 'consumer';
+  readonly type: 'classic' | 'consumer' | 'share';
   readonly protocolType: string;
   readonly state: GroupStateName | ConsumerStateName;
   readonly memberCount: number;

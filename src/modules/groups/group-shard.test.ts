@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { DEFAULT_CONFIG } from '../../../test/fakes/default-config.ts';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../kafka-protocol/coordinator-records.ts';
@@ -31,6 +32,7 @@ const CONFIG = {
   assignors: ['uniform', 'range'],
   migrationPolicy: 'bidirectional',
   ordersConnections: true,
+  shareProperties: DEFAULT_CONFIG,
 } as const;
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 /** For commands outside a transaction. */

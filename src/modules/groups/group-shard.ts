@@ -21,7 +21,7 @@ import {
   unknownMember,
 } from './consumer/consumer-protocol.ts';
 import { type ConsumerGroupDescription, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
-import type { LeaveDone } from './group.ts';
+import type { GroupClock, LeaveDone } from './group.ts';
 import { joinError, syncError } from './group-answers.ts';
 import { encodeGroupCommand, type GroupCommand } from './group-command.ts';
 import { GroupOffsets, type OffsetsOptions } from './group-offsets.ts';
@@ -36,6 +36,7 @@ import type {
 } from './group-requests.ts';
 import type { GroupState } from './group-state.ts';
 import { RunningGroups } from './running-groups.ts';
+import { ShareGroups } from './share/share-groups.ts';
 import { UnheardMembers } from './unheard-members.ts';
 
 export interface ShardOptions extends OffsetsOptions {
@@ -51,6 +52,7 @@ const MEMBER_ID_PREFIX_MAX = 249;
 
 export class GroupShard {
   readonly offsets: GroupOffsets;
+  readonly shares: ShareGroups;
   readonly unheard: UnheardMembers;
   readonly #log: CoordinatorLog;
   readonly #state: GroupState;
@@ -64,15 +66,20 @@ export class GroupShard {
     this.#log = log;
     this.#state = options.state;
     this.unheard = new UnheardMembers(options.state, options.onMemberFound);
+    const clock: GroupClock = {
+      nowMs: () => environment.clock.monotonicMs(),
+      after: (delayMs, callback) => environment.timers.after(delayMs, callback),
+      soon: (callback) => environment.timers.soon(callback),
+    };
+    const isConsumerGroup = (groupId: string): boolean => this.#exists(groupId);
+    this.shares = new ShareGroups(log, options.state, { ...clock, config, image, refreshTopics, isConsumerGroup });
     this.#groups = new RunningGroups(options.state, {
       config,
       image,
       refreshTopics,
       timesOf,
       log: options.events,
-      nowMs: () => environment.clock.monotonicMs(),
-      after: (delayMs, callback) => environment.timers.after(delayMs, callback),
-      soon: (callback) => environment.timers.soon(callback),
+      ...clock,
       newMemberId: (prefix) => this.#newMemberId(prefix),
       timestampMs: options.stampMs,
       persist: (group, done) => this.#propose({ kind: 'writeGroup', group }, done, ErrorCode.GROUP_MAX_SIZE_REACHED),
@@ -87,9 +94,13 @@ export class GroupShard {
     this.#log.leadershipChanged(
       () => {
         this.#groups.load();
+        this.shares.load();
         this.unheard.load();
       },
-      () => this.#groups.close(),
+      () => {
+        this.#groups.close();
+        this.shares.close();
+      },
     );
   }
 
@@ -101,6 +112,8 @@ export class GroupShard {
   join(request: JoinRequest, done: (result: JoinResult) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(joinError(unavailable, request.memberId));
+    if (this.shares.has(request.groupId))
+      return done(joinError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, request.memberId));
     this.unheard.heard(request.groupId, request.memberId);
     const group = this.#groups.find(request.groupId);
     if (group !== undefined) return group.join(request, done);
@@ -129,6 +142,11 @@ export class GroupShard {
   }
 
   #joinConsumer(request: ConsumerHeartbeat, done: (result: HeartbeatResult) => void): void {
+    if (this.shares.has(request.groupId)) {
+      return done(
+        heartbeatError(ErrorCode.GROUP_ID_NOT_FOUND, 'This is a share group. Give the consumer group another id'),
+      );
+    }
     const group = this.#groups.upgrade(request.groupId);
     if (typeof group !== 'string') {
       const memberId = request.memberId || this.#newMemberId(request.client.clientId);
@@ -183,9 +201,7 @@ export class GroupShard {
   describe(groupId: string, done: (result: GroupDescription | ErrorCode) => void): void {
     this.#log.confirmed((unavailable) => {
       if (unavailable !== ErrorCode.NONE) return done(unavailable);
-      // An expired or never joined group can stay in memory for a while.
-      const exists = (this.#groups.activeOne(groupId) ?? this.#state.group(groupId)) !== undefined;
-      if (exists) this.#groups.run(groupId).describe(done);
+      if (this.#exists(groupId)) this.#groups.run(groupId).describe(done);
       else done(ErrorCode.GROUP_ID_NOT_FOUND);
     });
   }
@@ -209,7 +225,7 @@ export class GroupShard {
       const type = this.#state.consumerState(groupId) === undefined ? 'classic' : 'consumer';
       groups.push({ groupId, type, protocolType, state: 'Empty', memberCount: 0 });
     }
-    return groups;
+    return [...groups, ...this.shares.list()];
   }
 
   slowMembers(): SlowMember[] {
@@ -224,6 +240,11 @@ export class GroupShard {
       if (errorCode === ErrorCode.NONE) this.#groups.forgetIfIdle(groupId);
       done(errorCode);
     });
+  }
+
+  /** An expired or never joined group can stay in memory for a while. */
+  #exists(groupId: string): boolean {
+    return (this.#groups.activeOne(groupId) ?? this.#state.group(groupId)) !== undefined;
   }
 
   #newMemberId(prefix: string): string {

@@ -1,10 +1,11 @@
 /**
- * The applied state of one `__consumer_offsets` partition: groups of both types with their assignments, and committed
+ * The applied state of one `__consumer_offsets` partition: groups of all types with their assignments, and committed
  * offsets. Joins in progress and session timers exist only on the leader.
  *
  * `apply` is deterministic: the leader puts times and topic ids into the command. A commit is checked again here,
  * against the generation and members at its position in the log. A transaction's offsets are pending until it ends.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
 import { checkMemberCommit } from './consumer/check-member-commit.ts';
@@ -25,6 +26,7 @@ import type {
 } from './group-command.ts';
 import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
 import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
+import { changeShareGroup, NO_SHARE_GROUP, type ShareGroupState } from './share/share-group-state.ts';
 
 /** A change to append to the partition's log for Kafka's tools (group-records.ts). */
 export type GroupRecord =
@@ -52,7 +54,13 @@ const REFUSED = (errorCode: ErrorCode): GroupApplyResult => ({ errorCode, record
 
 export class GroupState {
   readonly #groups = new Map<string, MutableGroup>();
+  readonly #shareGroups = new Map<string, ShareGroupState>();
   readonly #pending = new PendingOffsets();
+
+  /** The other methods know only consumer groups. An id belongs to one of the two kinds. */
+  get shareGroups(): ReadonlyMap<string, ShareGroupState> {
+    return this.#shareGroups;
+  }
 
   groups(): IterableIterator<DurableGroup> {
     return this.#groups.values();
@@ -83,6 +91,10 @@ export class GroupState {
   }
 
   apply(command: GroupCommand, place: GroupCommandPlace): GroupApplyResult {
+    const { groupId } = command.kind === 'writeGroup' ? command.group : command;
+    if (command.kind === 'changeShareGroup' || this.#shareGroups.has(groupId)) {
+      return { errorCode: this.#applyToShareGroup(groupId, command), records: [] };
+    }
     switch (command.kind) {
       case 'writeGroup':
         return this.#writeGroup(command.group);
@@ -118,18 +130,30 @@ export class GroupState {
 
   /** Sorted, so that replicas with equal state write identical checkpoints. */
   snapshot(): GroupSnapshot[] {
-    return [...this.#groups.values()].sort(byKey((group) => group.groupId)).map((group) => ({
+    const ofConsumers = Array.from(this.#groups.values(), (group) => ({
       group,
       offsets: sortedOffsets(group),
       pending: this.#pending.ofGroup(group.groupId),
       consumers: group.consumers && wholeChange(group.consumers),
     }));
+    const shared = Array.from(this.#shareGroups, ([id, share]) => ({
+      group: emptyGroup(id, 0),
+      offsets: [],
+      pending: [],
+      share,
+    }));
+    return [...ofConsumers, ...shared].sort(byKey(({ group }) => group.groupId));
   }
 
   restore(snapshot: readonly GroupSnapshot[]): void {
     this.#groups.clear();
+    this.#shareGroups.clear();
     this.#pending.clear();
-    for (const { group, offsets, pending, consumers } of snapshot) {
+    for (const { group, offsets, pending, consumers, share } of snapshot) {
+      if (share !== undefined) {
+        this.#shareGroups.set(group.groupId, share);
+        continue;
+      }
       this.#pending.add(group.groupId, pending);
       const restored: MutableGroup = {
         ...group,
@@ -139,6 +163,20 @@ export class GroupState {
       for (const { topic, partition, value } of offsets) setOffset(restored, topic, partition, value);
       this.#groups.set(group.groupId, restored);
     }
+  }
+
+  #applyToShareGroup(groupId: string, command: GroupCommand): ErrorCode {
+    const known = this.#shareGroups.get(groupId);
+    if (command.kind === 'deleteGroup') {
+      if (known?.members.length) return ErrorCode.NON_EMPTY_GROUP;
+      this.#shareGroups.delete(groupId);
+      return ErrorCode.NONE;
+    }
+    if (command.kind !== 'changeShareGroup' || this.#groups.has(groupId)) return ErrorCode.GROUP_ID_NOT_FOUND;
+    // A removal creates no group.
+    if (known === undefined && command.members.length + command.topics.length === 0) return ErrorCode.NONE;
+    this.#shareGroups.set(groupId, changeShareGroup(known ?? NO_SHARE_GROUP, command));
+    return ErrorCode.NONE;
   }
 
   #writeGroup(group: DurableGroup): GroupApplyResult {

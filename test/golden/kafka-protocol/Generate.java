@@ -71,6 +71,8 @@ public class Generate {
         {"DescribeQuorum", 0, 2}, {"DescribeTopicPartitions", 0, 0}, {"ListConfigResources", 0, 1}, {"WriteTxnMarkers", 1, 2},
         {"CreateDelegationToken", 1, 3}, {"RenewDelegationToken", 1, 2}, {"ExpireDelegationToken", 1, 2},
         {"DescribeDelegationToken", 1, 3},
+        {"ShareGroupHeartbeat", 1, 1}, {"ShareGroupDescribe", 1, 1}, {"ShareFetch", 1, 2}, {"ShareAcknowledge", 1, 2},
+        {"DescribeShareGroupOffsets", 0, 1}, {"AlterShareGroupOffsets", 0, 0}, {"DeleteShareGroupOffsets", 0, 0},
     };
     private static final Object[][] DATA = {
         {"org.apache.kafka.common.message.ConsumerProtocolSubscription", 0, 3},

@@ -54,6 +54,8 @@ export class GroupOracle {
       case 'changeConsumerGroup':
         this.#changedConsumers(command.groupId, command.change);
         return true;
+      case 'changeShareGroup':
+        return false;
       case 'deleteGroup':
       case 'deleteOffsets':
         this.#generations.delete(command.groupId);

@@ -1,6 +1,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { changeGroupConfigs } from '../../config/config-change.ts';
-import type { GroupTimeProperties } from '../../config/group-config.ts';
+import { levelRefusal } from '../../config/config-effects.ts';
+import { GROUP_CONFIGS, type GroupTimeProperties } from '../../config/group-config.ts';
 import { groupConfigFlaw } from '../../config/group-config-rules.ts';
 import { type Outcome, refuse } from '../controller/change-outcomes.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
@@ -31,7 +32,8 @@ export function nextGroupConfigs(
   const next = changeGroupConfigs(current ?? new Map(), operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
   const changed = operations.map(({ name }) => name);
-  const flaw = groupConfigFlaw(next.configs, changed, bounds);
+  const flaw =
+    levelRefusal(GROUP_CONFIGS, next.configs, state.featureLevel) ?? groupConfigFlaw(next.configs, changed, bounds);
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   const isAdded = current === undefined && next.configs.size > 0;
   if (isAdded && state.groupConfigs.size + added >= CONFIGURED_GROUPS_MAX) {

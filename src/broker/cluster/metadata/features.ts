@@ -14,7 +14,7 @@ const LEVELS = Array.from({ length: HIGHEST_FEATURE_LEVEL }, (_, index) => index
 
 /** Kafka's number for 4.3-IV0, the release whose client protocol is served. */
 const KAFKA_RELEASE = 30;
-const UNSUPPORTED = ['eligible.leader.replicas.version', 'kraft.version', 'share.version', 'streams.version'];
+const UNSUPPORTED = ['eligible.leader.replicas.version', 'kraft.version', 'streams.version'];
 
 export const METADATA_VERSION: Feature = { name: 'metadata.version', versions: LEVELS.map(() => KAFKA_RELEASE) };
 
@@ -22,6 +22,7 @@ export const FEATURES: readonly Feature[] = [
   // Exposes the level itself, for changes without a Kafka equivalent.
   { name: 'flotilla.level', versions: LEVELS },
   { name: 'group.version', versions: LEVELS.map((level) => (level < LEVEL.consumerGroups ? 0 : 1)) },
+  { name: 'share.version', versions: LEVELS.map((level) => (level < LEVEL.shareGroups ? 0 : 1)) },
   { name: 'transaction.version', versions: LEVELS.map((level) => (level < LEVEL.transactions ? 0 : 2)) },
   METADATA_VERSION,
   ...UNSUPPORTED.map((name) => ({ name, versions: LEVELS.map(() => 0) })),

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { DEFAULT_CONFIG } from '../../../../test/fakes/default-config.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import {
@@ -40,6 +41,7 @@ class Harness {
     assignors: ['uniform', 'range'],
     migrationPolicy: 'bidirectional' as GroupConfig['migrationPolicy'],
     ordersConnections: true,
+    shareProperties: DEFAULT_CONFIG,
   } satisfies GroupConfig;
   state = new GroupState();
   image!: MetadataImage;

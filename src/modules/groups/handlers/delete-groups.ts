@@ -9,21 +9,20 @@ import { deleteGroupsApi } from '../../../kafka-protocol/messages/delete-groups.
 import type { GroupCoordinator } from '../group-coordinator.ts';
 
 export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
-  const deleteGroup = (groupId: string) =>
-    new Promise<{ groupId: string; errorCode: ErrorCode }>((resolve) => {
-      const shard = coordinator.shardOf(groupId);
-      if (typeof shard === 'number') return resolve({ groupId, errorCode: shard });
-      shard.deleteGroup(groupId, (errorCode) => resolve({ groupId, errorCode }));
-    });
+  const deleteGroup = async (groupId: string): Promise<ErrorCode> => {
+    const shard = coordinator.shardOf(groupId);
+    if (typeof shard === 'number') return shard;
+    if (shard.shares.has(groupId)) return coordinator.shareOffsets.deleteGroup(shard.shares, groupId);
+    return new Promise((resolve) => shard.deleteGroup(groupId, resolve));
+  };
   return defineHandler({
     api: deleteGroupsApi,
     access: [GROUP.delete],
     async handle({ groupsNames }, context) {
-      const answers = [...new Set(groupsNames)].map((groupId) =>
-        context.isAllowed(GROUP.delete, groupId)
-          ? deleteGroup(groupId)
-          : { groupId, errorCode: GROUP.delete.errorCode },
-      );
+      const answers = [...new Set(groupsNames)].map(async (groupId) => ({
+        groupId,
+        errorCode: context.isAllowed(GROUP.delete, groupId) ? await deleteGroup(groupId) : GROUP.delete.errorCode,
+      }));
       const results = await Promise.all(answers);
       const deleted = results
         .filter(({ errorCode }) => errorCode === ErrorCode.NONE)

@@ -12,6 +12,13 @@ import { listGroupsHandler } from './list-groups.ts';
 import { offsetCommitHandler } from './offset-commit.ts';
 import { offsetDeleteHandler } from './offset-delete.ts';
 import { offsetFetchHandler } from './offset-fetch.ts';
+import { shareGroupDescribeHandler } from './share-group-describe.ts';
+import { shareGroupHeartbeatHandler } from './share-group-heartbeat.ts';
+import {
+  alterShareGroupOffsetsHandler,
+  deleteShareGroupOffsetsHandler,
+  describeShareGroupOffsetsHandler,
+} from './share-group-offsets.ts';
 import { syncGroupHandler } from './sync-group.ts';
 
 export function groupHandlers(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler[] {
@@ -28,5 +35,10 @@ export function groupHandlers(coordinator: GroupCoordinator, audit: AuditLog): A
     offsetDeleteHandler,
     consumerGroupHeartbeatHandler,
     consumerGroupDescribeHandler,
+    shareGroupHeartbeatHandler,
+    shareGroupDescribeHandler,
+    describeShareGroupOffsetsHandler,
+    alterShareGroupOffsetsHandler,
+    deleteShareGroupOffsetsHandler,
   ].map((make) => make(coordinator, audit));
 }

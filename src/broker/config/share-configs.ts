@@ -1,0 +1,148 @@
+/** The broker properties and group configs of share groups. */
+import { LEVEL } from '../../std/feature-level.ts';
+import { boolean, type ConfigDefinition, int, oneOf, text } from './config-definition.ts';
+import { RefusedConfigError } from './refused-config-error.ts';
+
+/** Java's Duration, without negative parts. */
+const DURATION =
+  /^\+?P(?!$)(?:\+?(\d{1,19})D)?(?:T(?!$)(?:\+?(\d{1,19})H)?(?:\+?(\d{1,19})M)?(?:\+?(\d{1,19}(?:[.,]\d{0,9})?)S)?)?$/i;
+const UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
+/** A delivery count has 16 bits on the wire. */
+export const DELIVERIES_MAX = 10_000;
+export const RECORD_LOCKS_MAX = 100_000;
+
+/** The broker property `group.NAME` gives each of these its default. */
+const INHERITED = {
+  'share.delivery.count.limit': int({
+    default: 5,
+    min: 2,
+    documentation: `Attempts after which a share group gives a record up. At most ${DELIVERIES_MAX} take effect.`,
+  }),
+  'share.heartbeat.interval.ms': int({
+    default: 5000,
+    min: 1,
+    documentation: 'Interval between the heartbeats of a member of a share group.',
+  }),
+  'share.partition.max.record.locks': int({
+    default: 2000,
+    min: 100,
+    documentation: `Records of one partition that a share group can have locked. At most ${RECORD_LOCKS_MAX} take effect.`,
+  }),
+  'share.record.lock.duration.ms': int({
+    default: 30_000,
+    min: 1000,
+    documentation: 'An attempt fails if its record is neither acknowledged nor renewed for this long.',
+  }),
+  'share.session.timeout.ms': int({
+    default: 45_000,
+    min: 1,
+    documentation: 'A member of a share group is removed after this long without a heartbeat.',
+  }),
+};
+type Inherited = keyof typeof INHERITED;
+
+export const SHARE_PROPERTIES = {
+  ...(Object.fromEntries(Object.entries(INHERITED).map(([name, each]) => [`group.${name}`, each])) as Record<
+    `group.${Inherited}`,
+    ConfigDefinition<number>
+  >),
+  'group.share.max.size': int({ default: 200, min: 1, documentation: 'Maximum members per share group.' }),
+  'group.share.max.share.sessions': int({
+    default: 2000,
+    min: 1,
+    documentation: 'Maximum members of share groups that fetch from this broker.',
+  }),
+  'group.share.partition.max.waiting.records': int({
+    default: 10_000,
+    min: 1,
+    max: 100_000,
+    documentation:
+      'A share group gets no new records from a partition while this many wait for another attempt or a dead letter.',
+  }),
+  'errors.deadletterqueue.auto.create.topics.enable': boolean({
+    default: false,
+    documentation: "Creates a share group's dead-letter topic when it is first needed.",
+  }),
+  'errors.deadletterqueue.topic.name.prefix': text({
+    default: 'dlq.',
+    allowed: 'any text',
+    documentation: 'Only topics whose names start with this can receive dead letters.',
+    parse: (value: string): string => value.trim(),
+  }),
+};
+
+export const SHARE_CONFIGS = {
+  'errors.deadletterqueue.copy.record.enable': withShareGroups(
+    boolean({ default: false, documentation: "A dead letter has the record's key, value and headers." }),
+  ),
+  'errors.deadletterqueue.topic.name': withShareGroups(
+    text({
+      default: '',
+      allowed: 'a topic name that does not start with two underscores, or nothing',
+      documentation: 'The topic that gets a dead letter for each record that is rejected or out of attempts.',
+      parse: parseDeadLetterTopic,
+    }),
+  ),
+  'share.auto.offset.reset': text({
+    default: 'latest',
+    allowed: 'earliest, latest or by_duration:PnDTnHnMn.nS',
+    documentation: 'Where a share group starts in a topic that is new to it.',
+    parse: parseOffsetReset,
+  }),
+  ...INHERITED,
+  'share.isolation.level': oneOf({
+    words: ['read_committed', 'read_uncommitted'],
+    default: 'read_uncommitted',
+    documentation: 'Whether a share group gets the records of open and aborted transactions.',
+  }),
+  'share.renew.acknowledge.enable': boolean({ default: true, documentation: 'Members may renew their locks.' }),
+  'share.retry.backoff.ms': withShareGroups(
+    int({
+      default: 0,
+      min: 0,
+      documentation: "The delay before a record's second attempt. It doubles with each further one.",
+    }),
+  ),
+  'share.retry.backoff.max.ms': withShareGroups(
+    int({ default: 3_600_000, min: 0, documentation: 'The delay between attempts stops doubling at this value.' }),
+  ),
+};
+
+export type ShareConfigs = {
+  readonly [Name in keyof typeof SHARE_CONFIGS]: ReturnType<(typeof SHARE_CONFIGS)[Name]['parse']>;
+};
+
+export function isInheritedShareConfig(name: string): name is Inherited {
+  return Object.hasOwn(INHERITED, name);
+}
+
+/** `own` has the values that are set for the group. */
+export function resolveShareConfigs(
+  own: ReadonlyMap<string, string> | undefined,
+  properties: Readonly<Record<`group.${Inherited}`, number>>,
+): ShareConfigs {
+  const entries = Object.entries(SHARE_CONFIGS).map(([name, { parse, defaultText }]) => {
+    const value = own?.get(name);
+    const isInherited = value === undefined && isInheritedShareConfig(name);
+    return [name, isInherited ? properties[`group.${name}`] : parse(value ?? defaultText!)];
+  });
+  return Object.fromEntries(entries) as ShareConfigs;
+}
+
+function withShareGroups<Value>(definition: ConfigDefinition<Value>): ConfigDefinition<Value> {
+  return { ...definition, levelOf: () => LEVEL.shareGroups };
+}
+
+/** A duration becomes milliseconds. */
+function parseOffsetReset(given: string): 'earliest' | 'latest' | number {
+  const value = given.trim();
+  if (value === 'earliest' || value === 'latest') return value;
+  const parts = value.startsWith('by_duration:') ? DURATION.exec(value.slice('by_duration:'.length)) : null;
+  if (parts === null) throw new RefusedConfigError('The value is not recognized');
+  return UNITS_MS.reduce((sum, unitMs, at) => sum + unitMs * Number(parts[at + 1]?.replace(',', '.') ?? 0), 0);
+}
+
+function parseDeadLetterTopic(name: string): string {
+  if (/^(?!__|\.\.?$)[\w.-]{0,249}$/.test(name)) return name;
+  throw new RefusedConfigError('The value is not the name of a regular topic');
+}

@@ -1,0 +1,77 @@
+/** The replicated state of a partition's share groups. Locks are not part of it: only the leader knows them. */
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { binary, compactString, int64, list, repeated, struct, uvarint } from '../../calls/binary.ts';
+import { outcome, type ShareChange } from './share-command.ts';
+import { ShareState } from './share-state.ts';
+
+export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
+
+const STORED = binary(
+  repeated(
+    struct({
+      groupId: compactString,
+      epoch: int64,
+      nextOffset: int64,
+      totals: struct({ accepted: int64, retried: int64, dead: int64, deleted: int64 }),
+      unfinished: list(
+        struct({ from: int64, to: int64, value: struct({ outcome, deliveries: uvarint, atMs: int64 }) }),
+      ),
+    }),
+  ),
+);
+
+interface LogBounds {
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
+
+export class PartitionShares {
+  readonly #groups = new Map<string, ShareState>();
+
+  static decode(bytes: Uint8Array): PartitionShares {
+    const shares = new PartitionShares();
+    for (const { groupId, epoch, nextOffset, totals, unfinished } of STORED.decode(bytes)) {
+      const state = new ShareState(epoch, nextOffset, totals);
+      for (const range of unfinished) state.unfinished.set(range, range.value);
+      shares.#groups.set(groupId, state);
+    }
+    return shares;
+  }
+
+  get groups(): ReadonlyMap<string, ShareState> {
+    return this.#groups;
+  }
+
+  /** Empty if there are no groups. */
+  encode(): Uint8Array {
+    return STORED.encode(
+      Array.from(this.#groups, ([groupId, state]) => ({ groupId, ...state, unfinished: state.unfinished.all })),
+    );
+  }
+
+  apply(change: ShareChange, index: number, { startOffset, endOffset }: LogBounds): ErrorCode {
+    const known = this.#groups.get(change.groupId);
+    switch (change.kind) {
+      case 'settle':
+        if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
+        if (change.settlements.some(({ to }) => to > endOffset)) return ErrorCode.INVALID_REQUEST;
+        for (const settlement of change.settlements) known.settle(settlement, change.atMs);
+        return ErrorCode.NONE;
+      case 'delete':
+        this.#groups.delete(change.groupId);
+        return ErrorCode.NONE;
+      default: {
+        if (known === undefined && this.#groups.size >= SHARE_GROUPS_PER_PARTITION_MAX)
+          return ErrorCode.POLICY_VIOLATION;
+        if (known !== undefined && change.kind === 'start') return ErrorCode.NONE;
+        const offset = Math.max(startOffset, Math.min(change.offset, endOffset));
+        this.#groups.set(change.groupId, new ShareState(index, offset));
+        return ErrorCode.NONE;
+      }
+    }
+  }
+
+  moveLogStart(to: number): void {
+    for (const state of this.#groups.values()) state.moveLogStart(to);
+  }
+}

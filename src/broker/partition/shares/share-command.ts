@@ -1,0 +1,69 @@
+/** The partition commands of share groups. Their bodies have the fields below, in this order. */
+import { assert } from '../../../std/assert.ts';
+import { binary, compactString, int64, type Layout, repeated, struct, uvarint } from '../../calls/binary.ts';
+import type { Codec } from '../../calls/peer-service.ts';
+import { COMMON_BYTES, commandHeader } from '../command-header.ts';
+import type { OffsetSpan } from './offset-ranges.ts';
+
+/**
+ * Stored by position. `released` records get another attempt. `rejected` and `exhausted` ones wait for their dead
+ * letters, and are then `archived`. A `skipped` offset has no record to deliver.
+ */
+const OUTCOMES = ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted'] as const;
+export type ShareOutcome = (typeof OUTCOMES)[number];
+
+export interface Settlement extends OffsetSpan {
+  readonly outcome: ShareOutcome;
+  readonly deliveries: number;
+}
+
+interface Bodies {
+  /** Does nothing if the group has started already. */
+  start: { readonly groupId: string; readonly offset: number };
+  reset: { readonly groupId: string; readonly offset: number };
+  delete: { readonly groupId: string };
+  settle: {
+    readonly groupId: string;
+    /** See {@link ShareState.epoch}. */
+    readonly epoch: number;
+    /** The cluster's time, from which a backoff counts. */
+    readonly atMs: number;
+    readonly settlements: readonly Settlement[];
+  };
+}
+
+export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
+
+export const outcome: Layout<ShareOutcome> = {
+  write: (writer, value) => writer.int8(OUTCOMES.indexOf(value)),
+  read(reader) {
+    const value = OUTCOMES[reader.int8()];
+    assert(value !== undefined, 'A record of a share group has an unknown outcome');
+    return value;
+  },
+};
+
+const FIRST_KIND = 60;
+const KINDS = ['start', 'reset', 'delete', 'settle'] as const;
+const groupId = compactString;
+const settlements = repeated(struct<Settlement>({ from: int64, to: int64, outcome, deliveries: uvarint }));
+const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
+  start: binary(struct({ groupId, offset: int64 })),
+  reset: binary(struct({ groupId, offset: int64 })),
+  delete: binary(struct({ groupId })),
+  settle: binary(struct({ groupId, epoch: int64, atMs: int64, settlements })),
+};
+
+/** The header has no time, because the partition's time tells retention when it was last written to. */
+export function encodeShareCommand(change: ShareChange): Uint8Array {
+  const body = BODIES[change.kind].encode(change as never);
+  const bytes = commandHeader(FIRST_KIND + KINDS.indexOf(change.kind), -1, body.length);
+  bytes.set(body, COMMON_BYTES);
+  return bytes;
+}
+
+/** Undefined for other commands. */
+export function decodeShareChange(payload: Uint8Array): ShareChange | undefined {
+  const kind = KINDS[payload[1]! - FIRST_KIND];
+  return kind && ({ kind, ...BODIES[kind].decode(payload.subarray(COMMON_BYTES)) } as ShareChange);
+}

@@ -1,0 +1,47 @@
+/** The calls between a share group's coordinator and the leaders of the partitions that it reads. */
+import { definePeerService, json } from '../../../broker/calls/peer-service.ts';
+import type { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { ShareCounts } from '../../../kafka-protocol/messages/share-group-offsets.ts';
+import type { PartitionStart } from './share-group-state.ts';
+
+export const SHARE_CALL_TIMEOUT_MS = 10_000;
+
+export interface ShareTarget {
+  readonly topicId: string;
+  readonly partition: number;
+  /** Only for a reset. */
+  readonly offset?: number;
+}
+
+export interface ShareProgress {
+  readonly startOffset: number;
+  readonly leaderEpoch: number;
+  readonly lag: number;
+  readonly counts: ShareCounts;
+}
+
+export interface ShareResult {
+  readonly errorCode: ErrorCode;
+  /** Absent if the group has not started in the partition. */
+  readonly progress?: ShareProgress | undefined;
+}
+
+export interface ShareOffsetsRequest {
+  readonly action: 'describe' | 'reset' | 'delete';
+  readonly groupId: string;
+  readonly targets: readonly ShareTarget[];
+}
+
+/** From the coordinator to a leader. The response has one result for each target. */
+export const SHARE_OFFSETS = definePeerService({
+  name: 'shares.offsets',
+  request: json<ShareOffsetsRequest>(),
+  response: json<readonly ShareResult[]>(),
+});
+
+/** From a leader to the coordinator, at a group's first fetch. */
+export const START_SHARE = definePeerService({
+  name: 'shares.start',
+  request: json<{ readonly groupId: string; readonly topicId: string; readonly proposed: PartitionStart }>(),
+  response: json<{ readonly start: PartitionStart | undefined }>(),
+});

@@ -1,0 +1,96 @@
+/**
+ * Reads, resets and deletes a share group's progress, which the partitions' leaders keep. A partition drops it only when
+ * told to, and never because a coordinator does not know the group: that coordinator may have lost its log.
+ */
+import type { Cluster } from '../../../broker/cluster/cluster.ts';
+import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { BrokerId } from '../../../std/brands.ts';
+import { groupBy } from '../../../std/group-by.ts';
+import {
+  SHARE_CALL_TIMEOUT_MS,
+  SHARE_OFFSETS,
+  type ShareOffsetsRequest,
+  type ShareResult,
+  type ShareTarget,
+} from './share-calls.ts';
+import { type ShareGroups, sharedTopic } from './share-groups.ts';
+
+/** Admin clients retry this code, but not those about a partition's leader. */
+const OFFLINE: ShareResult = { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE };
+
+export class ShareOffsets {
+  readonly #cluster: Pick<Cluster, 'image' | 'routes'>;
+
+  constructor(cluster: Pick<Cluster, 'image' | 'routes'>) {
+    this.#cluster = cluster;
+  }
+
+  topicNamed(name: string): TopicImage | undefined {
+    return this.#cluster.image.topics.get(name);
+  }
+
+  topicsOf(groups: ShareGroups, groupId: string): TopicImage[] {
+    return groups.stateOf(groupId).topics.flatMap(({ topicId }) => this.#cluster.image.topicById(topicId) ?? []);
+  }
+
+  describe(groupId: string, { topicId }: TopicImage, partitions: readonly number[]): Promise<ShareResult[]> {
+    return this.#ask({ action: 'describe', groupId, targets: partitions.map((partition) => ({ topicId, partition })) });
+  }
+
+  /** The coordinator records the topic first, so that a deletion of the group reaches it. */
+  async reset(
+    groups: ShareGroups,
+    groupId: string,
+    topic: TopicImage,
+    targets: readonly ShareTarget[],
+  ): Promise<ShareResult[]> {
+    const starts = [...new Set(targets.map(({ partition }) => partition))]
+      .filter((partition) => topic.partitions[partition] !== undefined)
+      .map((partition) => ({ partition, offset: 0, leaderEpoch: 0 }));
+    const errorCode = await groups.change(groupId, { topics: [{ ...sharedTopic(topic), starts }] });
+    return errorCode === ErrorCode.NONE
+      ? this.#ask({ action: 'reset', groupId, targets })
+      : targets.map(() => ({ errorCode }));
+  }
+
+  async deleteTopics(groups: ShareGroups, groupId: string, topics: readonly TopicImage[]): Promise<ErrorCode> {
+    const targets = topics.flatMap(({ topicId, partitions }) =>
+      partitions.map(({ partition }) => ({ topicId, partition })),
+    );
+    // Nothing is deleted if a partition is offline already.
+    for (const action of ['describe', 'delete'] as const) {
+      const results = await this.#ask({ action, groupId, targets });
+      if (results.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) return OFFLINE.errorCode;
+    }
+    return groups.change(groupId, { removedTopicIds: topics.map(({ topicId }) => topicId) });
+  }
+
+  deleteGroup(groups: ShareGroups, groupId: string): Promise<ErrorCode> {
+    return groups.whileEmpty(
+      groupId,
+      async () => (await this.deleteTopics(groups, groupId, this.topicsOf(groups, groupId))) || groups.delete(groupId),
+    );
+  }
+
+  async #ask(request: ShareOffsetsRequest): Promise<ShareResult[]> {
+    const { image, routes } = this.#cluster;
+    const results = new Map<ShareTarget, ShareResult>();
+    const leaderOf = (target: ShareTarget): BrokerId | undefined => {
+      const placement = image.topicById(target.topicId)?.partitions[target.partition];
+      if (placement === undefined) results.set(target, { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
+      return placement && routes.leaderOf(placement.groupId)?.leader;
+    };
+    const calls = Array.from(groupBy(request.targets, leaderOf), async ([leader, targets]) => {
+      if (leader === undefined) return;
+      const own = await SHARE_OFFSETS.call(routes, leader, { ...request, targets }, SHARE_CALL_TIMEOUT_MS).catch(
+        () => [],
+      );
+      for (const [at, result] of own.entries()) {
+        if (result.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) results.set(targets[at]!, result);
+      }
+    });
+    await Promise.all(calls);
+    return request.targets.map((target) => results.get(target) ?? OFFLINE);
+  }
+}

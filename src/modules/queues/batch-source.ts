@@ -1,0 +1,132 @@
+/**
+ * Finds the batch at an offset without waiting. Members take a few records at a time, so a read covers a window of
+ * batches, which is kept for their next fetches.
+ */
+import type { Isolation, PartitionLog, ReadResult } from '../../broker/partition/partition-log.ts';
+import { ErrorCode, errorName } from '../../kafka-protocol/error-codes.ts';
+import { iterateBatches, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import type { Timers } from '../../std/environment.ts';
+
+const WINDOW_BYTES = 512 * 1024;
+const RETRY_MS = 500;
+
+interface Window {
+  readonly from: number;
+  readonly to: number;
+  readonly isolation: Isolation;
+  readonly sizeBytes: number;
+  readonly batches: readonly RecordBatch[];
+  /** The position of the batch that was found last. */
+  position: number;
+}
+
+/** `reading`: the local disk is about to deliver. `unavailable`: a bucket is being asked, or a read has failed. */
+export type NoBatch = 'reading' | 'unavailable';
+
+/** Limits the windows of all sources on a broker, by emptying the source that has not read for the longest time. */
+export class WindowBudget {
+  readonly limitBytes = 32 * 1024 * 1024;
+  usedBytes = 0;
+  readonly #bySource = new Map<BatchSource, number>();
+
+  set(source: BatchSource, bytes: number): void {
+    this.usedBytes += bytes - (this.#bySource.get(source) ?? 0);
+    this.#bySource.delete(source);
+    if (bytes === 0) return;
+    for (const other of this.#bySource.keys()) {
+      if (this.usedBytes <= this.limitBytes) break;
+      other.clear();
+    }
+    this.#bySource.set(source, bytes);
+  }
+}
+
+export interface BatchSourceOptions {
+  readonly log: Pick<PartitionLog, 'read' | 'prepareRead'>;
+  readonly timers: Timers;
+  readonly budget: WindowBudget;
+  readonly windowsMax: number;
+  /** A batch that was missing is worth asking for again. */
+  readonly onReady: () => void;
+  readonly fail: (error: unknown) => void;
+}
+
+export class BatchSource {
+  readonly #options: BatchSourceOptions;
+  /** The most recently used comes first. */
+  #windows: Window[] = [];
+  #busy: NoBatch | undefined;
+
+  constructor(options: BatchSourceOptions) {
+    this.#options = options;
+  }
+
+  /** The batch that contains the offset, or else the next one. */
+  batchAt(offset: number, isolation: Isolation): RecordBatch | NoBatch {
+    const index = this.#windows.findIndex(
+      (each) => each.from <= offset && offset < each.to && each.isolation === isolation,
+    );
+    if (index === -1) {
+      if (this.#busy === undefined) this.#read(offset, isolation);
+      if (this.#busy !== undefined) return this.#busy;
+    } else if (index > 0) this.#windows.unshift(...this.#windows.splice(index, 1));
+    const window = this.#windows[0]!;
+    const { batches } = window;
+    if (batches[window.position]!.baseOffset > offset) window.position = 0;
+    while (batches[window.position]!.lastOffset < offset) window.position++;
+    return batches[window.position]!;
+  }
+
+  clear(): void {
+    if (this.#windows.length > 0) this.#setWindows([]);
+  }
+
+  #read(offset: number, isolation: Isolation): void {
+    const { log, onReady, fail } = this.#options;
+    this.#busy = log.prepareRead(offset) ? 'unavailable' : 'reading';
+    const read = log.read(offset, WINDOW_BYTES, true, isolation);
+    if (!(read instanceof Promise)) return this.#keep(offset, isolation, read);
+    read
+      .then((result) => this.#keep(offset, isolation, result))
+      .then(onReady)
+      .catch(fail);
+  }
+
+  #keep(from: number, isolation: Isolation, read: ReadResult): void {
+    const { timers, windowsMax, onReady } = this.#options;
+    const batches = batchesOf(read, from);
+    if (typeof batches === 'string') {
+      this.#busy = 'unavailable';
+      timers.after(RETRY_MS, () => {
+        this.#busy = undefined;
+        onReady();
+      });
+      return;
+    }
+    this.#busy = undefined;
+    const window = {
+      from,
+      to: batches.at(-1)!.lastOffset + 1,
+      isolation,
+      sizeBytes: read.sizeBytes,
+      batches,
+      position: 0,
+    };
+    this.#setWindows([window, ...this.#windows.slice(0, windowsMax - 1)]);
+  }
+
+  #setWindows(windows: Window[]): void {
+    this.#windows = windows;
+    this.#options.budget.set(
+      this,
+      windows.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    );
+  }
+}
+
+/** Batches that reach the offset, or the reason why the read has none. */
+export function batchesOf({ errorCode, problem, records }: ReadResult, offset: number): RecordBatch[] | string {
+  if (errorCode !== ErrorCode.NONE) return problem ?? errorName(errorCode);
+  const batches = records.flatMap((piece) => [...iterateBatches(piece)]);
+  return (batches.at(-1)?.lastOffset ?? -1) >= offset ? batches : 'the read returned no records';
+}

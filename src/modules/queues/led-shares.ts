@@ -1,0 +1,174 @@
+/** The share groups of the partitions that this broker leads, and the fetches that wait for their records. */
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { resolveShareConfigs, type ShareConfigs } from '../../broker/config/share-configs.ts';
+import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
+import { Partition } from '../../broker/partition/partition.ts';
+import type { PartitionLog } from '../../broker/partition/partition-log.ts';
+import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
+import type { ShareState } from '../../broker/partition/shares/share-state.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import type { Clock, Timers } from '../../std/environment.ts';
+import { sleep } from '../../std/sleep.ts';
+import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
+import { WindowBudget } from './batch-source.ts';
+import { SharePartition } from './share-partition.ts';
+import { changeShare, startShare } from './start-share.ts';
+
+const START_RETRY_MS = 200;
+const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
+
+export interface LedSharesOptions {
+  readonly cluster: Cluster;
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly stampMs: () => number;
+  readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
+  readonly onDeadRecords: (share: SharePartition) => void;
+  readonly fail: (error: unknown) => void;
+}
+
+interface Running {
+  readonly share: SharePartition;
+  readonly unsubscribe: () => void;
+}
+
+/** Gets the partition that has news. */
+type Waiter = (log: Partition) => void;
+
+export class LedShares {
+  readonly budget = new WindowBudget();
+  readonly #options: LedSharesOptions;
+  readonly #running = new Map<ShareState, Running>();
+  readonly #starting = new Set<string>();
+  readonly #waiters = new Map<string, Set<Waiter>>();
+  readonly #configs = new WeakMap<ReadonlyMap<string, string>, ShareConfigs>();
+  #isStopped = false;
+
+  constructor(options: LedSharesOptions) {
+    this.#options = options;
+  }
+
+  /** Dead letters, metrics and findings must not wait for a member's fetch. */
+  resume(log: PartitionLog | undefined): void {
+    if (log instanceof Partition) for (const groupId of log.shares.keys()) this.find(log, groupId);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const running of this.#running.values()) this.#close(running);
+  }
+
+  all(): SharePartition[] {
+    return Array.from(this.#running.values(), ({ share }) => share).filter(({ host }) => host.isCurrent());
+  }
+
+  configsOf(groupId: string): ShareConfigs {
+    const own = this.#options.cluster.image.groupConfigs.get(groupId) ?? NO_CONFIGS;
+    if (!this.#configs.has(own)) this.#configs.set(own, resolveShareConfigs(own, this.#options.config));
+    return this.#configs.get(own)!;
+  }
+
+  /** The partition, if this broker leads it. It need not be ready. */
+  partitionOf({ topicId, partition }: ShareTarget): Partition | ErrorCode {
+    const { cluster } = this.#options;
+    const access = ledPartition(cluster, cluster.image.topicById(topicId), partition, -1);
+    if (access.kind === 'error') return access.errorCode;
+    return access.log instanceof Partition ? access.log : ErrorCode.NOT_LEADER_OR_FOLLOWER;
+  }
+
+  /** Undefined until the leader is ready and the group has started in the partition. */
+  find(log: Partition, groupId: string): SharePartition | undefined {
+    const state = log.shares.get(groupId);
+    if (state === undefined || !log.isReady || this.#isStopped) return undefined;
+    const known = this.#running.get(state);
+    if (known?.share.host.isCurrent()) return known.share;
+    if (known !== undefined) this.#close(known);
+    return this.#run(log, groupId, state);
+  }
+
+  /** Starts the group in the background. Returns false if the partition has no room for another group. */
+  start(log: Partition, groupId: string): boolean {
+    const { cluster, coordinatorOf, stampMs, timers, fail } = this.#options;
+    const key = `${log.groupId} ${groupId}`;
+    if (!log.isReady || this.#isStopped || this.#starting.has(key)) return true;
+    if (log.shares.size >= SHARE_GROUPS_PER_PARTITION_MAX) return false;
+    this.#starting.add(key);
+    const configs = (): ShareConfigs => this.configsOf(groupId);
+    startShare(log, groupId, { cluster, coordinator: coordinatorOf(groupId), configs, nowMs: stampMs() })
+      .then(async (isStarted) => {
+        if (!isStarted) await sleep(timers, START_RETRY_MS);
+        this.#starting.delete(key);
+        if (this.find(log, groupId) === undefined) this.#wake(log, groupId);
+      })
+      .catch(fail);
+    return true;
+  }
+
+  /** Waiters are called in the order of their arrival. Returns a function that unsubscribes. */
+  wait(groupId: string, waiter: Waiter): () => void {
+    const waiters = this.#waiters.get(groupId) ?? new Set();
+    this.#waiters.set(groupId, waiters.add(waiter));
+    return () => {
+      if (waiters.delete(waiter) && waiters.size === 0) this.#waiters.delete(groupId);
+    };
+  }
+
+  /** Serves the group's coordinator. */
+  async administer({ action, groupId }: ShareOffsetsRequest, target: ShareTarget): Promise<ShareResult> {
+    const log = this.partitionOf(target);
+    if (typeof log === 'number' || !(await confirmed(log))) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+    const errorCode =
+      action === 'describe'
+        ? ErrorCode.NONE
+        : await changeShare(log, { kind: action, groupId, offset: target.offset ?? 0 });
+    if (!log.isReady || this.#isStopped) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+    return { errorCode, progress: this.find(log, groupId)?.progress() };
+  }
+
+  #run(log: Partition, groupId: string, state: ShareState): SharePartition {
+    const { clock, timers, config, stampMs, onDeadRecords, fail } = this.#options;
+    const term = log.leaderEpoch;
+    const isCurrent = (): boolean =>
+      this.#running.get(state) === running &&
+      log.isReady &&
+      log.leaderEpoch === term &&
+      log.shares.get(groupId) === state;
+    const share: SharePartition = new SharePartition({
+      ...{ groupId, log, state, clock, timers, stampMs, isCurrent, fail },
+      budget: this.budget,
+      waitingMax: config['group.share.partition.max.waiting.records'],
+      configs: () => this.configsOf(groupId),
+      wake: (isWorthIt) => this.#wake(log, groupId, isWorthIt),
+      onDeadRecords: () => onDeadRecords(share),
+    });
+    const running: Running = {
+      share,
+      unsubscribe: log.onChange(() => (isCurrent() ? share.review() : this.#close(running))),
+    };
+    this.#running.set(state, running);
+    share.start();
+    return share;
+  }
+
+  #close(running: Running): void {
+    const { log, groupId, state } = running.share.host;
+    running.unsubscribe();
+    running.share.close();
+    if (this.#running.get(state) === running) this.#running.delete(state);
+    this.#wake(log, groupId);
+  }
+
+  /** Deferred, because a waiter may be the caller. */
+  #wake(log: Partition, groupId: string, isWorthIt = (): boolean => true): void {
+    if (!this.#waiters.has(groupId) || !isWorthIt()) return;
+    this.#options.timers.soon(() => {
+      for (const waiter of this.#waiters.get(groupId) ?? []) {
+        if (!isWorthIt()) break;
+        waiter(log);
+      }
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
+import type { GroupCoordinator } from '../groups/group-coordinator.ts';
+import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';
+import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter-topic.ts';
+import { DeadLetters } from './dead-letters/dead-letters.ts';
+import { LedShares } from './led-shares.ts';
+import { queueFindings } from './queue-findings.ts';
+import { QUEUE_METRICS } from './queue-metrics.ts';
+import { shareHandlers } from './share-handlers.ts';
+import { ShareSessions } from './share-sessions.ts';
+
+/** Delivers records to share groups, with retries and dead letters. The groups module keeps their members. */
+export function queuesModule(
+  core: BrokerCore,
+  groups: GroupCoordinator,
+  recordRefusal: () => string | undefined,
+): BrokerModule {
+  const { cluster, config, environment, raft, time } = core;
+  const fail = (error: unknown): void => core.fail(error);
+  const deadLetters = new DeadLetters(cluster, config);
+  const shares = new LedShares({
+    ...{ cluster, config, fail, clock: environment.clock, timers: environment.timers },
+    stampMs: () => time.stampNowMs(),
+    coordinatorOf: (groupId) => groups.leaderOf(groupId),
+    onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
+  });
+  const sessions = new ShareSessions(config['group.share.max.share.sessions'], ({ groupId, memberId }) =>
+    Promise.all(
+      shares
+        .all()
+        .filter(({ host }) => host.groupId === groupId)
+        .map((share) => share.releaseAll(memberId)),
+    ),
+  );
+  return {
+    memoryPools: () => [{ name: 'queued', usedBytes: shares.budget.usedBytes, limitBytes: shares.budget.limitBytes }],
+    start() {
+      SHARE_OFFSETS.serve(raft, (request) =>
+        Promise.all(request.targets.map((each) => shares.administer(request, each))),
+      );
+      WRITE_DEAD_LETTERS.serve(raft, (write) => storeDeadLetters(cluster, write, recordRefusal()));
+      START_SHARE.serve(raft, async ({ groupId, topicId, proposed }) => {
+        const shard = groups.shareGroupsOf(groupId);
+        return { start: 'errorCode' in shard ? undefined : await shard.start(groupId, topicId, proposed) };
+      });
+      raft.onLeadersChanged((changed) => {
+        for (const id of changed) shares.resume(cluster.partitionByGroup(id));
+      });
+      for (const log of cluster.partitions()) shares.resume(log);
+      return {
+        createHandlers: (services) => shareHandlers({ ...services, shares, sessions }),
+        metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
+        findings: () => queueFindings({ shares, sessions }, deadLetters, cluster.brokerId),
+        stop: () => shares.stop(),
+      };
+    },
+  };
+}

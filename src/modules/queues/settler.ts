@@ -1,0 +1,55 @@
+/** Proposes a share group's settlements, and retries those that Raft has no room for. */
+import type { Settlement } from '../../broker/partition/shares/share-command.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { ShareHost } from './share-host.ts';
+
+/** Keeps a command below the smallest limit on entries. */
+const SETTLEMENTS_MAX = 500;
+const RETRY_MS = 50;
+
+export class Settler {
+  readonly #host: ShareHost;
+  readonly #onApplied: (settlements: readonly Settlement[]) => void;
+  readonly #refused = new Set<(errorCode: ErrorCode) => void>();
+  #isClosed = false;
+
+  constructor(host: ShareHost, onApplied: (settlements: readonly Settlement[]) => void) {
+    this.#host = host;
+    this.#onApplied = onApplied;
+  }
+
+  get isBlocked(): boolean {
+    return this.#refused.size > 0;
+  }
+
+  /** Fails only if the leadership ends or the group is reset. Some of the settlements may then have been applied. */
+  async settle(settlements: readonly Settlement[]): Promise<ErrorCode> {
+    const commands: Promise<ErrorCode>[] = [];
+    for (let at = 0; at < settlements.length; at += SETTLEMENTS_MAX) {
+      commands.push(new Promise((done) => this.#propose(settlements.slice(at, at + SETTLEMENTS_MAX), done)));
+    }
+    return (await Promise.all(commands)).find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const done of this.#refused) done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  }
+
+  #propose(settlements: readonly Settlement[], done: (errorCode: ErrorCode) => void): void {
+    const { log, groupId, state, timers, stampMs, isCurrent } = this.#host;
+    if (this.#isClosed || !isCurrent()) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    log.proposeShare({ kind: 'settle', groupId, epoch: state.epoch, atMs: stampMs(), settlements }, (outcome) => {
+      this.#refused.delete(done);
+      if (outcome.kind === 'applied') {
+        if (!this.#isClosed) this.#onApplied(settlements);
+        return done(outcome.result as ErrorCode);
+      }
+      if (outcome.kind === 'unknown' || this.#isClosed) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      this.#refused.add(done);
+      const retry = (): void => this.#propose(settlements, done);
+      if (outcome.reason === 'overloaded') log.group.whenRoom(retry);
+      else timers.after(RETRY_MS, retry);
+    });
+  }
+}

@@ -1,0 +1,26 @@
+import type { ShareConfigs } from '../../broker/config/share-configs.ts';
+import type { Partition } from '../../broker/partition/partition.ts';
+import type { ShareState } from '../../broker/partition/shares/share-state.ts';
+import type { Clock, Timers } from '../../std/environment.ts';
+import type { WindowBudget } from './batch-source.ts';
+
+/** The surroundings of one share group on one partition, for one term of its leader. */
+export interface ShareHost {
+  readonly groupId: string;
+  readonly log: Partition;
+  readonly state: ShareState;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly budget: WindowBudget;
+  /** group.share.partition.max.waiting.records */
+  readonly waitingMax: number;
+  readonly configs: () => ShareConfigs;
+  /** The cluster's time. */
+  readonly stampMs: () => number;
+  /** False for good once the term has ended, or the group's offsets have been reset or deleted. */
+  readonly isCurrent: () => boolean;
+  /** Waiting fetches should try again, for as long as `isWorthIt`. */
+  readonly wake: (isWorthIt: () => boolean) => void;
+  readonly onDeadRecords: () => void;
+  readonly fail: (error: unknown) => void;
+}
