@@ -399,12 +399,12 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /** Captures the state for a backup. A coordinator's log is reported as empty: its records only serve tools. */
-  capture(): StateCapture {
+  capture(shares = this.#shares.encode()): StateCapture {
     const cut = this.log.cutNow();
     // A restore uses only their sizes, to estimate the partition's size after compaction.
     const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
     const frozen = this.#extension?.freezeState?.();
-    const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), segments, tier: TierState.NONE };
+    const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), shares, segments, tier: TierState.NONE };
     return {
       index: this.#index,
       term: this.#term,

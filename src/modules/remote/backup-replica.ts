@@ -8,6 +8,7 @@ import {
   PartitionStateMachine,
   type StateCapture,
 } from '../../broker/partition/partition-state-machine.ts';
+import { encodeShareCommand } from '../../broker/partition/shares/share-command.ts';
 import { assert } from '../../std/assert.ts';
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
@@ -54,15 +55,28 @@ export class BackupReplica {
     return compaction.to === 0 ? undefined : compaction;
   }
 
+  get shares(): Uint8Array {
+    return this.#stateMachine.shares.encode();
+  }
+
   /** Covers everything acknowledged before the call. Undefined if this broker cannot confirm its leadership. */
-  async capture(knownIndex: number, knownTerm?: number, knownEnd = 0): Promise<BackupCapture | 'same' | undefined> {
+  async capture(
+    knownIndex: number,
+    knownTerm?: number,
+    knownEnd = 0,
+    shares?: Uint8Array,
+  ): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
     const { appliedTerm, log, compaction, transactions } = this.#stateMachine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#stateMachine.tier.extents);
+    // An entry without effect keeps the next round from taking the partition for unchanged.
+    if (shares !== undefined && Buffer.compare(shares, this.shares) !== 0) {
+      this.#log.group.propose([encodeShareCommand({ kind: 'delete', groupId: '' })], () => undefined);
+    }
     return {
-      ...this.#stateMachine.capture(),
+      ...this.#stateMachine.capture(shares),
       knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
       hasCompactedAbort:

@@ -6,6 +6,7 @@ import { ShareState } from './share-state.ts';
 
 export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
 
+const NO_BYTES = new Uint8Array(0);
 const STORED = binary(
   repeated(
     struct({
@@ -44,6 +45,7 @@ export class PartitionShares {
 
   /** Empty if there are no groups. */
   encode(): Uint8Array {
+    if (this.#groups.size === 0) return NO_BYTES;
     return STORED.encode(
       Array.from(this.#groups, ([groupId, state]) => ({ groupId, ...state, unfinished: state.unfinished.all })),
     );

@@ -10,6 +10,8 @@ export interface CaptureRequest {
   readonly number: number;
   /** The backup's progress, in case the receiver becomes the backup leader during an object store outage. */
   readonly completeUntilMs: number;
+  /** Captures the logs again, but keeps the progress of share groups from the first capture. */
+  readonly isSecond?: true | undefined;
   readonly partitions: readonly (PartitionId & {
     /** A partition that is still at this index is not captured. -1 forces a capture. */
     readonly knownIndex: number;
@@ -30,6 +32,7 @@ export interface CapturedLog {
   readonly compacted?: CompactedLog | undefined;
   /** Compaction has passed `knownEnd`, where a transaction was open that was later aborted. */
   readonly hasCompactedAbort?: true | undefined;
+  readonly hasShares?: true | undefined;
 }
 
 /** In request order. `unknown` means that this broker cannot tell what is committed. */

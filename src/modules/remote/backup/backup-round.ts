@@ -5,6 +5,9 @@
  * The order of capture makes the point consistent. Coordinators come first, because committed offsets refer to records.
  * The logs follow, each with everything acknowledged so far, so no committed offset is beyond the end of its log. The
  * metadata comes last. No transaction commits in between, so each is in all of its partitions or in none.
+ *
+ * The progress of share groups is part of the logs' states, but refers to dead letters and to the workers' output in
+ * other logs. So if it may have changed, the logs are captured a second time, with the progress of the first.
  */
 
 import type { Environment } from '../../../std/environment.ts';
@@ -158,18 +161,22 @@ export class BackupRound {
 
   async #captureAll(limitMs: number): Promise<MetadataCapture> {
     const coordinators = (await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator);
+    let missed: readonly BackupPartition[] = [];
     const held = await this.#options.cluster.withoutCommits({ name: `${this.#id} ${limitMs}`, limitMs }, async () => {
       await this.#capture(coordinators.filter(({ decidesTransactions }) => decidesTransactions));
       await this.#capture(coordinators.filter(({ decidesTransactions }) => !decidesTransactions));
       // Read the metadata again: offsets may have been committed for a new topic.
       await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
+      if ([...this.#captured.values()].some(({ log }) => log !== 'same' && log.hasShares))
+        missed = await this.#captureLogsAgain();
     });
     const metadata = await this.#metadata();
     const unsure = unsureCoordinators(metadata, coordinators, held);
-    if (unsure.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
+    if (unsure.length + missed.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
       this.#captured.clear();
       return this.#captureAll(SECOND_HOLD_MS);
     }
+    for (const partition of missed) this.#leaveGap(partition, 'Its leader changed while the point was taken');
     for (const partition of unsure.filter((each) => !this.#gaps.has(nameOf(each)))) {
       this.#leaveGap(partition, 'A transaction may have been committed while the point was taken');
     }
@@ -209,12 +216,22 @@ export class BackupRound {
     for (const partition of missing) this.#leaveGap(partition, 'It has no leader that answers');
   }
 
-  async #captureAt(broker: number, partitions: readonly BackupPartition[]): Promise<void> {
+  /** Returns the partitions whose first leader did not respond. They count as not captured. */
+  async #captureLogsAgain(): Promise<BackupPartition[]> {
+    const logs = [...this.#captured.values()].filter(({ partition }) => !partition.isCoordinator);
+    const byBroker = new Map<number, BackupPartition[]>();
+    for (const { broker, partition } of logs) addTo(byBroker, broker, partition);
+    await Promise.all([...byBroker].map(([broker, led]) => this.#captureAt(broker, led, true)));
+    return logs.map(({ partition }) => partition).filter((partition) => !this.#captured.has(nameOf(partition)));
+  }
+
+  async #captureAt(broker: number, partitions: readonly BackupPartition[], isSecond?: true): Promise<void> {
     const { cluster, last } = this.#options;
     const question = {
       round: this.#id,
       number: last.number + 1,
       completeUntilMs: completeUntil(this.#options),
+      isSecond,
       partitions: partitions.map(({ topicId, partition }) => ({
         topicId,
         partition,
@@ -226,11 +243,14 @@ export class BackupRound {
     const answer = await cluster.ask(broker, 'capture', question, CAPTURE_TIMEOUT_MS).catch(() => undefined);
     partitions.forEach((partition, i) => {
       const log = answer?.[i];
-      if (log !== undefined && log !== 'unknown') this.#captured.set(nameOf(partition), { partition, broker, log });
+      if (log === undefined || log === 'unknown') this.#captured.delete(nameOf(partition));
+      else if (!isSecond || log !== 'same') this.#captured.set(nameOf(partition), { partition, broker, log });
     });
   }
 
   #knownIndex(partition: PartitionId): number {
+    const first = this.#captured.get(nameOf(partition))?.log;
+    if (typeof first === 'object') return first.index;
     const row = this.#rows.get(nameOf(partition));
     if (row === undefined || this.#isDamaged(row.extents)) return -1;
     if (!this.#outdated.has(row.state.key) || this.#renewed === RENEWED_MAX) return row.index;

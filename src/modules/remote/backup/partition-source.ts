@@ -36,11 +36,18 @@ export interface PartitionSource extends PartitionId {
   readonly index: number;
   /** Undefined if the log was never compacted. */
   readonly compacted: CompactedLog | undefined;
+  /** The encoded progress of its share groups. Empty if it has none. */
+  readonly shares?: Uint8Array;
   /**
    * Covers everything acknowledged before the call. Returns `same` if the partition is still at `knownIndex`, and
-   * undefined if this broker cannot confirm its leadership.
+   * undefined if this broker cannot confirm its leadership. The state gets `shares` instead of the current ones.
    */
-  capture(knownIndex: number, knownTerm?: number, knownEnd?: number): Promise<PartitionCapture | 'same' | undefined>;
+  capture(
+    knownIndex: number,
+    knownTerm?: number,
+    knownEnd?: number,
+    shares?: Uint8Array,
+  ): Promise<PartitionCapture | 'same' | undefined>;
   /**
    * Reads some committed batches, from the one containing `from` to at most the batch boundary `to`. Undefined if they
    * were deleted.

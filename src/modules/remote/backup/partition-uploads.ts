@@ -49,6 +49,8 @@ interface Round {
   readonly id: string;
   readonly uploads: DataUploads;
   readonly captured: Map<string, Captured>;
+  /** The progress of each partition's share groups at its first capture. */
+  readonly shares: Map<string, Uint8Array | undefined>;
   /** How many more tiered objects fit in the response. */
   tieredLeft: number;
 }
@@ -93,13 +95,14 @@ export class PartitionUploads {
     this.#options = options;
   }
 
-  async capture({ round: id, number, partitions }: CaptureRequest): Promise<CaptureResponse> {
+  async capture({ round: id, number, partitions, isSecond }: CaptureRequest): Promise<CaptureResponse> {
     if (this.#round?.id !== id) {
       if (this.#round !== undefined) release(this.#round);
       this.#round = {
         id,
         uploads: new DataUploads(this.#options, number),
         captured: new Map(),
+        shares: new Map(),
         tieredLeft: TIERED_MAX,
       };
     }
@@ -107,7 +110,7 @@ export class PartitionUploads {
     const answer: CaptureResponse[number][] = [];
     for (let at = 0; at < partitions.length; at += CAPTURED_AT_ONCE) {
       const some = partitions.slice(at, at + CAPTURED_AT_ONCE);
-      answer.push(...(await Promise.all(some.map((partition) => this.#capture(round, partition)))));
+      answer.push(...(await Promise.all(some.map((partition) => this.#capture(round, partition, isSecond)))));
     }
     return answer;
   }
@@ -130,6 +133,7 @@ export class PartitionUploads {
     } finally {
       release(round);
       round.captured.clear();
+      round.shares.clear();
     }
     return { objects: await round.uploads.finish(), partitions: answers };
   }
@@ -155,15 +159,20 @@ export class PartitionUploads {
   }
 
   async #capture(
-    { uploads, captured }: Round,
+    { uploads, captured, shares }: Round,
     { topicId, partition, knownIndex, knownTerm, knownEnd }: CaptureRequest['partitions'][number],
+    isSecond = false,
   ): Promise<CaptureResponse[number]> {
-    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm, knownEnd);
+    const name = nameOf({ topicId, partition });
+    if (isSecond && !shares.has(name)) return 'unknown';
+    const source = this.#options.find({ topicId, partition });
+    const capture = await source?.capture(knownIndex, knownTerm, knownEnd, isSecond ? shares.get(name) : undefined);
+    if (!isSecond) shares.set(name, source?.shares);
     if (capture === undefined || capture === 'same') return capture ?? 'unknown';
     const { state, tiered, hold, ...log } = capture;
     const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
-    captured.set(nameOf({ topicId, partition }), { log, state: place, tiered, hold });
-    return log;
+    captured.set(name, { log, state: place, tiered, hold });
+    return shares.get(name)?.length ? { ...log, hasShares: true } : log;
   }
 
   /** Returns the partitions that must not continue their backup now, each with the reason. */
