@@ -8,7 +8,7 @@ import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metada
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import type { RestoredTopic } from '../../../src/broker/cluster/metadata/restored-topic.ts';
 import { isInBackup } from '../../../src/broker/config/topic-config.ts';
-import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { decodePartitionState, type PartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import {
@@ -56,6 +56,8 @@ export class BackupOracle {
   #even = 0;
   #removed = 0;
   #incomplete = 0;
+  /** Gets the states of the partitions that are backed up, by name. */
+  onConsistentPoint: (number: number, states: ReadonlyMap<string, PartitionState>) => void = () => undefined;
 
   constructor(backup: SimulatedBackup, applied: AppliedBatches) {
     this.#backup = backup;
@@ -177,6 +179,7 @@ export class BackupOracle {
       this.#offsets.set(`${point.number} ${row.topicId}-${row.partition}`, [firstOffset(row), row.logEndOffset]);
     }
     const ends = new Map<string, number>();
+    const states = new Map<string, PartitionState>();
     const coordinators: Uint8Array[] = [];
     for (const row of point.rows) {
       const topic = image.topicById(row.topicId);
@@ -185,11 +188,13 @@ export class BackupOracle {
       if (topic.name === CONSUMER_OFFSETS_TOPIC) coordinators.push(state.extension);
       else if (!topic.isInternal) {
         ends.set(`${row.topicId}-${row.partition}`, row.logEndOffset);
+        if (isInBackup(topic)) states.set(`${topic.name}-${row.partition}`, state);
         this.#compare(point.number, topic, row, state.logEndOffset);
       }
     }
     if (point.gaps.length > 0) return;
     this.#even++;
+    this.onConsistentPoint(point.number, states);
     for (const bytes of coordinators) checkOffsets(point.number, bytes, image, ends);
   }
 

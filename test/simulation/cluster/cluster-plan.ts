@@ -12,6 +12,7 @@ import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, drawLakeFaults, LAKE_FAULTS, type LakeFault, type LakePlan } from './lake-plan.ts';
 import { HELD_FAULT_NAMES, type HeldFaultName } from './progress/held-faults.ts';
+import { drawQueues, type QueuePlan } from './queues/queue-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
 import { drawTier, type TierPlan } from './tier-plan.ts';
 import { drawUsers, type UsersPlan } from './users-plan.ts';
@@ -129,6 +130,8 @@ export interface ClusterPlan {
   readonly hasLogins: boolean;
   /** A group with members of both protocols. */
   readonly fleet: FleetPlan | undefined;
+  /** A share group. */
+  readonly queues: QueuePlan | undefined;
   readonly kafkajs: KafkajsPlan | undefined;
   /** Consumers with fetch sessions and racks. */
   readonly fetch: FetchPlan | undefined;
@@ -190,6 +193,7 @@ export function drawPlan(seed: number): ClusterPlan {
   const compaction = drawCompaction(draw);
   const fleet = drawFleet(draw, isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
   const fetch = drawFetch(draw, brokers);
+  const queues = drawQueues(draw, seed);
   const busyMs = draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
   // An old leader's responses only become stale once a new one is elected.
   const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;
@@ -228,6 +232,7 @@ export function drawPlan(seed: number): ClusterPlan {
         'compression.type': draw('codec').pick(['snappy', 'lz4', 'uncompressed']),
       }),
       ...(fleet && fleetProperties(fleet)),
+      ...(queues && { 'group.share.partition.max.waiting.records': `${queues.waitingMax}` }),
       ...fetch?.properties,
     },
     overrides: {
@@ -278,6 +283,7 @@ export function drawPlan(seed: number): ClusterPlan {
     users,
     hasLogins,
     fleet,
+    queues,
     kafkajs: drawKafkajs(draw),
     fetch,
   };

@@ -39,6 +39,8 @@ import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { ProgressCheck } from './progress/progress-check.ts';
 import { drawProgress } from './progress/progress-plan.ts';
+import { QueueOracle } from './queues/queue-oracle.ts';
+import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
 import { REGISTRY_PROPERTIES, SchemaWorkload } from './schemas/schema-workload.ts';
 import { SimulatedBackup } from './simulated-backup.ts';
@@ -123,6 +125,7 @@ export class ClusterSimulation {
   /** It is not among `#workloads`, because it starts before the faults. */
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #fleet: ConsumerFleet | undefined;
+  readonly #queues: QueueWorkload | undefined;
   readonly #schemas: SchemaWorkload | undefined;
   /** An entry is undefined if the plan lacks its feature. */
   readonly #workloads: readonly (Workload | undefined)[];
@@ -165,6 +168,7 @@ export class ClusterSimulation {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
       this.#combined?.historyOf(groupId)?.add(baseOffset, bytes);
+      this.#queues?.oracle.appended(groupId, baseOffset, bytes);
       this.#kafkajs?.appended(groupId, bytes);
     };
     this.#oracle.onApplied = (groupId, machine) => {
@@ -215,12 +219,14 @@ export class ClusterSimulation {
           watch: (node, group, machine) => {
             if (machine instanceof PartitionStateMachine) this.#combined?.watch(group.groupId, machine);
             this.#oracle.watch(node.brokerId, group, machine);
+            if (machine instanceof PartitionStateMachine) this.#queues?.oracle.watch(group.groupId, machine);
           },
           failed: (node, error) => this.#faults.brokerFailed(node, error),
         }),
     );
     this.#kafkajs = this.#createKafkajs();
     this.#fleet = this.#createFleet();
+    this.#queues = this.#createQueues();
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -274,6 +280,7 @@ export class ClusterSimulation {
     const backup = new SimulatedBackup(this.#time, this.plan.backup);
     const applied = new AppliedBatches((groupId) => this.#combined?.historyOf(groupId));
     const oracle = new BackupOracle(backup, applied);
+    oracle.onConsistentPoint = (number, states) => this.#queues?.oracle.checkPoint(number, states);
     const restorer = new TopicRestorer({
       random: new SeededRandom(this.plan.backup.seed),
       ...this.#workloadOptions(),
@@ -353,6 +360,15 @@ export class ClusterSimulation {
     });
   }
 
+  #createQueues(): QueueWorkload | undefined {
+    const { queues, faults, clockRates } = this.plan;
+    if (queues === undefined) return undefined;
+    const options = { ...queues, ...this.#workloadOptions(), topics: queueTopicsOf(this.plan) };
+    const hasSteadyClocks = !faults.includes('clockJump') && clockRates.every((rate) => Math.abs(rate - 1) < 0.01);
+    const oracle = new QueueOracle({ ...options, hasSteadyClocks });
+    return new QueueWorkload({ ...options, oracle, image: () => newestImage(this.#nodes) });
+  }
+
   get #hasSlowCleaner(): boolean {
     const bytesPerSecond = this.plan.compaction?.overrides['log.cleaner.io.max.bytes.per.second'];
     return bytesPerSecond !== undefined && bytesPerSecond <= 1_000_000;
@@ -401,6 +417,7 @@ export class ClusterSimulation {
     }
     this.#workload.start();
     this.#kafkajs?.start();
+    this.#queues?.start();
     if (!plan.chaosFromStart) {
       const served = await this.#runUntil(this.#time.now + FORM_MS, () => this.#workload.isRunning);
       if (!served) throw new Violation('The topics of the workload were not created by a healthy cluster');
@@ -438,7 +455,14 @@ export class ClusterSimulation {
     await this.#becomeEmpty(core);
     await this.#progressDuringFault(core);
     for (const node of this.#nodes) this.#collect(node);
-    const parts = [this.#lake, this.#fleet, this.#kafkajs, ...this.#workloads, ...this.#workload.sessionReaders];
+    const parts = [
+      this.#lake,
+      this.#fleet,
+      this.#queues,
+      this.#kafkajs,
+      ...this.#workloads,
+      ...this.#workload.sessionReaders,
+    ];
     for (const part of parts) part?.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
@@ -554,6 +578,16 @@ export class ClusterSimulation {
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
     await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
+    if (this.#queues !== undefined) await this.#drain(this.#queues);
+  }
+
+  async #drain(queues: QueueWorkload): Promise<void> {
+    queues.drain();
+    // The members also need time for the records of the calm period.
+    const limitMs = CONVERGE_MS + this.plan.calmMs;
+    if (!(await this.#runUntil(this.#time.now + limitMs, () => queues.backlog() === undefined)))
+      throw new Violation(`${limitMs} ms after everything healed, ${queues.backlog()}`);
+    await this.#settle(queues.stop(), CONVERGE_MS, 'Closing the share consumers');
   }
 
   async #assignEverything(fleet: ConsumerFleet): Promise<void> {

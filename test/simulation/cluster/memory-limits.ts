@@ -65,6 +65,8 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
     cold: entryBytesMax,
     copies: entryBytesMax,
     restored: entryBytesMax,
+    // The source that read last keeps its eight windows.
+    queued: 8 * entryBytesMax,
     sessions: 0,
   };
   for (const { name, usedBytes, limitBytes } of pools) {
@@ -92,6 +94,7 @@ export function isAtRest({ name, usedBytes, limitBytes }: MemoryPool): boolean {
       return usedBytes === 0;
     case 'cold':
     case 'restored':
+    case 'queued':
     case 'tail':
       return usedBytes <= limitBytes;
     case 'entries':

@@ -17,6 +17,7 @@ export const FEATURES = {
   quota: ({ users }) => users?.quota !== undefined,
   sasl: ({ hasLogins }) => hasLogins,
   fleet: ({ fleet }) => fleet !== undefined,
+  queues: ({ queues }) => queues !== undefined,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   fetchSessions: ({ fetch }) => fetch !== undefined,
   schemas: ({ hasRegistry }) => hasRegistry,

@@ -46,6 +46,11 @@ export class KeyedHistory {
     }
   }
 
+  has(offset: number, mustBeCommitted: boolean): boolean {
+    const written = this.#written.get(offset);
+    return written !== undefined && (!mustBeCommitted || isCommitted(written));
+  }
+
   /** Compaction may have removed it: a later record has its key, or it is a tombstone. */
   mayBeGone(offset: number, compactedTo = this.compactedTo): boolean {
     const written = this.#written.get(offset);
@@ -73,7 +78,7 @@ export class KeyedHistory {
       if (offset < restored.compactedTo && isOpenAt(written, restored.end)) continue;
       if (!this.mayBeGone(offset, Math.max(this.compactedTo, restored.compactedTo))) return `lacks offset ${offset}`;
     }
-    return this.#flawOfRecords(records);
+    return this.flawOfRecords(records);
   }
 
   /**
@@ -88,7 +93,7 @@ export class KeyedHistory {
       const written = this.#written.get(offset);
       return offset >= start && offset < stable && (written === undefined || counts(written));
     });
-    return this.#flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, counts);
+    return this.flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, counts);
   }
 
   /**
@@ -96,7 +101,7 @@ export class KeyedHistory {
    * stay deleted. A transaction that was committed after `end` must be complete or absent.
    */
   flawOfView(range: OffsetRange, records: readonly LogRecord[]): string | undefined {
-    const flaw = this.#flawOfRecords(records);
+    const flaw = this.flawOfRecords(records);
     if (flaw !== undefined) return flaw;
     const read = records.map(({ offset }) => this.#written.get(offset)!);
     const aborted = read.findIndex((written) => !isCommitted(written));
@@ -107,7 +112,7 @@ export class KeyedHistory {
     return this.#flawOfKeys(range, records, counts);
   }
 
-  #flawOfRecords(records: readonly LogRecord[]): string | undefined {
+  flawOfRecords(records: readonly LogRecord[]): string | undefined {
     let previous = -1;
     for (const record of records) {
       const { offset } = record;

@@ -1,0 +1,137 @@
+/** What the share group has done with each record of one partition, by its log and by what the members saw. */
+import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/share-command.ts';
+import type { ShareState } from '../../../../src/broker/partition/shares/share-state.ts';
+import type { LogRecord } from '../../../../src/kafka-protocol/records.ts';
+import { KeyedHistory } from '../combined/keyed-history.ts';
+import type { AcknowledgeType, Job } from './member-session.ts';
+import type { QueueRules } from './queue-plan.ts';
+
+/** When an entry was first applied. */
+export interface Moment {
+  readonly index: number;
+  readonly term: number;
+  /** By the leader's clock. */
+  readonly atMs: number;
+  /** The end offsets of all watched partitions, by name. */
+  readonly ends: ReadonlyMap<string, number>;
+}
+
+export type Position = Pick<Moment, 'index' | 'term'>;
+
+const FINISHED: readonly (ShareOutcome | undefined)[] = ['accepted', 'skipped', 'archived'];
+const DEAD: readonly (ShareOutcome | undefined)[] = ['rejected', 'exhausted'];
+
+/** The methods that return a string describe a violation with it. */
+export class JobLedger {
+  readonly history = new KeyedHistory();
+  /** The last entry that any replica has applied, and the log's offsets after it. */
+  position: Position = { index: 0, term: 0 };
+  log = { start: 0, stable: 0, end: 0 };
+  /** Undefined until the group has started. All records below it are finished. */
+  #startOffset: number | undefined;
+  readonly #rules: () => QueueRules;
+  readonly #settled = new Map<number, Settlement & Moment>();
+  /** `offset type` for each acknowledgement that a member has sent. */
+  readonly #sent = new Set<string>();
+  /** `offset attempt term` */
+  readonly #locks = new Set<string>();
+  readonly #letters = new Set<number>();
+
+  constructor(rules: () => QueueRules) {
+    this.#rules = rules;
+  }
+
+  get startOffset(): number | undefined {
+    while (this.#startOffset !== undefined && this.#isFinished(this.#startOffset)) this.#startOffset++;
+    return this.#startOffset;
+  }
+
+  get isDrained(): boolean {
+    return (this.startOffset ?? -1) >= (this.#rules().readsCommitted ? this.log.stable : this.log.end);
+  }
+
+  restart(offset: number | undefined): void {
+    this.#startOffset = offset;
+    for (const each of [this.#settled, this.#sent, this.#locks, this.#letters]) each.clear();
+  }
+
+  settle(offset: number, next: Settlement & Moment, hasSteadyClocks: boolean): string | undefined {
+    const { attempts, backoffMs, deadLetters } = this.#rules();
+    const { outcome, deliveries } = next;
+    const last = this.#settled.get(offset);
+    if (this.#isTrimmed(offset)) return undefined;
+    this.#settled.set(offset, next);
+    if (FINISHED.includes(last?.outcome) || DEAD.includes(last?.outcome) !== (outcome === 'archived'))
+      return `is ${outcome} after it was ${last?.outcome ?? 'new'}`;
+    if (outcome === 'skipped') return this.#mayLack(offset) ? undefined : 'is skipped';
+    if (outcome === 'archived')
+      return deadLetters === 'none' || this.#letters.has(offset) ? undefined : 'is archived without a dead letter';
+    if (deliveries !== (last?.deliveries ?? 0) + 1) return `has attempt ${deliveries} after ${last?.deliveries ?? 0}`;
+    if (hasSteadyClocks && last?.term === next.term && next.atMs - last.atMs < backoffMs * 2 ** (deliveries - 2))
+      return `ends attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
+    if (outcome === 'accepted' || outcome === 'rejected') {
+      const isAskedFor = this.#sent.has(`${offset} ${outcome === 'accepted' ? 'accept' : 'reject'}`);
+      return isAskedFor ? undefined : `is ${outcome}, but not by a member`;
+    }
+    const expected = deliveries < attempts ? 'released' : 'exhausted';
+    return outcome === expected ? undefined : `is ${outcome} after ${deliveries} of ${attempts} attempts`;
+  }
+
+  addLetter(offset: number, letter: LogRecord): string | undefined {
+    const outcome = this.#settled.get(offset)?.outcome;
+    this.#letters.add(offset);
+    if (outcome !== 'archived' && !DEAD.includes(outcome)) return `gets a dead letter, but is ${outcome ?? 'new'}`;
+    const mayBeEmpty = this.#rules().deadLetters !== 'copies' || offset < this.log.start || this.#mayLack(offset);
+    if (mayBeEmpty && letter.value === null) return undefined;
+    return this.history.flawOfRecords([{ ...letter, offset }]) && 'gets a dead letter with other content';
+  }
+
+  /** `asked` is where the log was when the member sent its fetch. */
+  deliver({ offset, attempt, record }: Job, asked: Position): string | undefined {
+    const last = this.#settled.get(offset);
+    if (last !== undefined && last.index <= asked.index && last.outcome !== 'released')
+      return `is delivered after it was ${last.outcome}`;
+    if (asked.term === this.position.term) {
+      const lock = `${offset} ${attempt} ${asked.term}`;
+      const isEarly = !FINISHED.includes(last?.outcome) && attempt > (last?.deliveries ?? 0) + 1;
+      if (this.#locks.has(lock) || isEarly) return `has two lock holders in term ${asked.term}`;
+      this.#locks.add(lock);
+    }
+    if (record === undefined) return this.#mayLack(offset) ? undefined : 'is acquired, but missing in the response';
+    if (this.history.flawOfRecords([record]) !== undefined) return 'is delivered with other content than the log has';
+    return this.history.has(offset, this.#rules().readsCommitted) ? undefined : 'is delivered, but not committed';
+  }
+
+  send(offset: number, type: AcknowledgeType): void {
+    this.#sent.add(`${offset} ${type}`);
+  }
+
+  confirm(offset: number, type: AcknowledgeType): string | undefined {
+    if (type === 'release' || type === 'renew' || this.#isFinished(offset)) return undefined;
+    const isStored = type === 'reject' && this.#settled.get(offset)?.outcome === 'rejected';
+    return isStored ? undefined : `has a successful ${type} that no replica has applied`;
+  }
+
+  /** The latest acceptance or archiving that a copy of the group's state reflects. */
+  lastFinishedIn({ nextOffset, unfinished }: ShareState, logStartOffset: number): (Settlement & Moment) | undefined {
+    let latest: (Settlement & Moment) | undefined;
+    for (const [from, each] of this.#settled) {
+      if (from < logStartOffset || from >= nextOffset || unfinished.within({ from, to: from + 1 }).length > 0) continue;
+      if (['accepted', 'archived'].includes(each.outcome) && each.index > (latest?.index ?? 0)) latest = each;
+    }
+    return latest;
+  }
+
+  #mayLack(offset: number): boolean {
+    const { readsCommitted } = this.#rules();
+    return !this.history.has(offset, readsCommitted && offset < this.log.stable) || this.history.mayBeGone(offset);
+  }
+
+  #isTrimmed(offset: number): boolean {
+    return offset < this.log.start && !DEAD.includes(this.#settled.get(offset)?.outcome);
+  }
+
+  #isFinished(offset: number): boolean {
+    return this.#isTrimmed(offset) || FINISHED.includes(this.#settled.get(offset)?.outcome);
+  }
+}

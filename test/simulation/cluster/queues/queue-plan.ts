@@ -1,0 +1,55 @@
+/** The share group that a seed draws. It reads the topics of the other workloads, and so meets all of their features. */
+import type { Draw } from '../draw.ts';
+
+export const QUEUE_GROUP = 'workers';
+export const DEAD_LETTERS = 'dlq.jobs';
+/** Lower seeds have no share group, so that those in test/canaries/seeds.json still catch their canaries. */
+const FIRST_SEED = 250;
+
+export interface QueueRules {
+  readonly start: 'earliest' | 'latest';
+  readonly readsCommitted: boolean;
+  readonly attempts: number;
+  readonly backoffMs: number;
+  readonly lockMs: number;
+  readonly deadLetters: 'none' | 'headers' | 'copies';
+}
+
+export interface QueuePlan {
+  readonly seed: number;
+  readonly members: number;
+  readonly waitingMax: number;
+  readonly rules: QueueRules;
+}
+
+export function drawQueues(draw: Draw, seed: number): QueuePlan | undefined {
+  if (seed < FIRST_SEED || !draw('queues').chance(0.34)) return undefined;
+  return {
+    seed: draw('queues.seed').uint32(),
+    members: draw('queues.members').between(2, 3),
+    waitingMax: draw('queues.waitingMax').pick([30, 10_000]),
+    rules: {
+      start: draw('queues.start').pick(['earliest', 'earliest', 'latest'] as const),
+      readsCommitted: draw('queues.readsCommitted').chance(0.7),
+      attempts: draw('queues.attempts').pick([2, 3, 6]),
+      backoffMs: draw('queues.backoffMs').pick([0, 50, 200]),
+      lockMs: draw('queues.lockMs').pick([1_000, 2_000]),
+      deadLetters: draw('queues.deadLetters').pick(['none', 'headers', 'copies', 'copies'] as const),
+    },
+  };
+}
+
+/** The body of the IncrementalAlterConfigs request that gives the group these rules. */
+export function configRequest(rules: QueueRules) {
+  const configs = Object.entries({
+    'share.auto.offset.reset': rules.start,
+    'share.isolation.level': rules.readsCommitted ? 'read_committed' : 'read_uncommitted',
+    'share.delivery.count.limit': rules.attempts,
+    'share.retry.backoff.ms': rules.backoffMs,
+    'share.record.lock.duration.ms': rules.lockMs,
+    'share.partition.max.record.locks': 100,
+    'errors.deadletterqueue.topic.name': rules.deadLetters === 'none' ? '' : DEAD_LETTERS,
+    'errors.deadletterqueue.copy.record.enable': rules.deadLetters === 'copies',
+  }).map(([name, value]) => ({ name, configOperation: 0, value: `${value}` }));
+  return { resources: [{ resourceType: 32, resourceName: QUEUE_GROUP, configs }], validateOnly: false };
+}
