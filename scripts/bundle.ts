@@ -94,6 +94,11 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
   'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
   'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
+  'queue.cjs': {
+    source: 'src/queue/queue.ts',
+    kind: { ...LIBRARY, banner: { js: banner } },
+    types: 'src/queue/queue.d.cts',
+  },
   'testing.cjs': {
     source: 'src/testing/testing.ts',
     kind: { ...LIBRARY, banner: { js: banner } },

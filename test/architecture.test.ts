@@ -24,6 +24,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   storage: ['std', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'server'],
   console: ['std', 'admin-api', 'kafka-protocol', 'client'],
   kafkajs: ['kafka-protocol'],
+  queue: ['std', 'node', 'kafka-protocol', 'client'],
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'schemas', 'client', 'storage'],
   testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],
   local: ['std', 'admin-api', 'node', 'kafka-protocol', 'raft', 'broker', 'client', 'cli'],
@@ -68,6 +69,7 @@ const TOUCHES_THE_MACHINE = [
   /^src\/bin\/main\.ts$/,
   /^src\/console\/web\//,
   /^src\/kafkajs\//,
+  /^src\/queue\/queue\.ts$/,
   /^src\/testing\//,
 ];
 const MACHINE = [

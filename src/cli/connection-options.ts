@@ -3,6 +3,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLOSED } from '../client/connection.ts';
 import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
+import { DEFAULT_PORT, parseEndpoint } from '../client/parse-endpoint.ts';
 import { TOOL_CLIENT_ID } from '../kafka-protocol/tool-client-id.ts';
 import { PACKAGE_ROOT } from '../node/built-program.ts';
 import { localClusterPorts } from '../node/local-cluster.ts';
@@ -27,7 +28,6 @@ export interface ConnectionOptions {
 
 export const CONNECTION_HEADING = 'Connection:';
 
-const DEFAULT_PORT = 9092;
 const DEFAULT_SERVER = `127.0.0.1:${DEFAULT_PORT}`;
 
 let localBrokers: readonly Endpoint[] | undefined;
@@ -99,13 +99,11 @@ function takeServersOfFile(command: Command): void {
 
 export function parseEndpoints(text: string): Endpoint[] {
   return text.split(',').map((part) => {
-    const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(part.trim());
-    const host = match?.[1] ?? match?.[2];
-    const port = Number(match?.[3] ?? DEFAULT_PORT);
-    if (host === undefined || port < 1 || port > 65_535) {
+    const endpoint = parseEndpoint(part);
+    if (endpoint === undefined) {
       throw new InvalidArgumentError(`"${part}" is not HOST:PORT, such as ${DEFAULT_SERVER}.`);
     }
-    return { host, port };
+    return endpoint;
   });
 }
 

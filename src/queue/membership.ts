@@ -1,0 +1,90 @@
+/**
+ * Keeps the worker in its share group. The assignment is ignored: each worker fetches from all partitions, so that none
+ * waits for a dead member's session to expire, or for the coordinator.
+ */
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { expectNone } from '../client/request-error.ts';
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import {
+  type ShareGroupHeartbeatResponse,
+  shareGroupHeartbeatApi,
+} from '../kafka-protocol/messages/share-group-heartbeat.ts';
+import type { TimerHandle } from '../std/environment.ts';
+
+const EPOCH = { join: 0, leave: -1 };
+const FORGOTTEN: readonly number[] = [
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.FENCED_MEMBER_EPOCH,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+];
+const RETRY_MS = 1000;
+const LEAVE_TIMEOUT_MS = 2000;
+
+export interface Member {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly topic: string;
+  /** Tells the application of a problem that the worker outlasts. */
+  readonly report: (error: Error) => void;
+}
+
+export class Membership {
+  readonly #client: KafkaClient;
+  readonly #member: Member;
+  #epoch = EPOCH.join;
+  #timer: TimerHandle | undefined;
+
+  constructor(client: KafkaClient, member: Member) {
+    this.#client = client;
+    this.#member = member;
+  }
+
+  /** After one has succeeded, heartbeats go on until the worker leaves. */
+  async heartbeat(): Promise<void> {
+    const { errorCode, errorMessage, memberEpoch = EPOCH.join, heartbeatIntervalMs = RETRY_MS } = await this.#send();
+    if (this.#epoch === EPOCH.leave) return;
+    if (this.#epoch !== EPOCH.join && FORGOTTEN.includes(errorCode)) {
+      this.#epoch = EPOCH.join;
+      return this.heartbeat();
+    }
+    expectNone(`Group ${this.#member.groupId}`, errorCode, errorMessage);
+    this.#epoch = memberEpoch;
+    this.#schedule(heartbeatIntervalMs);
+  }
+
+  async leave(): Promise<void> {
+    this.#timer?.cancel();
+    this.#epoch = EPOCH.leave;
+    await new Promise((resolve) => {
+      this.#timer = this.#client.timers.after(LEAVE_TIMEOUT_MS, () => resolve(undefined));
+      this.#send().then(resolve, resolve);
+    });
+    this.#timer?.cancel();
+    this.#client.close();
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer = this.#client.timers.after(delayMs, () =>
+      this.heartbeat().catch((error: Error) => {
+        if (this.#epoch === EPOCH.leave) return;
+        this.#schedule(RETRY_MS);
+        this.#member.report(error);
+      }),
+    );
+  }
+
+  #send(): Promise<ShareGroupHeartbeatResponse> {
+    const { groupId, memberId, topic } = this.#member;
+    const body = {
+      groupId,
+      memberId,
+      memberEpoch: this.#epoch,
+      subscribedTopicNames: this.#epoch === EPOCH.join ? [topic] : null,
+    };
+    return this.#client.askCoordinator(groupId, {
+      api: shareGroupHeartbeatApi,
+      body,
+      codeOf: ({ errorCode }) => errorCode,
+    });
+  }
+}

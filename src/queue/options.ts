@@ -1,0 +1,52 @@
+import { CLIENT_MECHANISMS } from '../client/log-in.ts';
+import { parseEndpoint } from '../client/parse-endpoint.ts';
+import type { WorkerOptions } from './queue.d.cts';
+
+type Rule = readonly [expected: string, accepts: (value: unknown) => boolean];
+
+const isText = (value: unknown): value is string => typeof value === 'string' && value !== '';
+const integer = (min: number, max = 2 ** 31 - 1): Rule => [
+  `an integer from ${min} to ${max}`,
+  (value) => typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max,
+];
+const TEXT: Rule = ['a string that is not empty', isText];
+const TOPIC: Rule = ['the name of a topic', (value) => isText(value) && /^[\w.-]{1,249}$/.test(value)];
+const REQUIRED: readonly string[] = ['brokers', 'topic', 'group'];
+const RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
+  brokers: [
+    "an array of addresses, such as ['localhost:9092']",
+    (value) => Array.isArray(value) && value.length > 0 && value.every((each) => isText(each) && parseEndpoint(each)),
+  ],
+  topic: TOPIC,
+  group: TEXT,
+  concurrency: integer(1, 100_000),
+  attempts: integer(1, 10_000),
+  backoffMs: integer(0),
+  maxBackoffMs: integer(0),
+  deadLetterTopic: TOPIC,
+  onError: ['a function', (value) => typeof value === 'function'],
+  clientId: TEXT,
+  ssl: ['a boolean, or options for tls.connect()', (value) => ['boolean', 'object'].includes(typeof value)],
+  sasl: [
+    `{ mechanism, username, password }, with one of the mechanisms ${CLIENT_MECHANISMS.join(', ').toLowerCase()}`,
+    (value) => {
+      const { mechanism, username, password } = Object(value);
+      return [mechanism, username, password].every(isText) && CLIENT_MECHANISMS.includes(mechanism.toUpperCase());
+    },
+  ],
+};
+
+/** The errors show no values, which could be passwords. */
+export function checkOptions(options: WorkerOptions, handler: unknown): void {
+  const given: Record<string, unknown> = { ...options };
+  const unknown = Object.keys(given).find((name) => !Object.hasOwn(RULES, name));
+  if (unknown !== undefined)
+    throw new TypeError(`Unknown option ${unknown}. The options are ${Object.keys(RULES).join(', ')}`);
+  for (const [name, [expected, accepts]] of Object.entries(RULES)) {
+    const isValid = given[name] === undefined ? !REQUIRED.includes(name) : accepts(given[name]);
+    if (!isValid) throw new TypeError(`The option ${name} must be ${expected}`);
+  }
+  if (options.deadLetterTopic === options.topic)
+    throw new TypeError('The option deadLetterTopic must differ from topic');
+  if (typeof handler !== 'function') throw new TypeError('The second argument must be the function that handles a job');
+}

@@ -1,0 +1,96 @@
+/**
+ * The leaders of the topic's partitions. Brokers are asked in turn without waiting for each other, because one may be
+ * silent. One may also be cut off and out of date, so a route that works gives way only to a higher leader epoch.
+ */
+import { addressOf, type Endpoint, isFinalError, type KafkaClient, type Metadata } from '../client/kafka-client.ts';
+import { RequestError } from '../client/request-error.ts';
+import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
+import { groupBy } from '../std/group-by.ts';
+import type { Member } from './membership.ts';
+
+const REFRESH_MS = { urgent: 200, usual: 3000 };
+const TIMEOUT_MS = 2000;
+
+export interface Target {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface Route extends Target {
+  readonly leader: Endpoint;
+  readonly leaderEpoch: number;
+}
+
+export class Routes {
+  readonly #client: KafkaClient;
+  readonly #bootstrap: readonly Endpoint[];
+  readonly #member: Member;
+  readonly #routes = new Map<number, Route>();
+  readonly #asking = new Set<string>();
+  #byLeader: ReadonlyMap<string, readonly Route[]> | undefined;
+  #servers: readonly Endpoint[];
+  #partitionCount = 1;
+  #turn = 0;
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(client: KafkaClient, bootstrap: readonly Endpoint[], member: Member) {
+    this.#client = client;
+    this.#bootstrap = bootstrap;
+    this.#servers = bootstrap;
+    this.#member = member;
+  }
+
+  /** The keys are addresses. */
+  get byLeader(): ReadonlyMap<string, readonly Route[]> {
+    this.#byLeader ??= groupBy(this.#routes.values(), ({ leader }) => addressOf(leader));
+    return this.#byLeader;
+  }
+
+  hasMoved({ partition }: Target, from: string): boolean {
+    const route = this.#routes.get(partition);
+    return route !== undefined && addressOf(route.leader) !== from;
+  }
+
+  /** The partition rests until the next Metadata response. */
+  forget(target: Target, address: string): void {
+    if (!this.hasMoved(target, address) && this.#routes.delete(target.partition)) this.#byLeader = undefined;
+  }
+
+  refreshIfDue(isLeaderLate: boolean): void {
+    const nowMs = this.#client.clock.monotonicMs();
+    const isUrgent = isLeaderLate || this.#routes.size < this.#partitionCount;
+    if (nowMs - this.#askedMs < REFRESH_MS[isUrgent ? 'urgent' : 'usual']) return;
+    const server = this.#servers[this.#turn++ % this.#servers.length]!;
+    if (this.#asking.has(addressOf(server))) return;
+    this.#askedMs = nowMs;
+    this.#asking.add(addressOf(server));
+    const body = { topics: [{ name: this.#member.topic }], allowAutoTopicCreation: false };
+    void this.#client
+      .askOnce(server, { api: metadataApi, body }, TIMEOUT_MS)
+      .then((metadata) => this.learn(metadata))
+      .catch((error: Error) => isFinalError(error) && this.#member.report(error))
+      .finally(() => this.#asking.delete(addressOf(server)));
+  }
+
+  learn({ brokers, topics }: Metadata): void {
+    const { topic, report } = this.#member;
+    const { errorCode, topicId, partitions } = topics[0]!;
+    this.#servers = [...new Map([...this.#bootstrap, ...brokers].map((each) => [addressOf(each), each])).values()];
+    if (errorCode === ErrorCode.NONE) this.#partitionCount = partitions.length;
+    else if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      report(new Error(`Topic ${topic} does not exist. The worker waits for it`));
+    else if (!isRetriable(errorCode)) report(new RequestError(`Topic ${topic}`, errorCode));
+    for (const { partitionIndex: partition, leaderId, leaderEpoch } of partitions) {
+      const leader = brokers.find(({ nodeId }) => nodeId === leaderId);
+      const known = this.#routes.get(partition);
+      if (leader === undefined || (known && (known.topicId !== topicId || known.leaderEpoch >= leaderEpoch))) continue;
+      this.#routes.set(partition, { topicId, partition, leader, leaderEpoch });
+      this.#byLeader = undefined;
+    }
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
