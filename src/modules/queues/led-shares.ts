@@ -1,4 +1,5 @@
 /** The share groups of the partitions that this broker leads, and the fetches that wait for their records. */
+
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { resolveShareConfigs, type ShareConfigs } from '../../broker/config/share-configs.ts';
@@ -12,6 +13,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
+import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
 import { SharePartition } from './share-partition.ts';
 import { changeShare, startShare } from './start-share.ts';
@@ -150,7 +152,17 @@ export class LedShares {
     };
     this.#running.set(state, running);
     share.start();
+    this.#confirmConfigs(share).catch(fail);
     return share;
+  }
+
+  /** A new leader may have missed the group's configs, and would then deliver aborted records or ignore the backoff. */
+  async #confirmConfigs(share: SharePartition): Promise<void> {
+    const { cluster, timers } = this.#options;
+    while (share.host.isCurrent()) {
+      if (await cluster.refresh(SHARE_CALL_TIMEOUT_MS)) return share.didConfirmConfigs();
+      await sleep(timers, START_RETRY_MS);
+    }
   }
 
   #close(running: Running): void {

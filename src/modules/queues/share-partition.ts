@@ -59,6 +59,7 @@ export class SharePartition {
   readonly #readyBatches: BatchSource;
   #firstNewOffset: number;
   #recordsOnTheirWay = 0;
+  #hasCurrentConfigs = false;
   #sweep: { readonly atMs: number; readonly timer: TimerHandle } | undefined;
 
   constructor(host: ShareHost) {
@@ -72,6 +73,12 @@ export class SharePartition {
 
   start(): void {
     this.#load([{ from: 0, to: this.#firstNewOffset }]);
+  }
+
+  /** Nothing is delivered before this call. */
+  didConfirmConfigs(): void {
+    this.#hasCurrentConfigs = true;
+    this.review();
   }
 
   close(): void {
@@ -171,6 +178,7 @@ export class SharePartition {
 
   /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
+    if (!this.#hasCurrentConfigs) return 0;
     const locksMax = Math.min(this.host.configs()['share.partition.max.record.locks'], RECORD_LOCKS_MAX);
     return this.#settler.isBlocked ? 0 : locksMax - this.#locked.size - this.#recordsOnTheirWay;
   }
