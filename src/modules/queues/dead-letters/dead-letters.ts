@@ -24,8 +24,8 @@ export interface Stall extends Obstacle {
   readonly sinceMs: number;
 }
 
-/** A letter that is too large does not hold up the others. */
-type WriteObstacle = Obstacle & { readonly isOneLetter?: true };
+/** `letterBytes` is the size of a letter that is too large, which does not hold up the others. */
+type WriteObstacle = Obstacle & { readonly letterBytes?: number };
 
 export class DeadLetters {
   readonly #cluster: Cluster;
@@ -69,8 +69,8 @@ export class DeadLetters {
     let obstacle: WriteObstacle | undefined;
     for await (const letters of composeLetters(host, dead)) {
       if (typeof letters === 'string') return { cause: letters, remedy: BY_ITSELF };
-      obstacle = (await this.#write(share, topic, letters)) ?? obstacle;
-      if (!host.isCurrent() || (obstacle !== undefined && !obstacle.isOneLetter)) break;
+      obstacle = worseOf(obstacle, await this.#write(share, topic, letters));
+      if (!host.isCurrent() || (obstacle !== undefined && obstacle.letterBytes === undefined)) break;
     }
     return obstacle;
   }
@@ -91,9 +91,15 @@ export class DeadLetters {
     if (!TOO_LARGE.includes(errorCode)) return { cause, remedy: BY_ITSELF };
     if (letters.length === 1) {
       const command = flotillaCommand('topics', 'alter', { operand: topic.name }, `max.message.bytes=${batch.length}`);
-      return { cause, ...advise('Allow larger records', command), isOneLetter: true };
+      return { cause, ...advise('Allow larger records', command), letterBytes: batch.length };
     }
     const first = await this.#write(share, topic, letters.slice(0, letters.length / 2));
-    return (await this.#write(share, topic, letters.slice(letters.length / 2))) ?? first;
+    return worseOf(first, await this.#write(share, topic, letters.slice(letters.length / 2)));
   }
+}
+
+/** The advice must make room for the largest letter. */
+function worseOf(some: WriteObstacle | undefined, other: WriteObstacle | undefined): WriteObstacle | undefined {
+  if (some === undefined || other === undefined) return some ?? other;
+  return (some.letterBytes ?? Infinity) >= (other.letterBytes ?? Infinity) ? some : other;
 }
