@@ -12,6 +12,7 @@ import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
+import { QUEUE_CANARIES } from './queue-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
 import { SLOW_CANARIES } from './slow-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
@@ -1754,6 +1755,7 @@ export const CANARIES: readonly Canary[] = [
   ...FETCH_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
+  ...QUEUE_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,

@@ -25,6 +25,7 @@ import { GroupOracle } from '../consumers/group-oracle.ts';
 import { RaftOracle, Violation } from '../raft-oracle.ts';
 import { uncompressedCrc } from '../uncompressed-crc.ts';
 import type { DurableTail } from './durable-tail.ts';
+import { DEAD_LETTERS } from './queues/queue-plan.ts';
 import { ageTransactionalIds } from './transactions/aged-ids.ts';
 import { type FirstApplied, TransactionOracle } from './transactions/transaction-oracle.ts';
 
@@ -210,7 +211,10 @@ export class ClusterOracle {
     if (command.kind === 'batches') {
       this.#appended(group, command.batches, result as BatchResult[]);
       if (command.isResuming && (result as BatchResult[])[0]?.isDuplicate === false) this.onResumed();
-      this.#mustBeFlushed(group, entry.index, command.batches);
+      // A dead letter has the time of a broker's clock, so only its term tells when it can have been written.
+      const isLetter = machine.log.directory.includes(DEAD_LETTERS);
+      const sinceMs = isLetter ? (this.#factsOf(group.groupId).ledSinceMs.get(entry.term) ?? 0) : undefined;
+      this.#mustBeFlushed(group, entry.index, command.batches, sinceMs);
     } else if (command.kind === 'endTransactions') {
       // Records that coordinators write for tools are not checked.
       if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#ended(group, machine);
@@ -267,14 +271,14 @@ export class ClusterOracle {
   }
 
   /** An applied entry must be durable on a majority. This inspects the disks instead of trusting the brokers. */
-  #mustBeFlushed(group: RaftGroup, index: number, batches: Uint8Array): void {
+  #mustBeFlushed(group: RaftGroup, index: number, batches: Uint8Array, sinceMs: number | undefined): void {
     if (this.#untilLookUp-- > 0) return;
     this.#untilLookUp = LOOK_UP_EVERY - 1;
     const bytes = Buffer.from(batches.buffer, batches.byteOffset, batches.byteLength);
     const markers = MARKERS.map(([from, to]) => bytes.subarray(from, to)).filter((marker) => marker.length > 0);
     // Client clocks are exact, but a leader's can be off by some seconds.
     const earlierMs = storedHasLogAppendTime(batches, 0) ? STAMP_OFF_MAX_MS : 0;
-    const madeMs = storedMaxTimestampMs(batches, 0) - earlierMs - this.#options.wallOffsetMs();
+    const madeMs = (sinceMs ?? storedMaxTimestampMs(batches, 0) - earlierMs) - this.#options.wallOffsetMs();
     const { voters, votersOutgoing } = group.membership;
     for (const members of [voters, votersOutgoing]) {
       if (members.length === 0) continue;

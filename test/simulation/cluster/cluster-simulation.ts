@@ -421,6 +421,11 @@ export class ClusterSimulation {
     if (!plan.chaosFromStart) {
       const served = await this.#runUntil(this.#time.now + FORM_MS, () => this.#workload.isRunning);
       if (!served) throw new Violation('The topics of the workload were not created by a healthy cluster');
+      // Otherwise the faults of a short run would end before the first delivery.
+      if (this.#queues !== undefined && !plan.faults.includes('upgrade')) {
+        const hasStarted = await this.#runUntil(this.#time.now + FORM_MS, () => this.#queues!.oracle.hasStarted);
+        if (!hasStarted) throw new Violation('A share group does not start in a healthy cluster');
+      }
       this.#faults.start();
     }
     this.#lake?.faults.start();

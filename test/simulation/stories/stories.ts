@@ -64,6 +64,7 @@ import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { lateRetry, pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
+import { QUEUE_STORIES } from './queues/queue-stories.ts';
 import { rackReturns } from './rack-returns.ts';
 import { recoveredMarker } from './recovered-marker.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
@@ -114,6 +115,7 @@ export const STORIES = {
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
   ...GROUP_STORIES,
+  ...QUEUE_STORIES,
   ...SLOW_STORIES,
   abandonedBatch,
   abandonedProposals,

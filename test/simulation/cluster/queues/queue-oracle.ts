@@ -55,7 +55,8 @@ export class QueueOracle {
       const result = apply.call(machine, entry);
       if (index > ledger.position.index) {
         ledger.position = { index, term };
-        this.#applied(name, machine, result === ErrorCode.NONE ? decodeShareChange(payload) : undefined);
+        const change = result === ErrorCode.NONE ? decodeShareChange(payload) : undefined;
+        this.#applied(name, machine, change?.groupId === QUEUE_GROUP ? change : undefined);
       }
       const checksum = crc32c(machine.shares.encode());
       if ((this.#states.get(`${name} ${index}`) ?? checksum) !== checksum)
@@ -78,10 +79,16 @@ export class QueueOracle {
     for (const letter of readRecords(RecordBatch.at(bytes)!)) {
       const header = (field: keyof typeof DEAD_LETTER_HEADER): string =>
         `${Buffer.from(letter.headers.find(({ key }) => key === DEAD_LETTER_HEADER[field])!.value!)}`;
+      // A restored copy of a topic writes the letters that were due at its recovery point.
+      if (header('topic').startsWith('copy-')) continue;
       const offset = Number(header('offset'));
       this.check(`${header('topic')}-${header('partition')}`, offset, (ledger) => ledger.addLetter(offset, letter));
       this.coverage['queues.letters']!++;
     }
+  }
+
+  get hasStarted(): boolean {
+    return [...this.#ledgers.values()].some(({ startOffset }) => startOffset !== undefined);
   }
 
   positions(): ReadonlyMap<string, Position> {
