@@ -1,4 +1,5 @@
 /** What versions after the first store: tiered and compacted topics, users, ACLs, quotas and transactions. */
+
 import kafkajs, { type Kafka } from 'kafkajs';
 import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
@@ -9,6 +10,7 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeSchemas } from './schema-data.ts';
+import { writeShareGroup } from './share-group-data.ts';
 
 /** The feature level that introduced each kind of data. */
 export const SINCE = {
@@ -26,6 +28,7 @@ export const SINCE = {
   schemas: 14,
   schemaChoices: 15,
   checkpointCopy: 15,
+  shareGroups: 15,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -56,6 +59,7 @@ export async function writeLater(
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
+  if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 

@@ -4,6 +4,7 @@
  * is its backup and tiered records, and .json is what clients read from it. .without-wal is the directory after a
  * graceful stop.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,6 +18,7 @@ import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 import { readSchemas } from './schema-data.ts';
+import { readShareGroups } from './share-group-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 /** The time allowed for uploads and compaction. */
@@ -130,6 +132,7 @@ if (level >= SINCE.transactions) await endTransactions(kafka);
 const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
+const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await cluster.broker(1).end('SIGTERM');
 rmSync(join(cluster.dataDirectory(1), 'wal'), { recursive: true });
@@ -137,6 +140,6 @@ if (level >= SINCE.checkpointCopy) writeFileSync(`${name}.without-wal`, packDire
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, schemas }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -19,6 +19,7 @@ import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
+import { readShareGroups, type ShareGroupData } from './share-group-data.ts';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const levels = readdirSync(HERE)
@@ -63,6 +64,7 @@ describe.each(levels)('version %i', (level) => {
     data,
     security,
     consumers,
+    shares,
     schemas,
   } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
@@ -70,6 +72,7 @@ describe.each(levels)('version %i', (level) => {
     data: KnownData;
     security?: string[];
     consumers?: ConsumerGroupData;
+    shares?: ShareGroupData;
     schemas?: unknown[];
   };
 
@@ -99,6 +102,7 @@ describe.each(levels)('version %i', (level) => {
     expect(cluster.failures).toEqual([]);
     // Without its digest, the retry of a kafkajs batch would be stored again.
     for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
+    if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
@@ -114,6 +118,7 @@ describe.each(levels)('version %i', (level) => {
     await expectEverything(cluster);
     const port = cluster.kafkaPort(1);
     if (consumers) expect(await readConsumerGroups(port)).toEqual(consumers);
+    if (shares) expect(await readShareGroups(port)).toEqual(shares);
     // A retry, as after a lost acknowledgement.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
     if (level >= SINCE.hosts) expect(await hostsIn(port)).toMatchObject({ 2: 'host-2', 3: 'host-3' });

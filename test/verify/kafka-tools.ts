@@ -26,6 +26,7 @@ const CLASSES: Readonly<Record<string, string>> = {
   'metadata-quorum': 'MetadataQuorumCommand',
   'producer-perf-test': 'ProducerPerformance',
   'reassign-partitions': 'reassign.ReassignPartitionsCommand',
+  'share-consumer-perf-test': 'ShareConsumerPerformance',
   'share-groups': 'consumer.group.ShareGroupCommand',
   'streams-application-reset': 'StreamsResetter',
   'streams-groups': 'streams.StreamsGroupCommand',
@@ -33,6 +34,7 @@ const CLASSES: Readonly<Record<string, string>> = {
   transactions: 'TransactionsCommand',
   'verifiable-consumer': 'VerifiableConsumer',
   'verifiable-producer': 'VerifiableProducer',
+  'verifiable-share-consumer': 'VerifiableShareConsumer',
 };
 
 export interface RunningTool {

@@ -228,16 +228,38 @@ describe('groups', () => {
     expect(await ok('topics @ --list')).not.toContain('counter-store-changelog');
   });
 
-  test('there are no share groups or Streams groups', async () => {
-    await ok('share-groups @ --list', /^$/);
+  test('there are no Streams groups', async () => {
     await ok('streams-groups @ --list', /^$/);
-    await refused('share-groups @ --describe --group any', /does not support SHARE_GROUP_DESCRIBE/);
     await refused('streams-groups @ --describe --group any', /does not support STREAMS_GROUP_DESCRIBE/);
-    await refused(
-      'console-share-consumer @ --topic letters --timeout-ms 3000',
-      /does not support the share group protocol/,
-    );
   });
+});
+
+test('the tools for share groups consume, describe, reset and delete', async () => {
+  const group = 'share-groups @ --group workers';
+  const consume = 'console-share-consumer @ --topic jobs --group workers';
+  const rewind = (to: string) => ok(`${group} --reset-offsets --topic jobs ${to} --execute`, /workers +jobs +0/);
+  await cluster.createTopics(1, 'jobs');
+  await tools.succeeds('console-producer @ --topic jobs', 'one\ntwo\nthree\n');
+  await ok('configs @ --group workers --alter --add-config share.auto.offset.reset=earliest');
+  await ok(`${consume} --max-messages 3 --release`, 'one\ntwo\nthree');
+  await ok(`${group} --describe`, /workers +jobs +0 +0 +3/);
+  const member = tools.start(`${consume} --max-messages 4 --formatter-property print.delivery=true`);
+  await expect.poll(() => member.output, PATIENTLY).toMatch(/Delivery:\d\tthree/);
+  await ok(`${group} --describe --members --verbose`, 'jobs:0');
+  await ok(`${group} --describe --state`, /Stable +1/);
+  await ok('groups @ --list --share', /workers +Share +share/);
+  await refused(`${group} --delete`, /not empty/i);
+  await tools.succeeds('console-producer @ --topic jobs', 'four\n');
+  expect(await member.exitCode).toBe(0);
+  await ok(`${group} --describe`, /workers +jobs +0 +4 +0/);
+  await rewind('--to-earliest');
+  await ok('share-consumer-perf-test @ --topic jobs --group workers --num-records 4', /, 4, /);
+  await rewind('--to-datetime 2020-01-01T00:00:00.000');
+  await ok('verifiable-share-consumer @ --topic jobs --group-id workers --max-messages 4', '"count":4');
+  await ok(`${group} --delete-offsets --topic jobs`, 'Successful');
+  await ok(`${group} --describe`, 'no offset information');
+  await ok(`${group} --delete`, 'successful');
+  await ok('share-groups @ --list', /^$/);
 });
 
 describe('kafka-transactions', () => {
@@ -370,7 +392,7 @@ describe('the cluster', () => {
     await ok('features @ describe --node-id 2', release);
     await ok('features @ upgrade --metadata 4.3', 'metadata.version was upgraded to 30');
     await ok('features @ upgrade --feature group.version=1 --dry-run', 'group.version can be upgraded to 1');
-    await ok('features @ disable --feature share.version', 'share.version was disabled');
+    await ok('features @ disable --feature streams.version', 'streams.version was disabled');
     await ok('features @ version-mapping', 'metadata.version=30');
     await ok('features @ feature-dependencies --feature group.version=1', 'group.version=1');
     await refused('features @ upgrade --release-version 4.3', 'Flotilla does not have this feature');

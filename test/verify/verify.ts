@@ -8,7 +8,7 @@ import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { GROUP_LIBRARIES } from './groups/libraries.ts';
+import { GROUP_LIBRARIES, SHARE_LIBRARIES } from './groups/libraries.ts';
 import { installMissing } from './install-programs.ts';
 
 interface Check {
@@ -134,6 +134,12 @@ const CHECKS: Readonly<Record<string, Check>> = {
       duckdb: 'test/verify/install-duckdb.sh',
       pg_ctlcluster: POSTGRESQL,
     },
+  },
+  /** Three minutes. Needs Java 17, Maven, Go and Python 3. */
+  'share-groups': {
+    tests: ['groups/share-groups.verify.ts'],
+    programs: {},
+    clients: eachLibrary('share', 'groups/install-share-consumer.sh', SHARE_LIBRARIES),
   },
   /** Two minutes. Needs Java 17 and Maven. */
   'kafka-tools': {

@@ -1,4 +1,5 @@
 /** Authorization precedes any lookup, so a client without permissions cannot change or discover anything. */
+
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
@@ -17,6 +18,14 @@ import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts'
 import { consumerGroupDescribeApi } from '../../kafka-protocol/messages/consumer-group-describe.ts';
 import { consumerGroupHeartbeatApi } from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
+import { shareAcknowledgeApi, shareFetchApi } from '../../kafka-protocol/messages/share-fetch.ts';
+import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group-describe.ts';
+import { shareGroupHeartbeatApi } from '../../kafka-protocol/messages/share-group-heartbeat.ts';
+import {
+  alterShareGroupOffsetsApi,
+  deleteShareGroupOffsetsApi,
+  describeShareGroupOffsetsApi,
+} from '../../kafka-protocol/messages/share-group-offsets.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import type { TransactionPartition } from '../../modules/transactions/transaction-command.ts';
 import type { TransactionShard } from '../../modules/transactions/transaction-shard.ts';
@@ -106,7 +115,11 @@ function* requests(handlers: HandlerTable, random: SeededRandom): Generator<[Any
   const resources = [{ resourceType: 32, resourceName: 'g', configurationKeys: null, configs: [] }];
   for (const { api } of [...handlers.all()].filter(({ api }) => /(Describe|Alter)Configs$/.test(api.name))) {
     const body = { resources, validateOnly: false } as never;
-    yield [api, 1, Buffer.concat(encodeRequest(api, 1, { correlationId: 7, clientId: null }, body)).subarray(4)];
+    yield [
+      api,
+      1,
+      Buffer.concat(encodeRequest(api, api.versions.max, { correlationId: 7, clientId: null }, body)).subarray(4),
+    ];
   }
 }
 
@@ -174,16 +187,35 @@ describe('handlers', () => {
     );
     await served.ask(listTransactionsApi, 0, Buffer.concat(unfiltered).subarray(4));
     // Nor do random requests describe a group that has an assignment.
-    served.broker.featureLevel = LEVEL.consumerGroups;
+    served.broker.featureLevel = LEVEL.shareGroups;
     served.broker.authorizer = { ...served.broker.authorizer, rightsOf: () => ({ ...rights, has: allow }) };
     const ask = (api: AnyApi, body: object): Promise<string> => {
       current = asked.get(api.name)!;
       const frame = encodeRequest(api, 1, { correlationId: 7, clientId: null }, body as never);
-      return served.ask(api, 1, Buffer.concat(frame).subarray(4));
+      return served.ask(api, api.versions.max, Buffer.concat(frame).subarray(4));
     };
     const member = { groupId: 'assigned', memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 1000 };
     await ask(consumerGroupHeartbeatApi, { ...member, subscribedTopicNames: ['t'], topicPartitions: [] });
     await ask(consumerGroupDescribeApi, { groupIds: ['assigned'] });
+    const worker = { groupId: 'shared', memberId: 'm' };
+    const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }];
+    const session = { ...worker, topics: [{ topicId, partitions }] };
+    const offsets = { groupId: 'shared', topics: [{ topicName: 'unknown', partitions: [] }] };
+    await ask(alterShareGroupOffsetsApi, offsets);
+    await ask(deleteShareGroupOffsetsApi, offsets);
+    await ask(describeShareGroupOffsetsApi, { groups: [offsets] });
+    await ask(shareGroupHeartbeatApi, { ...worker, memberEpoch: 0, subscribedTopicNames: ['t'] });
+    await ask(shareGroupDescribeApi, { groupIds: ['shared'] });
+    await ask(shareFetchApi, {
+      ...session,
+      shareSessionEpoch: 0,
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxRecords: 1,
+      batchSize: 1,
+      forgottenTopicsData: [],
+    });
+    await ask(shareAcknowledgeApi, { ...session, shareSessionEpoch: 1 });
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(
       Object.fromEntries(named),

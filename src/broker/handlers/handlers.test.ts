@@ -77,6 +77,7 @@ describe('Features', () => {
       supportedFeatures: [
         {},
         { name: 'group.version' },
+        { name: 'share.version' },
         { name: 'transaction.version', minVersion: 0, maxVersion: 2 },
         {},
       ],

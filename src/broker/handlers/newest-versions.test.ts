@@ -110,7 +110,7 @@ describe('UpdateFeatures 2', () => {
   test.each([
     ['metadata.version', 29, 'read-only'],
     ['metadata.version', 31, 'read-only'],
-    ['share.version', 1, 'does not have this feature'],
+    ['streams.version', 1, 'does not have this feature'],
   ])('changes nothing if it also asks for %s %i', async (feature, version, reason) => {
     expect(await update(['group.version', 1], [feature, version])).toMatchObject({
       errorCode: ErrorCode.INVALID_UPDATE_VERSION,
@@ -120,7 +120,7 @@ describe('UpdateFeatures 2', () => {
   });
 
   test('accepts the current versions, and reports the outcome of the raise', async () => {
-    expect(await update(['group.version', 1], ['metadata.version', 30], ['share.version', 0])).toMatchObject({
+    expect(await update(['group.version', 1], ['metadata.version', 30], ['streams.version', 0])).toMatchObject({
       errorCode: 0,
     });
     expect(broker.raises).toEqual([{ level: LEVEL.consumerGroups, validateOnly: false }]);

@@ -85,7 +85,7 @@ export class ShareRequest {
     );
   }
 
-  /** The wait for records ends when the request's acknowledgements are applied, so that their results are not held back. */
+  /** The wait for records ends once the request's acknowledgements are applied, so as not to delay their results. */
   async fetch(request: ShareFetchRequest, acknowledged: Promise<unknown> | undefined): Promise<void> {
     const { responseMemory } = this.#services;
     await this.#awaitRecords(request, acknowledged);

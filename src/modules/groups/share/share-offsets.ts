@@ -1,6 +1,6 @@
 /**
- * Reads, resets and deletes a share group's progress, which the partitions' leaders keep. A partition drops it only when
- * told to, and never because a coordinator does not know the group: that coordinator may have lost its log.
+ * Reads, resets and deletes a share group's progress, which the partitions' leaders keep. A partition drops it only
+ * when told to, and never because a coordinator does not know the group: that coordinator may have lost its log.
  */
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';

@@ -79,7 +79,7 @@ class RecordReader {
     this.#log = log;
   }
 
-  /** Undefined if retention or compaction has removed the record, or its producer sent a batch that nobody can decode. */
+  /** Undefined if retention or compaction has removed the record, or its producer sent an undecodable batch. */
   async recordAt(offset: number): Promise<LogRecord | undefined | string> {
     if (offset < this.#log.logStartOffset) return undefined;
     if (offset > (this.#batches.at(-1)?.lastOffset ?? -1)) {

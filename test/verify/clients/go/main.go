@@ -1,4 +1,4 @@
-// franz-go and sarama behind the commands of driven-client.ts. Arguments: franz-go|sarama|members BOOTSTRAP
+// franz-go and sarama behind the commands of driven-client.ts. Arguments: franz-go|sarama|members|share BOOTSTRAP
 package main
 
 import (
@@ -29,6 +29,10 @@ func main() {
 	brokers := strings.Split(os.Args[2], ",")
 	if os.Args[1] == "members" {
 		runMembers(brokers)
+		return
+	}
+	if os.Args[1] == "share" {
+		runShareConsumer(brokers, os.Args[3])
 		return
 	}
 	client := map[string]library{"franz-go": franzLibrary(brokers), "sarama": saramaLibrary(brokers)}[os.Args[1]]

@@ -1,0 +1,87 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { PartitionShares, SHARE_GROUPS_PER_PARTITION_MAX } from './partition-shares.ts';
+import { decodeShareChange, encodeShareCommand, type ShareChange } from './share-command.ts';
+
+const LOG = { startOffset: 0, endOffset: 30 };
+const groupId = 'g';
+const apply = (shares: PartitionShares, change: ShareChange, index = 1) =>
+  shares.apply(decodeShareChange(encodeShareCommand(change))!, index, LOG);
+
+it('agrees with a list of all records, through checkpoints, and merges equal neighbours', () => {
+  const outcome = fc.constantFrom(
+    'accepted',
+    'skipped',
+    'archived',
+    'released',
+    'released',
+    'rejected',
+    'exhausted',
+    'trim',
+  );
+  const step = fc.record({
+    from: fc.nat(24),
+    count: fc.integer({ min: 1, max: 6 }),
+    outcome,
+    deliveries: fc.nat(2),
+    restarts: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
+      const model: string[] = Array(LOG.endOffset).fill('released 0');
+      let shares = new PartitionShares();
+      apply(shares, { kind: 'start', groupId, offset: 0 });
+      for (const { from, count, outcome, deliveries, restarts } of steps) {
+        if (outcome === 'trim') {
+          shares.moveLogStart(count);
+          for (let at = 0; at < count; at++) if (model[at]!.startsWith('released')) model[at] = 'deleted';
+        } else {
+          apply(shares, {
+            kind: 'settle',
+            groupId,
+            epoch: 1,
+            atMs: 0,
+            settlements: [{ from, to: from + count, outcome, deliveries }],
+          });
+          const next = ['accepted', 'skipped', 'archived'].includes(outcome) ? outcome : `${outcome} ${deliveries}`;
+          for (let at = from; at < from + count; at++) if (model[at]!.includes(' ')) model[at] = next;
+        }
+        if (restarts) shares = PartitionShares.decode(shares.encode());
+      }
+      const { unfinished, nextOffset, totals } = shares.groups.get(groupId)!;
+      const actual = model.map((_, at): string => (at < nextOffset ? '' : 'released 0'));
+      for (const { from, to, value } of unfinished.all) actual.fill(`${value.outcome} ${value.deliveries}`, from, to);
+      expect(actual).toEqual(model.map((each) => (each.includes(' ') ? each : '')));
+      const below = actual.slice(0, nextOffset);
+      expect(unfinished.size).toBe(below.filter(Boolean).length);
+      expect(unfinished.all).toHaveLength(below.filter((each, at) => each && each !== below[at - 1]).length);
+      const count = (name: string) => model.filter((each) => each === name).length;
+      expect(totals).toMatchObject({ accepted: count('accepted'), dead: count('archived'), deleted: count('deleted') });
+    }),
+  );
+});
+
+it('keeps the first start, and rejects a settlement from before a reset', () => {
+  const shares = new PartitionShares();
+  apply(shares, { kind: 'start', groupId, offset: 5 }, 1);
+  apply(shares, { kind: 'start', groupId, offset: 9 }, 2);
+  expect(shares.groups.get(groupId)).toMatchObject({ epoch: 1, startOffset: 5 });
+  apply(shares, { kind: 'reset', groupId, offset: 0 }, 3);
+  const settlements = [{ from: 0, to: 9, outcome: 'accepted', deliveries: 1 }] as const;
+  expect(apply(shares, { kind: 'settle', groupId, epoch: 1, atMs: 0, settlements })).toBe(
+    ErrorCode.INVALID_RECORD_STATE,
+  );
+  expect(shares.groups.get(groupId)!.startOffset).toBe(0);
+  apply(shares, { kind: 'reset', groupId, offset: 1000 }, 4);
+  expect(shares.groups.get(groupId)!.startOffset).toBe(LOG.endOffset);
+});
+
+it('limits the number of groups', () => {
+  const shares = new PartitionShares();
+  for (let id = 0; id < SHARE_GROUPS_PER_PARTITION_MAX; id++)
+    apply(shares, { kind: 'start', groupId: `${id}`, offset: 0 });
+  expect(apply(shares, { kind: 'start', groupId, offset: 0 })).toBe(ErrorCode.POLICY_VIOLATION);
+  apply(shares, { kind: 'delete', groupId: '0' });
+  expect(apply(shares, { kind: 'start', groupId, offset: 0 })).toBe(ErrorCode.NONE);
+});

@@ -1,0 +1,36 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
+import { Delivery } from './delivery.ts';
+
+const RECORDS = Array.from({ length: 100 }, (_, at) => ({ timestamp: 7 * at, value: Buffer.alloc(3 * at, at) }));
+const stored = () => RecordBatch.at(encodeRecordBatch(RECORDS, { baseOffset: 1000 }))!;
+
+function deliver(batch: RecordBatch, offsets: readonly number[]): RecordBatch {
+  const delivery = new Delivery();
+  for (const from of offsets) delivery.add({ from, to: from + 1 }, 0, batch);
+  return RecordBatch.at(Buffer.concat(delivery.records()))!;
+}
+
+it('sends only the acquired records of a large batch', () => {
+  const batch = stored();
+  const plain = (of: RecordBatch) =>
+    readRecords(of).map(({ offset, timestamp, value }) => ({ offset, timestamp, value: value!.join() }));
+  fc.assert(
+    fc.property(fc.subarray(plain(batch), { minLength: 1, maxLength: 50 }), (acquired) => {
+      const sent = deliver(
+        batch,
+        acquired.map(({ offset }) => offset),
+      );
+      expect(sent.isCrcValid()).toBe(true);
+      expect(plain(sent)).toEqual(acquired);
+    }),
+  );
+});
+
+it('gives a corrupt batch no valid checksum', () => {
+  const batch = stored();
+  batch.bytes[batch.sizeBytes - 5]! ^= 1;
+  expect(deliver(batch, [1099]).isCrcValid()).toBe(false);
+});

@@ -1,0 +1,226 @@
+/** The rules of KIP-932 on the wire. The simulation has the faults. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { createTopic, deleteRecords } from '../../src/client/topics.ts';
+import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
+import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
+import { consumerGroupHeartbeatApi } from '../../src/kafka-protocol/messages/consumer-group-heartbeat.ts';
+import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
+import { joinGroupApi } from '../../src/kafka-protocol/messages/join-group.ts';
+import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit.ts';
+import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
+import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../src/kafka-protocol/records.ts';
+import { ShareAdmin, ShareMember } from '../support/clients/share-member.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+
+const AT_ONCE = { maxWaitMs: 0 };
+let cluster: InspectedCluster;
+let queues = 0;
+
+beforeAll(async () => {
+  cluster = await InspectedCluster.start(1, {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': true,
+    'errors.deadletterqueue.auto.create.topics.enable': true,
+    'group.share.max.size': 2,
+    'group.share.max.share.sessions': 2,
+  });
+});
+afterAll(() => cluster.close());
+
+/** A topic with batches of these sizes, and a group of the same name with two members. */
+async function queue(batchSizes: number[], configs: Record<string, unknown> = {}) {
+  const name = `jobs-${queues++}`;
+  const admin = new ShareAdmin([`127.0.0.1:${cluster.kafkaPort(1)}`], name);
+  const { client } = admin;
+  const member = (id: string, group = admin, topic = name) => {
+    const each = new ShareMember(group, id, topic);
+    onTestFinished(() => each.client.close());
+    return each;
+  };
+  const write = async (length: number, timestamp = Date.now()) => {
+    const record = {
+      timestamp,
+      key: Buffer.from('k'),
+      value: Buffer.alloc(100, 'v'),
+      headers: [{ key: 'trace', value: Buffer.from('t') }],
+    };
+    const records = encodeRecordBatch(Array.from({ length }, () => record));
+    const body = { acks: -1, timeoutMs: 10_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] };
+    await client.askLeader(name, 0, { api: produceApi, body, maxVersion: 9 });
+  };
+  onTestFinished(() => client.close());
+  await createTopic(client, name, { partitions: 1 });
+  await admin.configure({ 'share.auto.offset.reset': 'earliest', ...configs });
+  for (const size of batchSizes) await write(size);
+  const [a, b] = [member('a'), member('b')];
+  await a.heartbeat(0);
+  await b.heartbeat(0);
+  return { name, admin, client, a, b, member, write, progress: async () => (await admin.offsets())[0]! };
+}
+
+test('a fetch keeps to its limits and to the limit on locks, which a long job does not use up', async () => {
+  const { a, b, progress } = await queue([10, 10, 10, 500], { 'share.partition.max.record.locks': 100 });
+  expect((await a.fetch(3)).acquired).toBe('0-2#1');
+  expect((await b.fetch(8, { shareAcquireMode: 0 })).acquired).toBe('3-19#1');
+  expect((await b.fetch(500, { maxBytes: 1 })).acquired).toBe('20-29#1');
+  expect((await b.fetch(500)).acquired).toBe('30-99#1');
+  const waiting = a.fetch(500);
+  expect(await b.acknowledge(['accept', 3, 99])).toBe(ErrorCode.NONE);
+  expect((await waiting).acquired).toBe('100-196#1');
+  expect(await progress()).toMatchObject({
+    startOffset: 0,
+    lag: 433,
+    counts: { running: 100, waiting: 333, accepted: 97 },
+  });
+});
+
+test("a partition takes all of a request's acknowledgements or none", async () => {
+  const { a, b, progress } = await queue([10], { 'share.renew.acknowledge.enable': false });
+  await a.fetch(4);
+  await b.fetch(4);
+  expect(await a.acknowledge(['accept', 0, 1], ['accept', 4])).toBe(ErrorCode.INVALID_RECORD_STATE);
+  expect(await a.acknowledge(['accept', 0, 1], ['renew', 2])).toBe(ErrorCode.INVALID_RECORD_STATE);
+  expect(await a.acknowledge(['accept', 0, 1], ['reject', 1])).toBe(ErrorCode.INVALID_REQUEST);
+  expect(await a.acknowledge(['accept', 0, 10])).toBe(ErrorCode.INVALID_REQUEST);
+  expect(await progress()).toMatchObject({ counts: { running: 8 } });
+  expect(await a.acknowledge(['accept', 0], ['release', 1], ['accept', 2])).toBe(ErrorCode.NONE);
+  expect(await a.acknowledge(['accept', 2])).toBe(ErrorCode.INVALID_RECORD_STATE);
+  expect(await a.acknowledge(['accept', 0])).toBe(ErrorCode.NONE);
+  expect((await b.fetch(4)).acquired).toBe('1-1#2 8-9#1');
+});
+
+test('a session checks its epoch, and releases its locks when it or its connection is closed', async () => {
+  const { a, b, member } = await queue([4]);
+  await a.fetch(4);
+  a.epoch = 5;
+  expect((await a.fetch(1)).errorCode).toBe(ErrorCode.INVALID_SHARE_SESSION_EPOCH);
+  a.epoch = 0;
+  await a.fetch(1, AT_ONCE);
+  await b.fetch(1, AT_ONCE);
+  expect((await member('c').fetch(1, { ...AT_ONCE, topics: [] })).errorCode).toBe(
+    ErrorCode.SHARE_SESSION_LIMIT_REACHED,
+  );
+  a.epoch = -1;
+  expect(await a.acknowledge(['accept', 0])).toBe(ErrorCode.NONE);
+  expect((await b.fetch(4)).acquired).toBe('1-3#2');
+  a.epoch = 1;
+  expect((await a.fetch(1)).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+  a.epoch = 0;
+  b.client.close();
+  expect((await a.fetch(4)).acquired).toBe('1-3#3');
+});
+
+test("a last attempt is made alone, and dead letters have Kafka's headers", async () => {
+  const configs = {
+    'errors.deadletterqueue.topic.name': 'dlq.jobs',
+    'errors.deadletterqueue.copy.record.enable': true,
+  };
+  const { name, a, member, admin, progress } = await queue([2], { ...configs, 'share.delivery.count.limit': 3 });
+  for (const delivery of [1, 2]) {
+    expect((await a.fetch(9)).acquired).toBe(`0-1#${delivery}`);
+    await a.acknowledge(['release', 0, 1]);
+  }
+  expect((await a.fetch(9)).acquired).toBe('0-0#3');
+  expect((await a.fetch(9)).acquired).toBe('1-1#3');
+  await a.acknowledge(['release', 0], ['reject', 1]);
+  await expect.poll(progress).toMatchObject({ startOffset: 2, lag: 0, counts: { retried: 4, dead: 2 } });
+  expect(await (await fetch(`http://127.0.0.1:${cluster.httpPort(1)}/metrics`)).text()).toContain(
+    `flotilla_share_group_outcomes_total{group="${name}",topic="${name}",partition="0",outcome="dead"} 2`,
+  );
+
+  const reader = member('b', admin, 'dlq.jobs');
+  await reader.heartbeat(0);
+  const letters = [...iterateBatches((await reader.fetch(9)).records!)].flatMap((batch) => readRecords(batch));
+  const text = (bytes: Uint8Array | null) => Buffer.from(bytes!).toString();
+  expect(
+    letters.map(({ key, value, headers }) => [
+      text(key),
+      text(value),
+      ...headers.map((each) => `${each.key}=${text(each.value)}`),
+    ]),
+  ).toEqual(
+    ['Offset delivery count exceeded the threshold.', 'Offset rejected by client.'].map((message, offset) => [
+      ...['k', 'v'.repeat(100), 'trace=t'],
+      ...[
+        `topic=${name}`,
+        'partition=0',
+        `offset=${offset}`,
+        `group=${name}`,
+        'delivery.count=3',
+        `message=${message}`,
+      ].map((each) => `__dlq.errors.${each}`),
+    ]),
+  );
+});
+
+test('a group starts by duration, and counts the records that are deleted before it gets them', async () => {
+  const { name, client, a, write, progress } = await queue([], { 'share.auto.offset.reset': 'by_duration:PT1H' });
+  await write(5, Date.now() - 7_200_000);
+  await write(5, Date.now() - 1_800_000);
+  expect((await a.fetch(1)).acquired).toBe('5-5#1');
+  await a.acknowledge(['release', 5]);
+  await deleteRecords(client, [{ topic: name, partition: 0, offset: 8 }]);
+  expect((await a.fetch(9)).acquired).toBe('8-9#1');
+  expect(await progress()).toMatchObject({ startOffset: 8, counts: { deleted: 3 } });
+});
+
+test('members are limited, learn their assignment once, and are removed when they fall silent', async () => {
+  const { admin, a, member } = await queue([]);
+  const c = member('c');
+  expect((await c.heartbeat(0)).errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED);
+  expect(await a.heartbeat(1)).toMatchObject({
+    memberEpoch: 2,
+    assignment: { topicPartitions: [{ partitions: [0] }] },
+  });
+  expect((await a.heartbeat(3)).errorCode).toBe(ErrorCode.FENCED_MEMBER_EPOCH);
+  await admin.configure({ 'share.session.timeout.ms': 30 });
+  expect(await a.heartbeat(2)).toMatchObject({ assignment: null, heartbeatIntervalMs: 10 });
+  await expect.poll(() => c.heartbeat(0)).toMatchObject({ errorCode: ErrorCode.NONE });
+  expect((await a.heartbeat(2)).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+});
+
+test('share groups and consumer groups cannot have the same id', async () => {
+  const { name: groupId, client, member } = await queue([]);
+  const joining = { groupId, memberId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 };
+  const classic = { ...joining, protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.of(0) }] };
+  expect((await client.ask({ api: joinGroupApi, body: classic })).errorCode).toBe(
+    ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+  );
+  const body = { ...joining, memberId: 'm', memberEpoch: 0, topicPartitions: [], subscribedTopicNames: [groupId] };
+  expect((await client.ask({ api: consumerGroupHeartbeatApi, body })).errorCode).toBe(ErrorCode.GROUP_ID_NOT_FOUND);
+  const topics = [{ name: groupId, partitions: [{ partitionIndex: 0, committedOffset: 0, committedMetadata: '' }] }];
+  const commit = (id: string) =>
+    client.ask({ api: offsetCommitApi, body: { groupId: id, memberId: '', topics }, maxVersion: 9 });
+  expect((await commit(groupId)).topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.GROUP_ID_NOT_FOUND);
+
+  await commit('readers');
+  const stranger = member('s', new ShareAdmin([`127.0.0.1:${cluster.kafkaPort(1)}`], 'readers'));
+  expect(await stranger.heartbeat(0)).toMatchObject({ errorCode: ErrorCode.GROUP_ID_NOT_FOUND });
+});
+
+test('a waiting fetch gets no records once its permission is revoked', async () => {
+  const { name, client, a, b, write } = await queue([1]);
+  await a.fetch(1);
+  const waiting = b.fetch(1);
+  const acl = { resourceType: 2, resourceName: name, principal: 'User:*', host: '*', operation: 4, permissionType: 3 };
+  await client.ask({ api: createAclsApi, body: { creations: [acl] } });
+  await write(1);
+  expect(await waiting).toMatchObject({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, acquired: '' });
+  expect(await a.acknowledge(['accept', 0])).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+});
+
+test('a member over its quota is throttled, and still gets the records that it locked', async () => {
+  const { client, a, b } = await queue([500, 500]);
+  const entries = [
+    {
+      entity: [{ entityType: 'client-id', entityName: 'share' }],
+      ops: [{ key: 'consumer_byte_rate', value: 1000, remove: false }],
+    },
+  ];
+  await client.ask({ api: alterClientQuotasApi, body: { entries, validateOnly: false } });
+  expect((await a.fetch(1000)).acquired).toBe('0-499#1');
+  const { acquired, throttleTimeMs } = await b.fetch(1000);
+  expect(acquired).toBe('500-999#1');
+  expect(throttleTimeMs).toBeGreaterThan(0);
+});
