@@ -10,7 +10,12 @@ const PROJECTS = {
   /** What users install, and what earlier releases have promised. */
   package: ['test/package*', 'test/{interfaces,stored-data}/**/*'],
   /** Real processes, threads, sockets and disks. */
-  cluster: ['test/compat/**/*', 'test/chaos/faults/*', 'src/{kafkajs,raft/grpc,testing}/**/*', 'src/**/node/**/*'],
+  cluster: [
+    'test/compat/**/*',
+    'test/chaos/faults/*',
+    'src/{kafkajs,queue,raft/grpc,testing}/**/*',
+    'src/**/node/**/*',
+  ],
   /** Whole brokers or subsystems under faults, in simulated time. */
   simulation: [
     'test/simulation/**/*',

@@ -105,7 +105,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
     types: 'src/testing/testing.d.cts',
   },
   'testing-thread.cjs': { source: 'src/testing/thread/testing-thread.ts' },
-  'testing-brokers.cjs': { source: 'src/testing/thread/serve-clusters.ts' },
+  'testing-brokers.cjs': { source: 'src/testing/thread/serve-clusters.ts', kind: SHORT_NAMES },
 };
 
 /** Released paths of programs, which scripts and service files may name. */

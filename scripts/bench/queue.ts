@@ -1,0 +1,121 @@
+/**
+ * `npx tsx scripts/bench/queue.ts bullmq|backlog`: one worker with concurrency 100 and an empty handler works off jobs of
+ * 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
+ */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Argument } from 'commander';
+import { withClient } from '../../src/cli/connection-options.ts';
+import { expectNone } from '../../src/client/request-error.ts';
+import { createTopic } from '../../src/client/topics.ts';
+import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
+import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import type * as Queue from '../../src/queue/queue.d.cts';
+import { builtFile, ROOT } from '../../test/support/build.ts';
+import { until } from '../../test/support/until.ts';
+import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
+import { type Figures, inTurns } from './in-turns.ts';
+import { rssMegabytesOf } from './machine.ts';
+
+const CONCURRENCY = 100;
+const VALUE = 'x'.repeat(200);
+const BATCH_JOBS = 1000;
+const IN_FLIGHT = 10;
+const WARM_UP_MS = 2000;
+const TOOLS = join(homedir(), '.cache/flotilla-bench/bullmq');
+
+const command = clusterCommand('queue')
+  .addArgument(new Argument('<comparison>').choices(['bullmq', 'backlog']))
+  .option('--rounds <N>', 'runs of each side', Number, 3)
+  .option('--seconds <S>', 'length of a run', Number, 4)
+  .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
+  .parse();
+const options = command.opts<{ rounds: number; seconds: number; jobs: number; port: number; main: string }>();
+const { startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
+let groups = 0;
+
+async function rateOf(backlog: number, start: (handler: () => Promise<unknown>) => Promise<Queue.Worker>): Promise<Figures> {
+  let done = 0;
+  const worker = await start(async () => void done++);
+  await until(() => done > 0, 60_000);
+  await sleep(WARM_UP_MS);
+  const [before, startMs] = [done, performance.now()];
+  await sleep(1000 * options.seconds);
+  const rate = (1000 * (done - before)) / (performance.now() - startMs);
+  await worker.stop();
+  if (done >= backlog) throw new Error('The backlog ran out. Raise --jobs');
+  return { 'jobs/s': rate };
+}
+
+function fill(cluster: BenchCluster, jobs: number): Promise<void> {
+  const records = encodeRecordBatch(Array(BATCH_JOBS).fill({ timestamp: Date.now(), value: Buffer.from(VALUE) }));
+  const body = { acks: -1, timeoutMs: 60_000, topicData: [{ name: 'jobs', partitionData: [{ index: 0, records }] }] };
+  return withClient({ bootstrapServer: cluster.endpoints, timeout: 60 }, async (client) => {
+    await createTopic(client, 'jobs', { partitions: 1 });
+    const send = async (): Promise<void> => {
+      for (let sent = 0; sent < jobs / IN_FLIGHT; sent += BATCH_JOBS) {
+        const { responses } = await client.askLeader('jobs', 0, { api: produceApi, body, maxVersion: 9, codeOf: (response) => response.responses[0]?.partitionResponses[0]?.errorCode });
+        expectNone('Topic jobs', responses[0]!.partitionResponses[0]!.errorCode);
+      }
+    };
+    await Promise.all(Array.from({ length: IN_FLIGHT }, send));
+  });
+}
+
+/** Each run has a new group, which faces the whole backlog. */
+function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Promise<Figures> {
+  return rateOf(backlog, (handler) => startWorker({ brokers, topic: 'jobs', group: `run-${groups++}`, concurrency: CONCURRENCY }, handler));
+}
+
+async function againstBullmq(cluster: BenchCluster): Promise<void> {
+  const program = join(TOOLS, 'redis-server');
+  if (!existsSync(program)) execFileSync(join(ROOT, 'scripts/bench/install-bullmq.sh'), [TOOLS], { stdio: 'inherit' });
+  const require = createRequire(program);
+  const bullmq = require('bullmq');
+  console.error(`BullMQ ${require('bullmq/package.json').version}, ${execFileSync(program, ['--version'])}`);
+  const connection = { host: '127.0.0.1', port: options.port + 10 };
+  // A rewrite of the log would run beside the measurements.
+  const settings = { bind: connection.host, port: connection.port, dir: cluster.directory, save: '', appendonly: 'yes', appendfsync: 'always', 'auto-aof-rewrite-percentage': 0 };
+  const redis = spawn(program, Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]));
+  const ended = once(redis, 'exit');
+  try {
+    await until(() => `${redis.stdout.read()}`.includes('Ready to accept'), 30_000);
+    const runBullmq = async (): Promise<Figures> => {
+      const queue = new bullmq.Queue('jobs', { connection, defaultJobOptions: { removeOnComplete: true } });
+      while ((await queue.getWaitingCount()) < options.jobs / 10) await queue.addBulk(Array(BATCH_JOBS).fill({ name: 'job', data: VALUE }));
+      await queue.close();
+      return rateOf(options.jobs / 10, async (handler) => {
+        const worker = new bullmq.Worker('jobs', handler, { connection, concurrency: CONCURRENCY });
+        return { stop: () => worker.close() };
+      });
+    };
+    await fill(cluster, options.jobs);
+    await inTurns(options.rounds, { BullMQ: runBullmq, Flotilla: () => runFlotilla(cluster, options.jobs) });
+  } finally {
+    redis.kill('SIGKILL');
+    await ended;
+  }
+}
+
+async function withBacklog(cluster: BenchCluster, jobs: number): Promise<Record<string, () => Promise<Figures>>> {
+  await fill(cluster, jobs);
+  // After a restart, memory and compiled code no longer depend on how long the filling took.
+  await cluster.endAll('SIGTERM');
+  await cluster.start();
+  return {
+    [`${jobs} jobs`]: async () => ({ ...(await runFlotilla(cluster, jobs)), 'MB of the largest broker': Math.max(...rssMegabytesOf(cluster.pids())) }),
+  };
+}
+
+function againstLargerBacklog(small: BenchCluster): Promise<void> {
+  return withCluster({ ...options, port: options.port + 10 }, async (large) =>
+    inTurns(options.rounds, { ...(await withBacklog(small, options.jobs)), ...(await withBacklog(large, 10 * options.jobs)) }),
+  );
+}
+
+await withCluster(options, command.args[0] === 'bullmq' ? againstBullmq : againstLargerBacklog);

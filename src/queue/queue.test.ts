@@ -1,0 +1,167 @@
+import kafkajs from 'kafkajs';
+import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
+import { clusterForTest, kafkaOf, PATIENT, startCluster } from '../../test/support/testing-package.ts';
+import { until } from '../../test/support/until.ts';
+import { createClient, parseEndpoints } from '../cli/connection-options.ts';
+import { alterConfigs, describeConfigs } from '../client/configs.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { deleteTopics, setPartitionCount } from '../client/topics.ts';
+import type { Cluster, NewRecord } from '../testing/testing.d.cts';
+import type { Handler, Job, WorkerOptions } from './queue.d.cts';
+import { RejectJobError, startWorker } from './queue.ts';
+
+const PATIENTLY = { timeout: '30s' } as const;
+let cluster: Cluster;
+let client: KafkaClient;
+
+beforeAll(async () => {
+  cluster = await startCluster({ properties: PATIENT });
+  client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrapServers), timeout: 30 });
+});
+afterAll(() => {
+  client.close();
+  return cluster.stop();
+});
+
+/** The group has the name of its topic. */
+async function work(t: TestContext, topic: string, options: Partial<WorkerOptions> = {}, handler: Handler = () => {}) {
+  const jobs: Job[] = [];
+  const errors: string[] = [];
+  const onError = ({ message }: Error) => errors.push(message);
+  const { stop } = await startWorker({ brokers: cluster.brokers, topic, group: topic, onError, ...options }, (job) => {
+    jobs.push(job);
+    return handler(job);
+  });
+  t.onTestFinished(stop);
+  return { jobs, errors, stop, tried: () => jobs.map(({ value, attempt }) => `${value} ${attempt}`) };
+}
+
+async function fill(topic: string, records: readonly NewRecord[], partitions = 1): Promise<void> {
+  await cluster.createTopic(topic, partitions);
+  await cluster.produce(topic, records);
+}
+
+const many = (length: number, partition = 0) => Array.from({ length }, (_, at) => ({ value: `${at}`, partition }));
+const setConfig = (group: string, name: string, value: string) =>
+  alterConfigs(client, { kind: 'group', name: group }, [{ name, value }]);
+
+describe.concurrent('a worker', () => {
+  test('accepts, retries and rejects jobs, also when ten start at once', async (t) => {
+    await fill(
+      'mixed',
+      ['good', 'bad', 'invalid'].map((value) => ({ key: 'k', value, headers: { trace: 't' } })),
+    );
+    const handler: Handler = ({ value }) => {
+      if (`${value}` !== 'good') throw `${value}` === 'bad' ? 'down' : new RejectJobError('invalid');
+    };
+    const options = { attempts: 3, backoffMs: 10, deadLetterTopic: 'dlq.mixed' };
+    const workers = await Promise.all(many(10).map(() => work(t, 'mixed', options, handler)));
+    const letters = await cluster.waitForRecords('dlq.mixed', 2, PATIENTLY);
+    await Promise.all(workers.map(({ stop }) => stop()));
+    expect(letters.map(({ value }) => value).sort()).toEqual(['bad', 'invalid']);
+    expect(workers.flatMap(({ tried }) => tried()).sort()).toEqual(['bad 1', 'bad 2', 'bad 3', 'good 1', 'invalid 1']);
+    expect(workers.flatMap(({ errors }) => errors).sort()).toEqual(['down', 'down', 'down', 'invalid']);
+    expect(workers.flatMap(({ jobs }) => jobs)[0]).toMatchObject({
+      key: Buffer.from('k'),
+      headers: { trace: Buffer.from('t') },
+    });
+  });
+
+  test('makes one attempt at a large compressed job, and adopts an existing dead-letter topic', async (t) => {
+    await Promise.all(['once', 'dlq.once'].map((topic) => cluster.createTopic(topic, 1)));
+    const producer = kafkaOf(cluster).producer();
+    await producer.connect();
+    const messages = [{ value: 'x'.repeat(2e6) }, { value: 'small' }];
+    await producer
+      .send({ topic: 'once', messages, compression: kafkajs.CompressionTypes.GZIP })
+      .finally(producer.disconnect);
+    const fail = () => Promise.reject(new Error('broken'));
+    const { jobs } = await work(t, 'once', { attempts: 1, deadLetterTopic: 'dlq.once', onError: fail }, fail);
+    expect((await cluster.waitForRecords('dlq.once', 2, PATIENTLY)).map(({ value }) => value!.length)).toEqual([
+      2e6, 5,
+    ]);
+    expect(jobs).toHaveLength(2);
+  });
+
+  test('fills all slots from one of three leaders, and leaves the other jobs to other workers', async (t) => {
+    await fill('uneven', many(30, 1), 3);
+    let isOver = false;
+    const busy = await work(t, 'uneven', { concurrency: 10 }, () => until(() => isOver));
+    await until(() => busy.jobs.length === 10);
+    const other = await work(t, 'uneven', { concurrency: 10 });
+    await until(() => other.jobs.length === 20);
+    isOver = true;
+    expect([...busy.jobs, ...other.jobs].map(({ attempt }) => attempt)).toEqual(Array(30).fill(1));
+  });
+
+  test('serves three leaders in turn with one slot', async (t) => {
+    await fill(
+      'fair',
+      [0, 1, 2].flatMap((partition) => many(5000, partition)),
+      3,
+    );
+    const { jobs } = await work(t, 'fair');
+    await until(() => new Set(jobs.slice(-3).map(({ partition }) => partition)).size === 3);
+  });
+
+  test('renews the lock of a long job, and finishes it when stopped', async (t) => {
+    await fill('long', many(2));
+    await setConfig('long', 'share.record.lock.duration.ms', '2000');
+    const first = await work(t, 'long', {}, () => new Promise((resolve) => setTimeout(resolve, 2500)));
+    await until(() => first.jobs.length === 1);
+    await Promise.all([first.stop(), first.stop()]);
+    const second = await work(t, 'long');
+    await until(() => second.jobs.length > 0);
+    expect([first.tried(), second.tried(), first.errors]).toEqual([['0 1'], ['1 1'], []]);
+  });
+
+  test('waits for its topic, and follows it when it is recreated and grows', async (t) => {
+    const { jobs, errors } = await work(t, 'late');
+    expect(errors).toEqual(['Topic late does not exist. The worker waits for it']);
+    await fill('late', many(1));
+    await until(() => jobs.length === 1);
+    await deleteTopics(client, ['late']);
+    await fill('late', many(1));
+    await until(() => jobs.length === 2);
+    await setPartitionCount(client, 'late', 2);
+    await cluster.produce('late', many(1, 1));
+    await until(() => jobs.length === 3);
+  });
+
+  test('reads committed records, and keeps configs that the options do not name', async (t) => {
+    await setConfig('kept', 'share.auto.offset.reset', 'latest');
+    await setConfig('kept', 'share.delivery.count.limit', '7');
+    await work(t, 'kept');
+    const own = async () =>
+      (await describeConfigs(client, { kind: 'group', name: 'kept' })).filter(({ source }) => source === 'group');
+    await until(async () => (await own()).length === 3);
+    expect((await own()).map(({ value }) => value)).toEqual(['latest', '7', 'read_committed']);
+  });
+
+  test.for([
+    [{ groupId: 'a' }, 'Unknown option groupId'],
+    [{ group: undefined }, 'option group must be'],
+    [{ brokers: 'a:1' }, 'option brokers must be an array'],
+    [{ concurrency: '5' }, 'option concurrency must be an integer'],
+    [{ sasl: { mechanism: 'aws' } }, 'scram-sha-512'],
+    [{ deadLetterTopic: 'bad' }, 'must differ from topic'],
+    [{ deadLetterTopic: 'dead' }, 'must start with "dlq."'],
+  ] as const)('names the problem with %j', ([options, message], t) =>
+    expect(work(t, 'bad', options as object)).rejects.toThrow(message),
+  );
+});
+
+test('a worker aborts its job when the leader freezes, goes on elsewhere, and stops while the cluster is down', async (t) => {
+  const own = await clusterForTest({ topics: { jobs: 1 } });
+  await own.produce('jobs', many(1));
+  const { jobs, errors, stop } = await work(t, 'jobs', { brokers: own.brokers }, ({ signal }) =>
+    until(() => signal.aborted),
+  );
+  await until(() => jobs.length === 1);
+  await own.pause(await own.leader('jobs'));
+  await until(() => jobs.length === 2);
+  await own.stop();
+  await stop();
+  expect(jobs.map(({ signal }) => signal.aborted)).toEqual([true, true]);
+  expect(errors.join()).toContain('lost the lock of 1 job in jobs-0');
+});

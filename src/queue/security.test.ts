@@ -1,0 +1,60 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import kafkajs from 'kafkajs';
+import { expect, onTestFinished, test } from 'vitest';
+import { ScriptCluster } from '../../test/support/script-cluster.ts';
+import { connected } from '../../test/support/testing-package.ts';
+import { until } from '../../test/support/until.ts';
+import { startWorker } from './queue.ts';
+
+test('a worker uses TLS and SASL, names each missing permission, and needs few once the group is set up', async () => {
+  const cluster = await ScriptCluster.create();
+  onTestFinished(() => cluster.close());
+  await cluster.command('start', '--secure', '--no-console', '--nodes', '1');
+  const read = (name: string): string => readFileSync(join(cluster.directory, 'secure', name), 'utf8');
+  const as = (username: string, password: string = JSON.parse(read('passwords.json'))[username]) => ({
+    brokers: cluster.bootstrap.slice(0, 1),
+    ssl: { ca: [read('ca.pem')] },
+    sasl: { mechanism: 'scram-sha-512', username, password } as const,
+  });
+  const kafka = new kafkajs.Kafka({ ...as('admin'), logLevel: kafkajs.logLevel.NOTHING });
+  const admin = await connected(kafka.admin());
+  await (await connected(kafka.producer())).send({ topic: 'jobs', messages: [{ value: 'first' }] });
+  const { AclOperationTypes: OPERATION, AclResourceTypes: RESOURCE } = kafkajs;
+  const rule = {
+    principal: 'User:alice',
+    host: '*',
+    permissionType: kafkajs.AclPermissionTypes.ALLOW,
+    resourcePatternType: kafkajs.ResourcePatternTypes.LITERAL,
+  };
+  const needed = [
+    ['Read on topic jobs', RESOURCE.TOPIC, 'jobs', OPERATION.DESCRIBE],
+    ['Read on topic jobs', RESOURCE.TOPIC, 'jobs', OPERATION.READ],
+    ['DescribeConfigs on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.DESCRIBE_CONFIGS],
+    ['DescribeConfigs on topic dlq.jobs', RESOURCE.TOPIC, 'dlq.jobs', OPERATION.DESCRIBE_CONFIGS],
+    ['Create on topic dlq.jobs', RESOURCE.TOPIC, 'dlq.jobs', OPERATION.CREATE],
+    ['AlterConfigs on group mailer, to set share.auto', RESOURCE.GROUP, 'mailer', OPERATION.ALTER_CONFIGS],
+    ['Read on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.READ],
+  ] as const;
+  const acls = needed.map(([, resourceType, resourceName, operation]) => ({
+    ...rule,
+    resourceType,
+    resourceName,
+    operation,
+  }));
+  const values: string[] = [];
+  const start = (login = as('alice')) =>
+    startWorker({ ...login, topic: 'jobs', group: 'mailer', attempts: 3, deadLetterTopic: 'dlq.jobs' }, ({ value }) =>
+      values.push(`${value}`),
+    );
+
+  await expect(start(as('alice', 'wrong'))).rejects.toThrow('Authentication as alice');
+  await admin.deleteAcls({ filters: [{ ...rule, resourceType: RESOURCE.ANY, operation: OPERATION.ANY }] });
+  for (const [at, [permission]] of needed.entries()) {
+    await expect(start()).rejects.toThrow(`The worker needs the permission ${permission}`);
+    await admin.createAcls({ acl: [acls[at]!] });
+  }
+  await admin.deleteAcls({ filters: acls.slice(3, 6) });
+  onTestFinished((await start()).stop);
+  await until(() => values.includes('first'));
+});
