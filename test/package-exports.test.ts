@@ -241,10 +241,25 @@ describe('the packed package', () => {
     expect((await tested.catch((error: { stdout: string }) => error)).stdout).toMatch(/ pass 2$/m);
   });
 
+  it('passes the example of a queue, whose worker prints failures and lets the process exit', async () => {
+    cpSync(join(installed, 'examples/queue'), join(project, 'mailer'), { recursive: true });
+    const { stdout, stderr } = await run(process.execPath, ['mailer/mailer.test.js'], {
+      cwd: project,
+      env,
+      timeout: 60_000,
+    });
+    expect(stdout).toMatch(/ pass 1$/m);
+    expect(stderr).toContain('Attempt 3 at offset 1 of emails-0 failed: Error: The mailbox is full');
+  });
+
   it('has types for ES modules and for CommonJS', async () => {
     const program = `import { Kafka } from 'kafkajs';
       import { createSocketFactory } from 'flotilla/kafkajs';
       import { startCluster } from 'flotilla/testing';
+      import { startWorker } from 'flotilla/queue';
+      startWorker({ brokers: [], topic: 'a', group: 'b', ssl: true }, ({ value }) => value?.readInt8());
+      // @ts-expect-error
+      startWorker({ brokers: [], topic: 'a' }, () => {});
       startCluster().then(({ brokers }) => new Kafka({ brokers }));
       // @ts-expect-error
       startCluster().then((cluster) => cluster.advanceTime('8 days'));

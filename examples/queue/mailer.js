@@ -2,7 +2,15 @@ import { RejectJobError, startWorker } from 'flotilla/queue';
 
 export function startMailer(brokers, send) {
   return startWorker(
-    { brokers, topic: 'emails', group: 'mailer', concurrency: 20, attempts: 3, backoffMs: 100, deadLetterTopic: 'dlq.emails' },
+    {
+      brokers,
+      topic: 'emails',
+      group: 'mailer',
+      concurrency: 20,
+      attempts: 3,
+      backoffMs: 100,
+      deadLetterTopic: 'dlq.emails',
+    },
     async ({ value, signal }) => {
       const email = JSON.parse(value);
       // Another attempt would not help.

@@ -39,7 +39,10 @@ const options = command.opts<{ rounds: number; seconds: number; jobs: number; po
 const { startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
 let groups = 0;
 
-async function rateOf(backlog: number, start: (handler: () => Promise<unknown>) => Promise<Queue.Worker>): Promise<Figures> {
+async function rateOf(
+  backlog: number,
+  start: (handler: () => Promise<unknown>) => Promise<Queue.Worker>,
+): Promise<Figures> {
   let done = 0;
   const worker = await start(async () => void done++);
   await until(() => done > 0, 60_000);
@@ -59,7 +62,12 @@ function fill(cluster: BenchCluster, jobs: number): Promise<void> {
     await createTopic(client, 'jobs', { partitions: 1 });
     const send = async (): Promise<void> => {
       for (let sent = 0; sent < jobs / IN_FLIGHT; sent += BATCH_JOBS) {
-        const { responses } = await client.askLeader('jobs', 0, { api: produceApi, body, maxVersion: 9, codeOf: (response) => response.responses[0]?.partitionResponses[0]?.errorCode });
+        const { responses } = await client.askLeader('jobs', 0, {
+          api: produceApi,
+          body,
+          maxVersion: 9,
+          codeOf: (response) => response.responses[0]?.partitionResponses[0]?.errorCode,
+        });
         expectNone('Topic jobs', responses[0]!.partitionResponses[0]!.errorCode);
       }
     };
@@ -69,7 +77,9 @@ function fill(cluster: BenchCluster, jobs: number): Promise<void> {
 
 /** Each run has a new group, which faces the whole backlog. */
 function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Promise<Figures> {
-  return rateOf(backlog, (handler) => startWorker({ brokers, topic: 'jobs', group: `run-${groups++}`, concurrency: CONCURRENCY }, handler));
+  return rateOf(backlog, (handler) =>
+    startWorker({ brokers, topic: 'jobs', group: `run-${groups++}`, concurrency: CONCURRENCY }, handler),
+  );
 }
 
 async function againstBullmq(cluster: BenchCluster): Promise<void> {
@@ -80,14 +90,26 @@ async function againstBullmq(cluster: BenchCluster): Promise<void> {
   console.error(`BullMQ ${require('bullmq/package.json').version}, ${execFileSync(program, ['--version'])}`);
   const connection = { host: '127.0.0.1', port: options.port + 10 };
   // A rewrite of the log would run beside the measurements.
-  const settings = { bind: connection.host, port: connection.port, dir: cluster.directory, save: '', appendonly: 'yes', appendfsync: 'always', 'auto-aof-rewrite-percentage': 0 };
-  const redis = spawn(program, Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]));
+  const settings = {
+    bind: connection.host,
+    port: connection.port,
+    dir: cluster.directory,
+    save: '',
+    appendonly: 'yes',
+    appendfsync: 'always',
+    'auto-aof-rewrite-percentage': 0,
+  };
+  const redis = spawn(
+    program,
+    Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]),
+  );
   const ended = once(redis, 'exit');
   try {
     await until(() => `${redis.stdout.read()}`.includes('Ready to accept'), 30_000);
     const runBullmq = async (): Promise<Figures> => {
       const queue = new bullmq.Queue('jobs', { connection, defaultJobOptions: { removeOnComplete: true } });
-      while ((await queue.getWaitingCount()) < options.jobs / 10) await queue.addBulk(Array(BATCH_JOBS).fill({ name: 'job', data: VALUE }));
+      while ((await queue.getWaitingCount()) < options.jobs / 10)
+        await queue.addBulk(Array(BATCH_JOBS).fill({ name: 'job', data: VALUE }));
       await queue.close();
       return rateOf(options.jobs / 10, async (handler) => {
         const worker = new bullmq.Worker('jobs', handler, { connection, concurrency: CONCURRENCY });
@@ -108,13 +130,19 @@ async function withBacklog(cluster: BenchCluster, jobs: number): Promise<Record<
   await cluster.endAll('SIGTERM');
   await cluster.start();
   return {
-    [`${jobs} jobs`]: async () => ({ ...(await runFlotilla(cluster, jobs)), 'MB of the largest broker': Math.max(...rssMegabytesOf(cluster.pids())) }),
+    [`${jobs} jobs`]: async () => ({
+      ...(await runFlotilla(cluster, jobs)),
+      'MB of the largest broker': Math.max(...rssMegabytesOf(cluster.pids())),
+    }),
   };
 }
 
 function againstLargerBacklog(small: BenchCluster): Promise<void> {
   return withCluster({ ...options, port: options.port + 10 }, async (large) =>
-    inTurns(options.rounds, { ...(await withBacklog(small, options.jobs)), ...(await withBacklog(large, 10 * options.jobs)) }),
+    inTurns(options.rounds, {
+      ...(await withBacklog(small, options.jobs)),
+      ...(await withBacklog(large, 10 * options.jobs)),
+    }),
   );
 }
 

@@ -19,7 +19,7 @@ function acquire(records: Uint8Array, lastOffset: number) {
 }
 
 test('offsets without a record are gaps, but those of a corrupt batch are released', () => {
-  const { locks, jobs, errors } = acquire(Buffer.concat([batch(2, 2).fill(9, -1), batch(4, 5)]), 4);
+  const { locks, jobs, errors } = acquire(Buffer.concat([batch(2, 2).fill(9, 70), batch(4, 5)]), 4);
   expect(jobs.map(([{ offset }]) => offset)).toEqual([4]);
   expect(locks.nextAcknowledgements(-1)).toEqual([
     { firstOffset: 0, lastOffset: 1, acknowledgeTypes: [ACKNOWLEDGE_TYPE.gap] },

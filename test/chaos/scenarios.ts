@@ -49,6 +49,7 @@ import {
   stallOften,
   startTwice,
 } from './nemesis/process-faults.ts';
+import { killWorkersAndBrokers } from './nemesis/queue-faults.ts';
 import { changeMembership, churnTopics, deleteRecords } from './nemesis/topic-faults.ts';
 import { killAtSteps } from './nemesis/transaction-faults.ts';
 import { interruptMove, mixUpVolumes, WAL_DIR } from './nemesis/volume-faults.ts';
@@ -461,6 +462,11 @@ export const SCENARIOS: readonly Scenario[] = [
     act: deleteRecords,
     shrinking: true,
     ...smallFiles,
+  },
+  {
+    name: 'queue',
+    proves: 'kill -9 of workers and brokers: every good job is done, and every bad one has a dead letter',
+    act: killWorkersAndBrokers,
   },
   {
     name: 'txn-steps',

@@ -62,6 +62,7 @@ export async function listInterfaces(): Promise<Interfaces> {
         /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm,
       ),
       'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
+      'flotilla/queue': matchesIn(['src/queue/queue.d.cts'], /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm),
       'environment variables': matchesIn(['src', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
       metrics: [...METRICS.values()].flat().map(({ name, type }) => `${name} ${type}`),
       'names of labels': matchesIn(['src/broker/metrics', 'src/modules'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>

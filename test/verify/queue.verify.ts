@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { withClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { alterConfigs } from '../../src/client/configs.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { createTopic } from '../../src/client/topics.ts';
@@ -36,7 +36,8 @@ function installInto(project: string): void {
   for (const name of ['dist', 'cluster.sh']) cpSync(join(ROOT, name), join(source, name), { recursive: true });
   writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
   writeFileSync(join(project, 'package.json'), '{}');
-  const npm = (...args: string[]): string => execFileSync('npm', [...args, '--loglevel=error'], { cwd: project, encoding: 'utf8' }).trim();
+  const npm = (...args: string[]): string =>
+    execFileSync('npm', [...args, '--loglevel=error'], { cwd: project, encoding: 'utf8' }).trim();
   npm('install', '--no-audit', `./${npm('pack', source)}`);
 }
 
@@ -110,12 +111,16 @@ describe('on Flotilla', () => {
     const lastMs = new Map<number, number>();
     let [pauseMs, retried] = [0, 0];
     const options = { brokers: cluster.bootstrap, topic, group: topic, concurrency: 6 };
-    const worker = await QueueWorker.start(options, ({ partition, attempt }) => {
-      pauseMs = Math.max(pauseMs, performance.now() - (lastMs.get(partition) ?? Infinity));
-      lastMs.set(partition, performance.now());
-      if (attempt > 1) retried++;
-      return pause(100);
-    }, machine);
+    const worker = await QueueWorker.start(
+      options,
+      ({ partition, attempt }) => {
+        pauseMs = Math.max(pauseMs, performance.now() - (lastMs.get(partition) ?? Infinity));
+        lastMs.set(partition, performance.now());
+        if (attempt > 1) retried++;
+        return pause(100);
+      },
+      machine,
+    );
     onTestFinished(() => cluster.heal().then(worker.stop));
     await until(() => lastMs.size === 3, 60_000);
     await Promise.all([harm(await leaderOf(topic)), pause(faultMs)]);
@@ -129,40 +134,48 @@ describe('on Flotilla', () => {
   const HELD = { held: true };
 
   test('fault: all disks are slow, which costs no attempt', async () => {
-    const { pauseMs, retried } = await measure('all disks slow', () => cluster.ids.map((id) => slowDown(id, SLOW_FLUSH_MS)), 2 * FAULT_MS);
+    const { pauseMs, retried } = await measure(
+      'all disks slow',
+      () => cluster.ids.map((id) => slowDown(id, SLOW_FLUSH_MS)),
+      2 * FAULT_MS,
+    );
     expect(pauseMs).toBeGreaterThan(SLOW_FLUSH_MS);
     expect(pauseMs).toBeLessThan(6 * SLOW_FLUSH_MS);
     expect(retried).toBe(0);
   });
 
-  test.each(Object.entries<(victim: number) => unknown>({
-    'a killed broker': (victim) => cluster.kill(victim),
-    'a rolling restart': async () => {
-      for (const id of cluster.ids) await cluster.restart(id);
-    },
-    'a frozen broker': (victim) => cluster.pause(victim),
-    // As after a change of address, new connections work.
-    'connections that go silent': (victim) => {
-      for (const [socket, port] of sockets) if (port === cluster.kafkaPort(victim)) Object.assign(socket, { write: () => true });
-    },
-    'a broker that hears no peer': (victim) => peersOf(victim).map((peer) => cluster.setLink(peer, victim, HELD)),
-    'a broker that no peer hears': (victim) => peersOf(victim).map((peer) => cluster.setLink(victim, peer, HELD)),
-    'a one-way cut between two brokers': (victim) => cluster.setLink(victim, peersOf(victim)[0]!, HELD),
-    'a starved broker': async (victim) => {
-      for (const endMs = performance.now() + FAULT_MS; performance.now() < endMs; await pause(25)) {
-        cluster.pause(victim);
-        await pause(475);
-        cluster.resume(victim);
-      }
-    },
-    'one disk with flushes of 1 s': (victim) => slowDown(victim, 1_000),
-    'one disk that hangs': (victim) => slowDown(victim, FAULT_MS),
-  }))('fault: %s', async (name, harm) => {
+  test.each(
+    Object.entries<(victim: number) => unknown>({
+      'a killed broker': (victim) => cluster.kill(victim),
+      'a rolling restart': async () => {
+        for (const id of cluster.ids) await cluster.restart(id);
+      },
+      'a frozen broker': (victim) => cluster.pause(victim),
+      // As after a change of address, new connections work.
+      'connections that go silent': (victim) => {
+        for (const [socket, port] of sockets)
+          if (port === cluster.kafkaPort(victim)) Object.assign(socket, { write: () => true });
+      },
+      'a broker that hears no peer': (victim) => peersOf(victim).map((peer) => cluster.setLink(peer, victim, HELD)),
+      'a broker that no peer hears': (victim) => peersOf(victim).map((peer) => cluster.setLink(victim, peer, HELD)),
+      'a one-way cut between two brokers': (victim) => cluster.setLink(victim, peersOf(victim)[0]!, HELD),
+      'a starved broker': async (victim) => {
+        for (const endMs = performance.now() + FAULT_MS; performance.now() < endMs; await pause(25)) {
+          cluster.pause(victim);
+          await pause(475);
+          cluster.resume(victim);
+        }
+      },
+      'one disk with flushes of 1 s': (victim) => slowDown(victim, 1_000),
+      'one disk that hangs': (victim) => slowDown(victim, FAULT_MS),
+    }),
+  )('fault: %s', async (name, harm) => {
     expect((await measure(name, harm)).pauseMs).toBeLessThan(PAUSE_MS_MAX);
   });
 
   test('fault: one broker is killed, and the other disks are slow', async () => {
-    const harm = (victim: number) => Promise.all([...peersOf(victim).map((id) => slowDown(id, SLOW_FLUSH_MS)), cluster.kill(victim)]);
+    const harm = (victim: number) =>
+      Promise.all([...peersOf(victim).map((id) => slowDown(id, SLOW_FLUSH_MS)), cluster.kill(victim)]);
     expect((await measure('one killed, other disks slow', harm, 30_000)).pauseMs).toBeLessThan(25_000);
   });
 });
@@ -171,13 +184,18 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   const address = await startKafka();
   await withClient({ bootstrapServer: parseEndpoints(address), timeout: 180, isQuiet: true }, async (client) => {
     await createTopic(client, 'jobs', { partitions: 3 });
-    await alterConfigs(client, { kind: 'group', name: 'workers' }, [{ name: 'share.record.lock.duration.ms', value: '15000' }]);
+    await alterConfigs(client, { kind: 'group', name: 'workers' }, [
+      { name: 'share.record.lock.duration.ms', value: '15000' },
+    ]);
   });
   const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 10 } });
   const producer = kafka.producer({ transactionalId: 'jobs' });
   await producer.connect();
   const values = ['long', 'bad', 'invalid', ...Array(500).keys()];
-  for (const [end, sent] of [['abort', ['aborted']], ['commit', values]] as const) {
+  for (const [end, sent] of [
+    ['abort', ['aborted']],
+    ['commit', values],
+  ] as const) {
     const transaction = await producer.transaction();
     const messages = sent.map((value) => ({ value: `${value}` }));
     await transaction.send({ topic: 'jobs', messages, compression: kafkajs.CompressionTypes.GZIP });
@@ -187,19 +205,26 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
 
   const options = { brokers: [address], topic: 'jobs', group: 'workers', concurrency: 10, attempts: 3 };
   await expect(startWorker({ ...options, backoffMs: 1 }, () => {})).rejects.toThrow('option backoffMs');
-  await expect(startWorker({ ...options, deadLetterTopic: 'dlq.jobs' }, () => {})).rejects.toThrow('option deadLetterTopic');
+  await expect(startWorker({ ...options, deadLetterTopic: 'dlq.jobs' }, () => {})).rejects.toThrow(
+    'option deadLetterTopic',
+  );
   const tried: string[] = [];
   const problems: string[] = [];
   const start = () =>
-    startWorker({ ...options, onError: ({ message }, job) => job ?? problems.push(message) }, async ({ value, attempt }) => {
-      if (`${value}` === 'long') await pause(18_000);
-      tried.push(`${value} ${attempt}`);
-      if (`${value}` === 'bad') throw new Error('It failed');
-      if (`${value}` === 'invalid') throw new RejectJobError();
-    });
+    startWorker(
+      { ...options, onError: ({ message }, job) => job ?? problems.push(message) },
+      async ({ value, attempt }) => {
+        if (`${value}` === 'long') await pause(18_000);
+        tried.push(`${value} ${attempt}`);
+        if (`${value}` === 'bad') throw new Error('It failed');
+        if (`${value}` === 'invalid') throw new RejectJobError();
+      },
+    );
   const workers = await Promise.all([start(), start()]);
   const expected = [...values.map((value) => `${value} 1`), 'bad 2', 'bad 3'];
-  await until(() => tried.length >= expected.length, 90_000).finally(() => Promise.all(workers.map(({ stop }) => stop())));
+  await until(() => tried.length >= expected.length, 90_000).finally(() =>
+    Promise.all(workers.map(({ stop }) => stop())),
+  );
   expect.soft(problems).toEqual([]);
   expect(tried.sort()).toEqual(expected.sort());
 });

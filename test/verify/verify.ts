@@ -163,6 +163,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'connect-mirror-maker.sh': `${JAVA_PROGRAM} connect-mirror-maker.sh programs mirror org.apache.kafka.connect.mirror.MirrorMaker`,
     },
   },
+  /** Five minutes. Needs a C compiler, Java 17, Maven and Python 3. */
+  queue: { tests: ['queue.verify.ts'], programs: {}, clients: { 'kafka-class': 'test/verify/security/install.sh' } },
   /** A minute. */
   nestjs: {
     tests: ['nestjs.verify.ts'],

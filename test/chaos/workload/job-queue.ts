@@ -11,7 +11,14 @@ import { describeShareGroupOffsetsApi } from '../../../src/kafka-protocol/messag
 import type { ClusterLayout } from '../../support/cluster-layout.ts';
 import { until } from '../../support/until.ts';
 
-export const QUEUE = { topic: 'jobs', group: 'workers', concurrency: 20, attempts: 5, backoffMs: 200, deadLetterTopic: 'dlq.jobs' };
+export const QUEUE = {
+  topic: 'jobs',
+  group: 'workers',
+  concurrency: 20,
+  attempts: 5,
+  backoffMs: 200,
+  deadLetterTopic: 'dlq.jobs',
+};
 const TIMEOUT_MS = 120_000;
 /** A job is done when its number has reached the pipe. The worker stops when its input ends. */
 const PROGRAM = `
@@ -47,7 +54,9 @@ export class JobQueue {
   }
 
   async add(length: number): Promise<void> {
-    await this.#producer!.send(Array.from({ length }, () => ({ timestamp: Date.now(), value: Buffer.from(`${this.added++}`.padEnd(200)) })));
+    await this.#producer!.send(
+      Array.from({ length }, () => ({ timestamp: Date.now(), value: Buffer.from(`${this.added++}`.padEnd(200)) })),
+    );
   }
 
   /** Kills the oldest worker, and starts another. */
@@ -72,7 +81,8 @@ export class JobQueue {
       'good jobs have a dead letter': jobs.filter((job) => job % 100 !== 0 && dead.has(job)),
       'bad jobs have no dead letter': jobs.filter((job) => job % 100 === 0 && !dead.has(job)),
     };
-    for (const [what, found] of Object.entries(wrong)) if (found.length > 0) this.#failures.push(`${found.length} ${what}, such as ${found[0]}`);
+    for (const [what, found] of Object.entries(wrong))
+      if (found.length > 0) this.#failures.push(`${found.length} ${what}, such as ${found[0]}`);
     return this.#failures;
   }
 
