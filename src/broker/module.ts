@@ -31,6 +31,8 @@ export interface BrokerCore {
   readonly cluster: ClusterController;
   readonly raft: RaftDriver;
   readonly time: ClusterTime;
+  /** In a test cluster, how much time has been skipped since `atMs`. */
+  readonly skippedMsSince?: (atMs: number) => number;
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
   /** Authenticates a client of a module's own HTTP listener. */
   identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;

@@ -4,7 +4,10 @@ import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } f
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { measureLag, type Position } from '../client/measure-lag.ts';
 import { unlessRejected } from '../client/request-error.ts';
+import { type SharePosition, sharePositions } from '../client/share-offsets.ts';
+import { shareSettings } from '../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../client/topic-partition.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import { type Column, print, show, style, table } from './terminal.ts';
 
 /** A partition that is assigned, but has no committed offset, has only its name. */
@@ -34,24 +37,45 @@ const MEMBERS: readonly Column<GroupMember>[] = [
   { title: 'HOST', text: ({ clientHost }) => clientHost },
 ];
 
+const COUNTS = ['waiting', 'running', 'delayed', 'archiving', 'accepted', 'retried', 'dead', 'deleted'] as const;
+/** These have a column only if there are such records. */
+const RARE_COUNTS: readonly string[] = ['archiving', 'deleted'];
+
+const CONFIGS: readonly Column<[string, string | null]>[] = [
+  { title: 'CONFIG', text: ([name]) => name },
+  { title: 'VALUE', text: ([, value]) => value || '-' },
+];
+
 export async function showGroups(client: KafkaClient, options: { json: boolean }): Promise<void> {
   const groups = await listGroups(client);
   const offsets: CommittedOffset[][] = [];
-  const offsetsOf = async ({ group }: ListedGroup): Promise<CommittedOffset[]> =>
-    (await committedOffsets(client, group).catch(unlessRejected)) ?? [];
+  const shares = new Map<string, SharePosition[] | undefined>();
+  const offsetsOf = async ({ group, type }: ListedGroup): Promise<CommittedOffset[]> => {
+    if (type !== 'share') return (await committedOffsets(client, group).catch(unlessRejected)) ?? [];
+    const all = await sharePositions(client, group).catch(unlessRejected);
+    shares.set(
+      group,
+      all?.filter(({ start, isOffline }) => start !== null || isOffline),
+    );
+    return [];
+  };
   for (let at = 0; at < groups.length; at += CALLS_MAX)
     offsets.push(...(await Promise.all(groups.slice(at, at + CALLS_MAX).map(offsetsOf))));
   const positions = await measureLag(client, offsets.flat());
-  const rows = groups.map((group, at) => ({ ...group, lag: totalLag(positions.splice(0, offsets[at]!.length)) }));
+  const rows = groups.map((group, at) => ({
+    ...group,
+    lag: totalLag(shares.get(group.group) ?? positions.splice(0, offsets[at]!.length)),
+  }));
   show(options, rows, LISTED);
 }
 
-function totalLag(positions: readonly Position[]): number | null {
+function totalLag(positions: readonly Pick<Position, 'lag'>[]): number | null {
   if (positions.length === 0 || positions.some(({ lag }) => lag === null)) return null;
   return positions.reduce((sum, { lag }) => sum + lag!, 0);
 }
 
 export async function showGroup(client: KafkaClient, group: DescribedGroup, options: { json: boolean }): Promise<void> {
+  if (group.type === 'share') return showShareGroup(client, group, options);
   const { members } = group;
   const owners = new Map(
     members.flatMap(({ memberId, partitions }) => partitions.map((each) => [nameOf(each), memberId])),
@@ -74,4 +98,36 @@ export async function showGroup(client: KafkaClient, group: DescribedGroup, opti
   print(`${style('bold', group.group)}  ${group.state}`);
   if (rows.length > 0) print(`\n${table(members.length > 0 ? [...POSITIONS, owner] : POSITIONS, rows)}`);
   if (members.length > 0) print(`\n${table(MEMBERS, members)}`);
+}
+
+async function showShareGroup(client: KafkaClient, group: DescribedGroup, options: { json: boolean }): Promise<void> {
+  const positions = await sharePositions(client, group.group);
+  const settings = await shareSettings(client, group.group).catch(unlessRejected);
+  if (options.json) return print(JSON.stringify({ ...group, ...settings, positions }));
+  print(`${style('bold', group.group)}  ${group.state}  share group`);
+  if (positions.length > 0) print(`\n${shareTable(positions)}`);
+  if (group.members.length > 0) print(`\n${table(MEMBERS, group.members)}`);
+  if (settings === undefined) return;
+  print(`\n${table(CONFIGS, Object.entries(settings.configs))}`);
+  if (!positions.some(({ counts }) => counts?.dead)) return;
+  if (settings.deadLetterTopic === null)
+    return print('\nThe group has no dead-letter topic, so it skips dead records.');
+  print(`\nTo send the dead letters again: ${flotillaCommand('groups', 'resend', { operand: group.group })}`);
+}
+
+export function shareTable(positions: readonly SharePosition[]): string {
+  const figure = (name: string, of: (row: SharePosition) => unknown): Column<SharePosition> => {
+    return { title: name.toUpperCase(), align: 'right', text: (row) => `${of(row) ?? '-'}` };
+  };
+  const shown = COUNTS.filter((name) =>
+    positions.some(({ counts }) => counts !== null && (counts[name] > 0 || !RARE_COUNTS.includes(name))),
+  );
+  const columns: Column<SharePosition>[] = [
+    { title: 'TOPIC', text: ({ topic }) => topic },
+    figure('partition', ({ partition }) => partition),
+    figure('start', ({ start, isOffline }) => (isOffline ? 'offline' : start)),
+    figure('lag', ({ lag }) => lag),
+    ...shown.map((name) => figure(name, ({ counts }) => counts?.[name])),
+  ];
+  return table(columns, positions);
 }

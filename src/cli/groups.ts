@@ -5,18 +5,20 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import { measureLag } from '../client/measure-lag.ts';
 import { RequestError } from '../client/request-error.ts';
 import { applyReset, planReset, type ResetTarget } from '../client/reset-plan.ts';
+import { sharePositions } from '../client/share-offsets.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { deleteEach } from './delete-each.ts';
-import { POSITIONS, showGroup, showGroups } from './group-views.ts';
+import { POSITIONS, shareTable, showGroup, showGroups } from './group-views.ts';
 import { pointInTimeOrUtcDate } from './option-values.ts';
+import { addResendCommand } from './resend-dead-letters.ts';
 import { addResetCommand } from './reset-group.ts';
 import { print, printError, table } from './terminal.ts';
 
 export function addGroupCommands(program: Command): void {
-  const groups = program.command('groups').description('manage consumer groups');
+  const groups = program.command('groups').description('manage consumer groups and share groups');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(groups.command(name).description(description));
 
@@ -42,6 +44,7 @@ export function addGroupCommands(program: Command): void {
     .action((name: string, options: ConnectionOptions & ResetOptions) =>
       withClient(options, (client) => resetOffsets(client, name, options)),
     );
+  addResendCommand(groups);
   command('delete', 'delete empty groups and their committed offsets')
     .argument('<GROUP...>')
     .option(...YES_OPTION)
@@ -65,7 +68,7 @@ async function existingGroup(client: KafkaClient, name: string): Promise<Describ
 async function expectEmpty(client: KafkaClient, name: string): Promise<void> {
   const { state, members } = await describeGroup(client, name);
   if (members.length > 0) throw new RequestError(`Group ${name}`, ErrorCode.NON_EMPTY_GROUP, 'stop its members first');
-  // Kafka describes share groups and Streams groups as dead, but lists them.
+  // Kafka describes Streams groups as dead, but lists them.
   if (state === 'Dead' && (await listGroups(client)).every(({ group }) => group !== name))
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
 }
@@ -80,8 +83,9 @@ async function resetOffsets(client: KafkaClient, name: string, options: ResetOpt
   const { topic, to, toDatetime } = options;
   if ((to === undefined) === (toDatetime === undefined)) throw new Error('Specify either --to or --to-datetime');
   const target: ResetTarget = to === undefined ? { kind: 'time', timeMs: toDatetime! } : { kind: to };
-  const isNew = (await describeGroup(client, name)).state === 'Dead';
+  const { state, type } = await describeGroup(client, name);
   await applyReset(client, await planReset(client, name, { target, partitions: await partitionsOf(client, topic) }));
-  if (isNew) printError(`Group ${name} did not exist, and was created`);
+  if (state === 'Dead') printError(`Group ${name} did not exist, and was created`);
+  if (type === 'share') return print(shareTable(await sharePositions(client, name)));
   print(table(POSITIONS, await measureLag(client, await committedOffsets(client, name))));
 }

@@ -68,8 +68,9 @@ async function reset(client: KafkaClient, group: string, options: ResetOptions):
     if (plan.members > 0 && wait > 0) hint(`Waiting for the members of ${group} to stop or restart`);
     await applyReset(client, plan, { waitMs: wait * 1000 });
   }
+  const columns = plan.isShareGroup ? MOVES : [...MOVES, CHANGE];
   if (options.json) print(JSON.stringify({ ...plan, isDone: execute }));
-  else print(`${table(MOVES, plan.moves)}\n\n${execute ? `Done: ${group} will ${effectOf(plan)}.` : dryRun(plan)}`);
+  else print(`${table(columns, plan.moves)}\n\n${execute ? `Done: ${group} will ${effectOf(plan)}.` : dryRun(plan)}`);
 }
 
 function dryRun(plan: ResetPlan): string {
@@ -77,7 +78,8 @@ function dryRun(plan: ResetPlan): string {
   return `Dry run: ${plan.group} would ${effectOf(plan)}. ${next} --execute to do it.`;
 }
 
-function effectOf({ skipped, repeated, moves }: ResetPlan): string {
+function effectOf({ skipped, repeated, moves, isShareGroup }: ResetPlan): string {
+  if (isShareGroup) return 'skip all records before these offsets, and get all later ones, even those it has finished';
   const fresh = moves.filter(({ from }) => from === null).length;
   const effects = [
     skipped > 0 && `skip ${counted(skipped, 'record')}`,
@@ -99,5 +101,10 @@ const MOVES: readonly Column<Move>[] = [
   { title: 'FROM', align: 'right', text: ({ from }) => `${from ?? '-'}` },
   { title: 'TO', align: 'right', text: ({ to }) => `${to}` },
   { title: 'LAG THEN', align: 'right', text: ({ to, end }) => `${end - to}` },
-  { title: 'CHANGE', text: changeOf, format: (move) => (distanceOf(move) > 0 ? 'yellow' : undefined) },
 ];
+
+const CHANGE: Column<Move> = {
+  title: 'CHANGE',
+  text: changeOf,
+  format: (move) => (distanceOf(move) > 0 ? 'yellow' : undefined),
+};

@@ -3,6 +3,7 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { offsetCommitApi } from '../kafka-protocol/messages/offset-commit.ts';
 import { offsetFetchApi } from '../kafka-protocol/messages/offset-fetch.ts';
+import { isResendGroup } from './dead-letters/resend-group.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 import { byName, nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
@@ -20,6 +21,8 @@ export class GroupHasMembersError extends Error {
     super(`Group ${group} has members: stop them first, or they would overwrite the committed offsets`);
   }
 }
+
+const CENTURY_MS = 100 * 365 * 86_400_000;
 
 /** The errors for a request that does not come from a member of the group's current generation. */
 export const NOT_IN_GENERATION: ReadonlySet<number> = new Set([
@@ -91,10 +94,13 @@ export async function commitOffsets(
     committedLeaderEpoch: leaderEpoch,
     committedMetadata: metadata,
   }));
+  // If these offsets expired, dead letters would be sent twice. Version 4 is the last with a retention time.
+  const isKept = isResendGroup(group);
   const answer = await client.askCoordinator(group, {
     api: offsetCommitApi,
-    maxVersion: 9,
+    maxVersion: isKept ? 4 : 9,
     body: {
+      retentionTimeMs: isKept ? CENTURY_MS : -1,
       groupId: group,
       memberId: member?.memberId ?? '',
       generationIdOrMemberEpoch: member?.generationId ?? -1,

@@ -39,7 +39,9 @@ export async function rewindGroups(
 ): Promise<RewoundGroup[]> {
   if (partitions.length === 0) return [];
   const groups: RewoundGroup[] = [];
-  for (const { group } of await listGroups(client)) {
+  for (const { group, type } of await listGroups(client)) {
+    // A share group's progress is in the partition's own log, and goes back with it.
+    if (type === 'share') continue;
     const planned = await planRewind(client, group, partitions);
     if (planned === undefined) continue;
     const offsets = isDryRun ? planned.offsets : await rewind(client, group, partitions, planned);

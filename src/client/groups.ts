@@ -5,6 +5,7 @@ import { deleteGroupsApi } from '../kafka-protocol/messages/delete-groups.ts';
 import { describeGroupsApi } from '../kafka-protocol/messages/describe-groups.ts';
 import { leaveGroupApi } from '../kafka-protocol/messages/leave-group.ts';
 import { listGroupsApi } from '../kafka-protocol/messages/list-groups.ts';
+import { type DescribedShareGroup, shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
 import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
 import { type KafkaClient, UnsupportedApiError } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
@@ -14,7 +15,7 @@ export interface ListedGroup {
   readonly group: string;
   readonly state: string;
   readonly protocol: string;
-  /** `classic`, or `consumer` for KIP-848. */
+  /** `classic`, `consumer` for KIP-848, or `share`. */
   readonly type: string;
 }
 
@@ -30,14 +31,20 @@ export interface GroupMember {
 
 export interface DescribedGroup {
   readonly group: string;
-  readonly type: 'classic' | 'consumer';
-  /** `Dead` if there is no such group of either type. */
+  readonly type: 'classic' | 'consumer' | 'share';
+  /** `Dead` if there is no such group of any of these types. */
   readonly state: string;
   readonly protocolType: string;
   /** The assignor. */
   readonly protocolData: string;
   readonly members: readonly GroupMember[];
 }
+
+const NO_SHARE_GROUP: ReadonlySet<number> = new Set([
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.INVALID_GROUP_ID,
+  ErrorCode.UNSUPPORTED_VERSION,
+]);
 
 export async function listGroups(client: KafkaClient): Promise<ListedGroup[]> {
   const { brokers } = await client.metadata([]);
@@ -59,7 +66,41 @@ export async function listGroupsOf(client: KafkaClient, broker: number): Promise
 }
 
 export async function describeGroup(client: KafkaClient, group: string): Promise<DescribedGroup> {
-  return (await describeConsumerGroup(client, group)) ?? describeClassicGroup(client, group);
+  const described = (await describeConsumerGroup(client, group)) ?? (await describeClassicGroup(client, group));
+  return described.state === 'Dead' ? ((await describeShareGroup(client, group)) ?? described) : described;
+}
+
+async function describeShareGroup(client: KafkaClient, group: string): Promise<DescribedGroup | undefined> {
+  const response = await client
+    .askCoordinator(group, {
+      api: shareGroupDescribeApi,
+      body: { groupIds: [group] },
+      codeOf: ({ groups }) => groups[0]?.errorCode,
+    })
+    .catch(unlessUnsupported);
+  const described = response?.groups[0];
+  if (described === undefined || NO_SHARE_GROUP.has(described.errorCode)) return undefined;
+  expectNone(`Group ${group}`, described.errorCode, described.errorMessage);
+  return {
+    group,
+    type: 'share',
+    state: described.groupState,
+    protocolType: 'share',
+    protocolData: described.assignorName,
+    members: described.members.map(({ memberId, clientId, clientHost, assignment }) => {
+      return { memberId, groupInstanceId: null, clientId, clientHost, partitions: listOf(assignment) };
+    }),
+  };
+}
+
+function unlessUnsupported(error: unknown): undefined {
+  if (!(error instanceof UnsupportedApiError)) throw error;
+}
+
+function listOf({ topicPartitions }: DescribedShareGroup['members'][number]['assignment']): TopicPartition[] {
+  return topicPartitions
+    .flatMap(({ topicName: topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+    .sort(byName);
 }
 
 /** Undefined for any other group, and if the cluster does not tell. */
@@ -70,16 +111,9 @@ async function describeConsumerGroup(client: KafkaClient, group: string): Promis
       body: { groupIds: [group] },
       codeOf: ({ groups }) => groups[0]?.errorCode,
     })
-    .catch((error: unknown) => {
-      if (!(error instanceof UnsupportedApiError)) throw error;
-    });
+    .catch(unlessUnsupported);
   const described = response?.groups[0];
   if (described?.errorCode !== ErrorCode.NONE) return undefined;
-  type Assignment = (typeof described.members)[number]['assignment'];
-  const listOf = ({ topicPartitions }: Assignment): TopicPartition[] =>
-    topicPartitions
-      .flatMap(({ topicName: topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
-      .sort(byName);
   return {
     group,
     type: 'consumer',

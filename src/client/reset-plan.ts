@@ -1,8 +1,9 @@
 /** Resets a group's committed offsets in two steps: compute a plan, then apply exactly that plan. */
-import { commitOffsets, committedOffsets, GroupHasMembersError } from './group-positions.ts';
-import { describeGroup } from './groups.ts';
+import { type CommittedOffset, commitOffsets, committedOffsets, GroupHasMembersError } from './group-positions.ts';
+import { type DescribedGroup, describeGroup } from './groups.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { requireOffsets } from './list-offsets.ts';
+import { setStartOffsets, sharePositions, startOffsetsIn } from './share-offsets.ts';
 import { nameOf, type TopicPartition } from './topic-partition.ts';
 
 export type ResetTarget =
@@ -22,6 +23,8 @@ export interface Move extends TopicPartition {
 
 export interface ResetPlan {
   readonly group: string;
+  /** Its start offsets move, and it forgets which later records were finished. The counts leave those out. */
+  readonly isShareGroup?: true;
   readonly members: number;
   readonly moves: readonly Move[];
   /** How many offsets the group will skip, and how many it will read again. */
@@ -36,7 +39,8 @@ export interface Reset {
 }
 
 export async function planReset(client: KafkaClient, group: string, reset: Reset): Promise<ResetPlan> {
-  const [{ members }, committed] = await Promise.all([describeGroup(client, group), committedOffsets(client, group)]);
+  const { members, type } = await describeGroup(client, group);
+  const committed = await offsetsOf(client, group, type, reset.partitions);
   const { target, partitions = committed } = reset;
   if (partitions.length === 0)
     throw new Error(`Group ${group} has no committed offsets: check its name, or specify a topic`);
@@ -66,7 +70,22 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
     return { topic, partition, from, to: within(wanted(), { start, end }), start, end };
   });
   const total = (sign: number): number => moves.reduce((sum, move) => sum + Math.max(0, sign * distanceOf(move)), 0);
-  return { group, members: members.length, moves, skipped: total(1), repeated: total(-1) };
+  const plan = { group, members: members.length, moves, skipped: total(1), repeated: total(-1) };
+  return type === 'share' ? { ...plan, isShareGroup: true } : plan;
+}
+
+async function offsetsOf(
+  client: KafkaClient,
+  group: string,
+  type: DescribedGroup['type'],
+  needed: readonly TopicPartition[] | undefined,
+): Promise<CommittedOffset[]> {
+  if (type !== 'share') return committedOffsets(client, group);
+  const positions = await sharePositions(client, group);
+  const names = new Set((needed ?? positions).map(nameOf));
+  const offline = positions.find((each) => each.isOffline && names.has(nameOf(each)));
+  if (offline !== undefined) throw new Error(`${nameOf(offline)} is offline, so nothing was changed`);
+  return startOffsetsIn(positions);
 }
 
 /** Positive for a move forward. Counts only offsets within the partition's range. */
@@ -87,8 +106,11 @@ export async function applyReset(
   const offsets = moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to }));
   for (;;) {
     try {
-      if ((await describeGroup(client, group)).members.length > 0) throw new GroupHasMembersError(group);
-      const positions = new Map((await committedOffsets(client, group)).map((each) => [nameOf(each), each.offset]));
+      const { members, type } = await describeGroup(client, group);
+      if (members.length > 0) throw new GroupHasMembersError(group);
+      const positions = new Map(
+        (await offsetsOf(client, group, type, moves)).map((each) => [nameOf(each), each.offset]),
+      );
       const outrun = moves.find((move) => ![move.from, move.to].includes(positions.get(nameOf(move)) ?? null));
       if (outrun !== undefined) {
         throw new Error(
@@ -96,7 +118,7 @@ export async function applyReset(
         );
       }
       signal?.throwIfAborted();
-      return await commitOffsets(client, group, offsets);
+      return await (type === 'share' ? setStartOffsets : commitOffsets)(client, group, offsets);
     } catch (error) {
       if (!(error instanceof GroupHasMembersError) || client.clock.monotonicMs() >= deadlineMs) throw error;
     }

@@ -128,7 +128,10 @@ export interface Cluster extends AsyncDisposable {
   ): Promise<StoredRecord<V, K, H>[]>;
   /** Waits until the group is stable and each member has fetched, so that it receives the next record. */
   waitForGroup(group: string, options?: { members?: number | undefined } & Wait): Promise<void>;
-  /** Waits until the group has committed all but at most `lag` records. Skipped records count as lag. Default: 0. */
+  /**
+   * Waits until the group has committed all but at most `lag` records. Skipped records count as lag. Default: 0.
+   * In a share group, a record counts until it is accepted or dead.
+   */
   waitForLag(group: string, lag?: number, options?: Wait): Promise<void>;
   /** The id of the broker that leads a partition. Default: partition 0. */
   leader(topic: string, partition?: number): Promise<number>;
@@ -155,7 +158,7 @@ export interface Cluster extends AsyncDisposable {
   rebalance(group: string): Promise<void>;
   /** Removes all members, or those with this client id, as if their sessions had timed out. */
   expireSession(group: string, clientId?: string): Promise<void>;
-  /** Makes everything that is stored older. Resolves when retention, compaction and expiry have run. */
+  /** Makes everything that is stored older, and backoffs too. Resolves when retention, compaction and expiry have run. */
   advanceTime(by: Duration): Promise<void>;
   /** Starts the web console, and returns its URL. */
   openConsole(): Promise<string>;

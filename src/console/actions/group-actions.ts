@@ -1,10 +1,11 @@
 import * as v from 'valibot';
+import { PartialResendError, resendDeadLetters } from '../../client/dead-letters/resend.ts';
 import { deleteGroup } from '../../client/groups.ts';
 import { applyReset, planReset } from '../../client/reset-plan.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
-import { counted, MINUTE_MS, whole } from '../format.ts';
+import { counted, listed, MINUTE_MS, whole } from '../format.ts';
 import { countMoves } from '../records/count-moves.ts';
-import { change, INDEX, NAME, OFFSET, question } from './action.ts';
+import { change, INDEX, NAME, OFFSET, PartialChange, question } from './action.ts';
 
 const TARGET = v.variant('kind', [
   v.object({ kind: v.picklist(['earliest', 'latest']) }),
@@ -39,6 +40,21 @@ export const GROUP_ACTIONS = {
         : `\`${group}\` has new offsets in ${counted(moves.length, 'partition')}`;
     },
   ),
+
+  planResend: question(v.object({ group: NAME }), ({ group }, { client, signal }) =>
+    resendDeadLetters(client, group, { isDryRun: true, signal }),
+  ),
+
+  resendDeadLetters: change(v.object({ group: NAME }), async ({ group }, { client, signal }) => {
+    try {
+      const { records, topics, skipped } = await resendDeadLetters(client, group, { isDryRun: false, signal });
+      const to = records === 0 ? '' : ` to ${listed(topics.map((topic) => `\`${topic}\``))}`;
+      const rest = skipped === 0 ? '' : `. ${whole(skipped)} could not be sent`;
+      return `Sent ${counted(records, 'dead letter')} of \`${group}\`${to}${rest}`;
+    } catch (error) {
+      throw error instanceof PartialResendError ? new PartialChange(error.message) : error;
+    }
+  }),
 
   deleteGroup: change(v.object({ group: NAME }), async ({ group }, { client }) => {
     await deleteGroup(client, group);

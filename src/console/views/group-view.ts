@@ -1,4 +1,5 @@
 import { describeGroup } from '../../client/groups.ts';
+import { shareSettings } from '../../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Position } from '../watch/group-track.ts';
 import { groupRow } from './groups-view.ts';
@@ -25,8 +26,13 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
       });
     }
   }
+  const settings =
+    track.isShareGroup && !watch.outage ? await shareSettings(client, name).catch(() => undefined) : undefined;
   return {
     ...groupRow(track),
+    share: track.isShareGroup
+      ? { positions: track.group.shares ?? [], members: described?.members ?? [], settings }
+      : undefined,
     atMs: look.atMs,
     coordinator: track.group.coordinator,
     problems: problems.filter(({ group }) => group === name),

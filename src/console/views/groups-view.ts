@@ -29,6 +29,7 @@ export function groupRow(track: GroupTrack, positions = track.positions) {
   const outlook = track.outlook(positions);
   return {
     name,
+    isShareGroup: track.isShareGroup,
     members: isRunning && members === 0 ? undefined : members,
     behindMs: behindOf(positions),
     lag: sum(positions, ({ lag }) => lag),

@@ -31,7 +31,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
         title: `\`${name}\` lags by ${duration(behindMs)}, and growing`,
         cause: `Producers outpace its consumers: ${waiting}`,
         consequence: 'It catches up only if writes slow down',
-        remedy: 'Start more consumers, up to one per partition, or make them faster',
+        remedy: `Start more ${track.isShareGroup ? 'workers' : 'consumers, up to one per partition'}, or make them faster`,
       },
     ];
   }
@@ -61,6 +61,11 @@ export function groupProblems(track: GroupTrack): Problem[] {
       consequence: 'They stay unprocessed',
       remedy: 'Start its application. If that fails on this record, open the record and skip it',
       buttons: [{ text: 'See the record it stopped at', href: recordLink(oldest, oldest.next) }],
+      ...(track.isShareGroup && {
+        cause: `Records of \`${oldest.topic}\` have waited for a worker for ${duration(behindMs)}`,
+        remedy: 'Start its workers, or delete the group if it is unused',
+        buttons: about.buttons,
+      }),
       ...(stops.length > 1 && {
         cause: `It stopped in ${stops.length} partitions. The oldest unread record was written ${duration(behindMs)} ago`,
         remedy:

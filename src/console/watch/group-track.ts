@@ -1,3 +1,4 @@
+import type { SharePosition } from '../../client/share-offsets.ts';
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
 import { sum } from '../sum.ts';
 import { hourSeries } from './hour-series.ts';
@@ -35,6 +36,7 @@ export interface TrackedPartition extends TopicPartition {
   readonly track: PositionTrack;
   /** False if no leader reported the end offset. */
   readonly isCurrent: boolean;
+  readonly share: SharePosition | undefined;
 }
 
 /** Clients commit every few seconds, so even a group that keeps up appears to lag by up to this much. */
@@ -67,8 +69,10 @@ export class GroupTrack {
     const before = this.#partitions;
     this.#partitions = new Map();
     [this.isCurrent, this.#unheardTopics] = [true, new Set()];
+    const shares = new Map(group.shares?.map((each) => [nameOf(each), each]));
+    for (const { topic, isOffline } of shares.values()) if (isOffline) this.#unheardTopics.add(topic);
     let [written, read] = [0, 0];
-    for (const { topic, partition, offset: committed } of group.offsets) {
+    for (const { topic, partition, offset } of group.offsets) {
       const name = nameOf({ topic, partition });
       const known = before.get(name)?.track;
       const polled = topics.get(topic)?.partitions[partition];
@@ -76,11 +80,14 @@ export class GroupTrack {
       if (polled !== undefined && !isCurrent) this.#unheardTopics.add(topic);
       const end = polled?.end ?? known?.end;
       if (end === undefined || !topics.has(topic)) continue;
+      // One long job or backoff holds a share group's start offset back, so the waiting records show its pace.
+      const share = shares.get(name);
+      const committed = Math.max(offset, end - (share?.counts?.waiting ?? share?.lag ?? end));
       written += Math.max(0, end - (known?.end ?? end));
       read += Math.max(0, committed - (known?.committed ?? committed));
       const track = known ?? new PositionTrack();
       track.see({ committed, end, atMs });
-      this.#partitions.set(name, { topic, partition, track, isCurrent });
+      this.#partitions.set(name, { topic, partition, track, isCurrent, share });
     }
     // Without members, one offset change is a reset. Repeated changes mean a consumer that runs between polls.
     const hasRun = group.isRunning || (read > 0 && atMs - this.#movedAtMs < TREND_MS);
@@ -111,7 +118,7 @@ export class GroupTrack {
       ({ track, isCurrent }) => isCurrent && track.standsFor(stuckAfterMs),
     );
     const limitMs = hasStuck ? stuckAfterMs / 2 : stuckAfterMs;
-    this.positions = [...this.#partitions].map(([name, { topic, partition, track, isCurrent }]) => {
+    this.positions = [...this.#partitions].map(([name, { topic, partition, track, isCurrent, share }]) => {
       const { committed, next, lag } = track;
       const behindMs = this.isCurrent && isCurrent ? track.behindMs : undefined;
       const isTried = this.#ranAtMs === this.#atMs || (mayRestart && wasStuck.get(name) === next);
@@ -126,20 +133,27 @@ export class GroupTrack {
         behindMs,
         isStuck: isTried && behindMs !== undefined && track.standsFor(limitMs),
         losesInMs,
+        ...(share && { committed: share.start!, next: share.start!, lag: share.lag ?? lag, isStuck: false }),
       };
     });
     const behindMs = behindOf(this.positions);
     if (behindMs !== undefined) this.behind.add(this.#atMs, behindMs);
   }
 
+  get isShareGroup(): boolean {
+    return this.group.shares !== undefined;
+  }
+
   /** Where the group is stuck or has stopped. If there are several, commits do not show which record is to blame. */
   get stops(): Position[] {
+    if (this.isShareGroup) return [];
     const stuck = this.positions.filter(({ isStuck }) => isStuck);
     return this.group.isRunning || stuck.length > 0 ? stuck : this.positions.filter(({ lag }) => lag > 0);
   }
 
   outlook(positions = this.positions): Outlook {
     if (!this.isCurrent) return { kind: 'no-coordinator' };
+    if (this.group.shares === null) return { kind: 'no-leader' };
     const stuck = positions.filter(({ isStuck }) => isStuck).sort((a, b) => b.behindMs! - a.behindMs!);
     if (stuck[0] !== undefined) return { kind: 'stuck', at: stuck[0], count: stuck.length };
     if (!this.group.isRunning) {

@@ -4,6 +4,7 @@ import type { BrokerStatus } from '../../admin-api/doctor.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { Finding } from '../../admin-api/finding.ts';
 import type { Export } from '../../admin-api/lake.ts';
+import { isResendGroup } from '../../client/dead-letters/resend-group.ts';
 import { diagnoseCluster } from '../../client/diagnose-cluster.ts';
 import { readFeatureLevel } from '../../client/feature-level.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/group-positions.ts';
@@ -12,9 +13,11 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { exportsOf } from '../../client/lake.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
 import { runCommand } from '../../client/run-command.ts';
+import type { SharePosition } from '../../client/share-offsets.ts';
 import type { TopicPartition } from '../../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
+import { pollShareGroups } from './poll-share-groups.ts';
 
 export const POLL_MS = 5000;
 /** The interval while no page is open. */
@@ -47,7 +50,10 @@ export interface Group {
   readonly isRunning: boolean;
   /** Also 0 for a running group whose protocol DescribeGroups does not support. */
   readonly members: number;
+  /** For a share group, its start offsets. */
   readonly offsets: readonly CommittedOffset[];
+  /** Only a share group has these. They are null if its coordinator did not collect them in time. */
+  readonly shares?: readonly SharePosition[] | null;
 }
 
 export interface Broker {
@@ -162,10 +168,12 @@ function topicOf({
 }
 
 async function groupsOf(client: KafkaClient, coordinator: number): Promise<Group[]> {
-  const listed = await listGroupsOf(client, coordinator);
+  // The record of what was sent again would look like an application that has stopped.
+  const listed = (await listGroupsOf(client, coordinator)).filter(({ group }) => !isResendGroup(group));
   if (listed.length === 0) return [];
   const names = listed.map(({ group }) => group);
-  const [offsets, described] = await Promise.all([
+  const [shares, offsets, described] = await Promise.all([
+    pollShareGroups(client, coordinator, listed),
     committedOffsetsAt(client, coordinator, names),
     client.askBroker(coordinator, {
       api: describeGroupsApi,
@@ -179,5 +187,6 @@ async function groupsOf(client: KafkaClient, coordinator: number): Promise<Group
     isRunning: state !== 'Empty' && state !== 'Dead',
     members: members.get(name) ?? 0,
     offsets: offsets.get(name) ?? [],
+    ...shares.get(name),
   }));
 }

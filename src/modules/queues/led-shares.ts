@@ -25,6 +25,7 @@ export interface LedSharesOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly stampMs: () => number;
+  readonly skippedMsSince?: ((atMs: number) => number) | undefined;
   readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
   readonly onDeadRecords: (share: SharePartition) => void;
   readonly fail: (error: unknown) => void;
@@ -139,6 +140,7 @@ export class LedShares {
     const share: SharePartition = new SharePartition({
       ...{ groupId, log, state, clock, timers, stampMs, isCurrent, fail },
       budget: this.budget,
+      skippedMsSince: this.#options.skippedMsSince,
       waitingMax: config['group.share.partition.max.waiting.records'],
       configs: () => this.configsOf(groupId),
       wake: (isWorthIt) => this.#wake(log, groupId, isWorthIt),

@@ -9,18 +9,23 @@ import { QUEUE_METRICS } from './queue-metrics.ts';
 import { shareHandlers } from './share-handlers.ts';
 import { ShareSessions } from './share-sessions.ts';
 
+export interface QueuesModule extends BrokerModule {
+  readonly shares: LedShares;
+}
+
 /** Delivers records to share groups, with retries and dead letters. The groups module keeps their members. */
 export function queuesModule(
   core: BrokerCore,
   groups: GroupCoordinator,
   recordRefusal: () => string | undefined,
-): BrokerModule {
+): QueuesModule {
   const { cluster, config, environment, raft, time } = core;
   const fail = (error: unknown): void => core.fail(error);
   const deadLetters = new DeadLetters(cluster, config);
   const shares = new LedShares({
     ...{ cluster, config, fail, clock: environment.clock, timers: environment.timers },
     stampMs: () => time.stampNowMs(),
+    skippedMsSince: core.skippedMsSince,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
   });
@@ -33,6 +38,7 @@ export function queuesModule(
     ),
   );
   return {
+    shares,
     memoryPools: () => [{ name: 'queued', usedBytes: shares.budget.usedBytes, limitBytes: shares.budget.limitBytes }],
     start() {
       SHARE_OFFSETS.serve(raft, (request) =>

@@ -17,6 +17,8 @@ export interface ShareHost {
   readonly configs: () => ShareConfigs;
   /** The cluster's time. */
   readonly stampMs: () => number;
+  /** Only a test cluster skips time. */
+  readonly skippedMsSince?: ((atMs: number) => number) | undefined;
   /** False for good once the term has ended, or the group's offsets have been reset or deleted. */
   readonly isCurrent: () => boolean;
   /** Waiting fetches should try again, for as long as `isWorthIt`. */

@@ -100,6 +100,12 @@ export class SharePartition {
     return { startOffset: Math.max(state.startOffset, log.logStartOffset), leaderEpoch: log.leaderEpoch, lag, counts };
   }
 
+  /** To be called when a test has skipped time. */
+  sweepNow(): void {
+    this.#sweep?.timer.cancel();
+    this.#endLocksAndDelays();
+  }
+
   /** To be called when the log's start or end has moved. */
   review(): void {
     this.#dropDeleted();
@@ -277,7 +283,8 @@ export class SharePartition {
   /** If the clock was set back, the delay starts again. */
   #leftMs(delay: Delay, nowMs: number): number {
     delay.sinceMs = Math.min(delay.sinceMs, nowMs);
-    return delay.sinceMs + backoffMs(delay.deliveries, this.host.configs()) - nowMs;
+    const skippedMs = this.host.skippedMsSince?.(delay.sinceMs) ?? 0;
+    return delay.sinceMs + backoffMs(delay.deliveries, this.host.configs()) - nowMs - skippedMs;
   }
 
   /** If time is left, a sweep will come back to it. */

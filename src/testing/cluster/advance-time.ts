@@ -1,5 +1,7 @@
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
+import type { QueuesModule } from '../../modules/queues/module.ts';
+import type { SharePartition } from '../../modules/queues/share-partition.ts';
 import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
@@ -10,16 +12,21 @@ import { PATIENCE_MS } from './wait-until.ts';
 
 /** Separates the timestamps from before a skip from those after it. */
 const GAP_MS = 2;
+/** Longer jobs run on through the skip. */
+const JOB_POLLS = { count: 50, intervalMs: 10 };
 
 /** Skips time, and runs the brokers' own housekeeping until it finds nothing more to do. */
-export async function advanceTime(brokers: TestBrokers, skipped: SkippedTime, byMs: number): Promise<void> {
+export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<void> {
+  const { skipped } = brokers;
   await brokers.settle();
+  await untilJobsEnd(brokers);
   // Retention and compaction take whole segments, so no segment may span the skip.
   for (const { log } of replicasOn(brokers.majority())) log.sealBelow(log.endOffset);
   await sleep(nodeTimers, GAP_MS);
   const atMs = nodeClock.wallMs();
   skipped.add(atMs, byMs);
   await sleep(nodeTimers, GAP_MS);
+  for (const share of sharesOn(brokers.majority())) share.sweepNow();
   await brokers.until(async () => {
     const side = brokers.majority();
     const before = progressOn(side);
@@ -31,6 +38,18 @@ export async function advanceTime(brokers: TestBrokers, skipped: SkippedTime, by
     );
     return isCompacting || progressOn(side) !== before ? 'retention or compaction is still running' : undefined;
   });
+}
+
+/** A test sees its handler fail before the broker does, and means to skip the backoff that follows. */
+async function untilJobsEnd(brokers: TestBrokers): Promise<void> {
+  for (let polls = 0; polls < JOB_POLLS.count; polls++) {
+    if (sharesOn(brokers.majority()).every((share) => share.progress().counts.running === 0)) break;
+    await sleep(nodeTimers, JOB_POLLS.intervalMs);
+  }
+}
+
+function sharesOn(side: readonly Assembly[]): SharePartition[] {
+  return side.flatMap(({ modules }) => modules.find((each): each is QueuesModule => 'shares' in each)!.shares.all());
 }
 
 async function keepHouse({ partitions, coordinators }: Assembly, skipped: SkippedTime, atMs: number): Promise<void> {

@@ -12,6 +12,7 @@ import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/
 import type { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
 import type { joinGroupApi } from '../../kafka-protocol/messages/join-group.ts';
 import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts';
+import type { ShareFetchRequest } from '../../kafka-protocol/messages/share-fetch.ts';
 import type { syncGroupApi } from '../../kafka-protocol/messages/sync-group.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { FirstFetches } from './first-fetches.ts';
@@ -49,6 +50,11 @@ export class ClientRequests {
     switch (handler.api.key) {
       case ApiKey.Fetch:
         return this.#fetch(handler, request as FetchRequest, context);
+      case ApiKey.ShareFetch: {
+        // Acknowledgements queue up behind a fetch that waits.
+        const fetch = request as ShareFetchRequest;
+        return handler.handle({ ...fetch, maxWaitMs: Math.min(fetch.maxWaitMs, FETCH_WAIT_MS_MAX) }, context);
+      }
       case ApiKey.Metadata:
         return this.#metadata.handle(handler, request as MetadataRequest, context, broker);
       case ApiKey.SyncGroup:

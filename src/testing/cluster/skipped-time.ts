@@ -10,6 +10,9 @@ export class SkippedTime {
     this.#skips.unshift({ atMs, byMs });
   }
 
+  readonly since = (storedMs: number): number =>
+    this.#skips.reduce((sum, { atMs, byMs }) => (atMs > storedMs ? sum + byMs : sum), 0);
+
   /** The real age beyond which something is older than `limitMs`, once the skips are counted. */
   shorten(limitMs: number, nowMs: number): number {
     let leftMs = limitMs;

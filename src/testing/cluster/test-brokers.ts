@@ -12,6 +12,7 @@ import { LOOPBACK } from '../machine/reserve-port.ts';
 import { TestHost } from '../machine/test-host.ts';
 import type { Configs } from '../testing.d.cts';
 import { EmbeddedCluster } from './embedded-cluster.ts';
+import { SkippedTime } from './skipped-time.ts';
 import { CLIENT_LISTENER, CONTROL_LISTENER, testProperties } from './test-properties.ts';
 import { isMajorityOf, unsettled } from './unsettled.ts';
 import { type Obstacle, PATIENCE_MS, waitUntil } from './wait-until.ts';
@@ -30,6 +31,7 @@ export interface TestBrokersOptions {
 export class TestBrokers {
   readonly cluster: EmbeddedCluster;
   readonly peers = new MemoryPeers();
+  readonly skipped = new SkippedTime();
   readonly #options: TestBrokersOptions;
   readonly #hosts: readonly TestHost[];
   readonly #stopped = new AbortController();
@@ -48,7 +50,7 @@ export class TestBrokers {
       properties: testProperties(properties, users),
       openMachine: (config) => this.host(config['node.id']).openMachine(config),
     });
-    const shared = { peers: this.peers, isInMemory: directory === undefined };
+    const shared = { peers: this.peers, isInMemory: directory === undefined, skippedMsSince: this.skipped.since };
     const level = `${properties['log.level'] ?? 'info'}`;
     this.#hosts = this.cluster.ids.map(
       (id) =>

@@ -2,14 +2,17 @@ import { committedOffsets } from '../../client/group-positions.ts';
 import { type DescribedGroup, describeGroup } from '../../client/groups.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone } from '../../client/request-error.ts';
+import { sharePositions } from '../../client/share-offsets.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { leaveGroupApi } from '../../kafka-protocol/messages/leave-group.ts';
+import { shareGroupHeartbeatApi } from '../../kafka-protocol/messages/share-group-heartbeat.ts';
 import type { GroupShard } from '../../modules/groups/group-shard.ts';
 import { counted } from '../../std/counted.ts';
 import type { FirstFetches } from './first-fetches.ts';
 import { coordinatorOn, groupShards } from './group-shards.ts';
 import type { OffsetRange } from './read-position.ts';
+import { checkStarted, checkUnfinished } from './share-obstacles.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { TopicReader } from './topic-reader.ts';
 import { type Obstacle, WAIT_MS } from './wait-until.ts';
@@ -17,7 +20,7 @@ import { type Obstacle, WAIT_MS } from './wait-until.ts';
 /** A lag that exceeds the wanted one by this much is not counted further. */
 const EXCESS_MAX = 1_000;
 
-/** Watches and disturbs the consumer groups of a test cluster. */
+/** Watches and disturbs the groups of a test cluster. */
 export class TestGroups {
   readonly #brokers: TestBrokers;
   readonly #client: KafkaClient;
@@ -37,6 +40,7 @@ export class TestGroups {
       return `${group} has ${counted(members.length, 'member')}, not ${wanted}${this.#otherGroups(group)}`;
     if (wanted === 0) return undefined;
     if (state !== 'Stable') return conditionOf(described) + this.#otherGroups(group);
+    if (described.type === 'share') return checkStarted(await sharePositions(this.#client, group));
     for (const { memberId, clientId } of members) {
       const unfetched = this.#fetches.unfetched(memberId) ?? ['its assignment'];
       if (unfetched.length > 0) return `client ${clientId} of ${group} has not fetched ${unfetched.join(', ')}`;
@@ -47,6 +51,10 @@ export class TestGroups {
   /** Counts the records that a consumer would get. Markers, aborted and compacted records only take offsets. */
   async checkLag(group: string, lagMax: number): Promise<Obstacle> {
     const described = await describeGroup(this.#client, group);
+    if (described.type === 'share') {
+      const obstacle = checkUnfinished(await sharePositions(this.#client, group), lagMax);
+      return obstacle && `${obstacle}; ${conditionOf(described)}`;
+    }
     if (described.members.length > 0 && described.state !== 'Stable') return conditionOf(described);
     const committed = await committedOffsets(this.#client, group);
     const assigned = described.members.flatMap(({ partitions }) => partitions);
@@ -99,16 +107,21 @@ export class TestGroups {
   }
 
   async rebalance(group: string): Promise<void> {
-    await this.#members(group);
+    if ((await this.#running(group)).type === 'share')
+      throw new Error(`${group} is a share group, which has no rebalances. Use expireSession or kill`);
     (await this.coordinator(group)).shard.rebalance(group);
   }
 
   async expireSession(group: string, clientId: string | undefined): Promise<void> {
-    const all = await this.#members(group);
+    const { members: all, type } = await this.#running(group);
     const members = all.filter((member) => member.clientId === (clientId ?? member.clientId));
     if (members.length === 0) {
       const known = [...new Set(all.map((member) => member.clientId))].join(', ');
       throw new Error(`${group} has no member with the client id ${clientId}, only ${known}`);
+    }
+    if (type === 'share') {
+      for (const { memberId } of members) await this.#removeShareMember(group, memberId);
+      return;
     }
     const { errorCode } = await this.#client.askCoordinator(group, {
       api: leaveGroupApi,
@@ -119,6 +132,15 @@ export class TestGroups {
       codeOf: (response) => response.errorCode,
     });
     expectNone(`Group ${group}`, errorCode);
+  }
+
+  async #removeShareMember(groupId: string, memberId: string): Promise<void> {
+    const { errorCode } = await this.#client.askCoordinator(groupId, {
+      api: shareGroupHeartbeatApi,
+      body: { groupId, memberId, memberEpoch: -1 },
+      codeOf: (response) => response.errorCode,
+    });
+    if (errorCode !== ErrorCode.UNKNOWN_MEMBER_ID) expectNone(`Group ${groupId}`, errorCode);
   }
 
   #list(): ReturnType<GroupShard['list']> {
@@ -133,11 +155,11 @@ export class TestGroups {
     return names.length === 0 || names.includes(group) ? '' : ` (existing groups: ${names.sort().join(', ')})`;
   }
 
-  async #members(group: string): Promise<DescribedGroup['members']> {
-    const { members } = await describeGroup(this.#client, group);
-    if (members.length === 0)
+  async #running(group: string): Promise<DescribedGroup> {
+    const described = await describeGroup(this.#client, group);
+    if (described.members.length === 0)
       throw new Error(`${group} has no members${this.#otherGroups(group)}. Call waitForGroup first`);
-    return members;
+    return described;
   }
 }
 

@@ -26,6 +26,7 @@ export const TEST_DEFAULTS: Configs = {
   'group.consumer.min.heartbeat.interval.ms': 50,
   'group.consumer.min.session.timeout.ms': 100,
   'group.consumer.assignment.interval.ms': 0,
+  'group.share.heartbeat.interval.ms': 500,
   'raft.heartbeat.interval.ms': 50,
   'raft.liveness.timeout.ms': 300,
   'shutdown.transfer.timeout.ms': 1000,

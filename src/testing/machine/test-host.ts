@@ -18,6 +18,7 @@ import type { MemoryPeers } from './memory-peers.ts';
 export interface TestHostOptions extends Required<Pick<BrokerMachine, 'log' | 'wrapHandler'>> {
   readonly peers: MemoryPeers;
   readonly isInMemory: boolean;
+  readonly skippedMsSince: (atMs: number) => number;
 }
 
 /** What outlives the starts of one broker: its disk and that disk's faults. */
@@ -33,7 +34,7 @@ export class TestHost {
   }
 
   async openMachine(config: BrokerConfig): Promise<ClosableMachine> {
-    const { log, wrapHandler, isInMemory } = this.#options;
+    const { log, wrapHandler, isInMemory, skippedMsSince } = this.#options;
     const gate = new EventGate();
     this.gate = gate;
     const registryHttp = new NodeHttpServer(undefined, log);
@@ -62,7 +63,7 @@ export class TestHost {
       raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
-      createModules: modules.createModules,
+      createModules: (core) => modules.createModules({ ...core, skippedMsSince }),
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
       async close() {

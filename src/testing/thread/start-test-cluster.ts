@@ -5,7 +5,6 @@ import { messageOf } from '../../std/message-of.ts';
 import { advanceTime } from '../cluster/advance-time.ts';
 import { ClientRequests } from '../cluster/client-requests.ts';
 import { ControlClient } from '../cluster/control-client.ts';
-import { SkippedTime } from '../cluster/skipped-time.ts';
 import { TestBrokers } from '../cluster/test-brokers.ts';
 import { TestGroups } from '../cluster/test-groups.ts';
 import { CLIENT_LISTENER } from '../cluster/test-properties.ts';
@@ -54,7 +53,6 @@ function methodsOf(
   requests: ClientRequests,
 ): Methods {
   const groups = new TestGroups(brokers, control.client, requests.fetches);
-  const skipped = new SkippedTime();
   let site: Promise<RunningConsole> | undefined;
   /** An error, such as a missing topic or leader, is one more thing to wait out. */
   const wait = (check: () => Promise<Obstacle>, timeoutMs: number, signal: AbortSignal): Promise<void> =>
@@ -86,7 +84,7 @@ function methodsOf(
     coordinator: async ({ group }) => (await groups.coordinator(group)).id,
     rebalance: ({ group }) => groups.rebalance(group),
     expireSession: ({ group, clientId }) => groups.expireSession(group, clientId),
-    advanceTime: ({ by }) => advanceTime(brokers, skipped, by),
+    advanceTime: ({ by }) => advanceTime(brokers, by),
     async openConsole() {
       site ??= openConsole(control);
       return (await site).url;

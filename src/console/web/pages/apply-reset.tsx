@@ -18,7 +18,7 @@ interface Props {
 
 /** The button that applies a dry run. Brokers accept an offset reset only while the group has no members. */
 export function ApplyReset({
-  plan: { group, moves, members, skipped, repeated, isExact },
+  plan: { group, moves, members, skipped, repeated, isExact, isShareGroup },
   isRunning,
   canWait,
   setBusy,
@@ -70,21 +70,22 @@ export function ApplyReset({
     skipped > 0 && `Skip ${recordsText({ records: skipped, isExact })}`,
     repeated > 0 && `${skipped > 0 ? 'read' : 'Read'} ${recordsText({ records: repeated, isExact })} again`,
   ];
-  const obstacle = moves.every(({ from, to }) => from === to)
-    ? 'The group is already there'
-    : isRunning && !canWait && 'Stop its members first. This page notices when they are gone';
+  const obstacle =
+    !isShareGroup && moves.every(({ from, to }) => from === to)
+      ? 'The group is already there'
+      : isRunning && !canWait && 'Stop its members first. This page notices when they are gone';
   return (
     <>
       {isRunning && (
         <p>
           <Mark level="watch" />
-          <b>{members === 0 ? 'Members are' : counted(members, 'member is', 'members are')} connected.</b> Their next
-          commit would undo the reset, so they have to stop for a moment.
+          <b>{members === 0 ? 'Members are' : counted(members, 'member is', 'members are')} connected.</b>{' '}
+          {isShareGroup ? 'They' : 'Their next commit would undo the reset, so they'} have to stop for a moment.
         </p>
       )}
       <div class="row">
         <button type="button" class="b go" disabled={obstacle !== false || request !== undefined} onClick={apply}>
-          {effects.filter(Boolean).join(' and ') || 'Set the offsets'}
+          {(!isShareGroup && effects.filter(Boolean).join(' and ')) || 'Set the offsets'}
           {isRunning && canWait && ' when they stop'}
         </button>
         <span class="sub">{obstacle}</span>

@@ -50,6 +50,7 @@ const COLUMNS: readonly (Column<GroupRow> & { isDetail?: true })[] = [
       <>
         {row.level !== 'fine' && <Mark level={row.level} />}
         <Outlook {...row} />
+        {row.isShareGroup && <span class="sub"> · share group</span>}
       </>
     ),
   },
@@ -69,7 +70,7 @@ export function GroupTable({ groups, isBrief, areOfOneTopic }: Props) {
   return <Table columns={columns} rows={groups} keyOf={({ name }) => name} href={({ name }) => groupLink(name)} />;
 }
 
-export function Outlook({ outlook, level }: GroupRow) {
+export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
   switch (outlook.kind) {
     case 'stuck':
       return <>Stuck on {outlook.count > 1 ? `${outlook.count} partitions` : `partition ${outlook.at.partition}`}</>;
@@ -105,7 +106,7 @@ export function Outlook({ outlook, level }: GroupRow) {
         'keeps-up': 'Keeping up',
         'no-coordinator': 'No coordinator',
         'no-leader': 'A partition is offline',
-        'no-offsets': 'No committed offsets',
+        'no-offsets': isShareGroup ? 'Not started' : 'No committed offsets',
       }[outlook.kind];
   }
 }

@@ -25,9 +25,10 @@ import { behind, Outlook } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { ProblemList } from './problem-list.tsx';
 import { ResetOffsets } from './reset-offsets.tsx';
+import { ResendDialog, ShareDetails, ShareTotals } from './share-group.tsx';
 
 export function Group({ data, query }: PageProps<'group'>) {
-  const { name, level, behindMs, lag, members, problems, writtenRate, readRate = 0 } = data;
+  const { name, level, behindMs, lag, members, problems, share, writtenRate, readRate = 0 } = data;
   const canReset = !useShell().isReadOnly && data.partitions.length > 0;
   const deletion = (
     <DeleteDialog
@@ -40,7 +41,7 @@ export function Group({ data, query }: PageProps<'group'>) {
         of={{
           'Offsets deleted for': listed(data.topics) || 'no topic',
           Unread: recordsText({ records: lag, isExact: false }),
-          'A new consumer starts at': 'its auto.offset.reset',
+          'A new consumer starts at': share ? 'share.auto.offset.reset' : 'its auto.offset.reset',
         }}
       />
     </DeleteDialog>
@@ -54,11 +55,17 @@ export function Group({ data, query }: PageProps<'group'>) {
           <b key="outlook" class={`${level}-t`}>
             <Outlook {...data} />
           </b>,
-          `${counted(lag, 'offset')} behind`,
+          share && 'share group',
+          share ? counted(lag, 'unfinished record') : `${counted(lag, 'offset')} behind`,
           members === 0 ? 'resumes when its application starts' : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
         ]}
       >
+        {share?.settings?.deadLetterTopic && (
+          <ChangeButton class="b" opens={<ResendDialog group={name} />}>
+            Resend dead letters…
+          </ChangeButton>
+        )}
         {canReset && (
           <a class="b" href="#reset">
             Reset offsets…
@@ -75,6 +82,7 @@ export function Group({ data, query }: PageProps<'group'>) {
           <ProblemList problems={problems} />
         </Section>
       )}
+      {share && <ShareTotals {...share} />}
       <div class="cols">
         <Section title="Behind" aside="how long the oldest unread record has waited">
           <Chart
@@ -96,9 +104,13 @@ export function Group({ data, query }: PageProps<'group'>) {
           />
         </Section>
       </div>
-      <Section title="Partitions and members">
-        <Partitions {...data} />
-      </Section>
+      {share ? (
+        <ShareDetails {...share} />
+      ) : (
+        <Section title="Partitions and members">
+          <Partitions {...data} />
+        </Section>
+      )}
       {canReset && <ResetOffsets key={`${query.topic} ${query.partition} ${query.skip}`} data={data} query={query} />}
     </>
   );

@@ -32,7 +32,15 @@ const MOVES: readonly Column<Move>[] = [
   { title: 'Effect', cell: effectOf },
 ];
 
-export function ResetOffsets({ data: { name: group, partitions, atMs, members }, query }: PageProps<'group'>) {
+const SHARE_MOVES: readonly Column<Move>[] = [
+  ...MOVES.slice(0, -1).map((each) => (each.title === 'Committed' ? { ...each, title: 'Start offset' } : each)),
+  {
+    title: 'Effect',
+    cell: ({ to, end }) => `Gets ${recordsText({ records: end - to, isExact: false })} from there on, finished or not`,
+  },
+];
+
+export function ResetOffsets({ data: { name: group, partitions, atMs, members, share }, query }: PageProps<'group'>) {
   const linked = query.skip === undefined ? undefined : `${query.topic}:${query.partition}`;
   const [scope, setScope] = useState(linked ?? '');
   const [to, setTo] = useState(linked === undefined ? '' : 'skip');
@@ -63,7 +71,12 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
       <Section title="Reset offsets" aside={appliedAtMs === undefined && 'Dry run: nothing changes yet'} class="steps">
         <div class="ask">
           <Choice label="What" value={scope} set={setScope} of={[['', 'All its topics'], ...scopes]} />
-          <Choice label="To" value={to} set={setTo} of={Object.entries(TARGETS)} />
+          <Choice
+            label="To"
+            value={to}
+            set={setTo}
+            of={Object.entries(TARGETS).filter(([key]) => !share || key !== 'skip')}
+          />
           {to === 'time' && <Field label="Time" type="datetime-local" value={time} set={setTime} />}
           {to === 'offset' && <Field label="Offset" type="number" value={offset} set={setOffset} />}
         </div>
@@ -72,7 +85,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
         {isPast && <p>There is nothing to skip: no unread record at offset {whole(skipped!)}.</p>}
         {reset && plan && !isPast && (
           <>
-            <Table columns={MOVES} rows={plan.moves} keyOf={(_, index) => index} />
+            <Table columns={share ? SHARE_MOVES : MOVES} rows={plan.moves} keyOf={(_, index) => index} />
             <ApplyReset
               key={JSON.stringify(reset)}
               plan={plan}

@@ -1,0 +1,30 @@
+import type { ListedGroup } from '../../client/groups.ts';
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { sharePositionsIn, startOffsetsIn } from '../../client/share-offsets.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group-describe.ts';
+import { describeShareGroupOffsetsApi } from '../../kafka-protocol/messages/share-group-offsets.ts';
+import type { Group } from './poll.ts';
+
+/** What the requests about consumer groups do not tell of one coordinator's share groups. */
+export async function pollShareGroups(
+  client: KafkaClient,
+  coordinator: number,
+  listed: readonly ListedGroup[],
+): Promise<Map<string, Pick<Group, 'members' | 'offsets' | 'shares'>>> {
+  const groupIds = listed.filter(({ type }) => type === 'share').map(({ group }) => group);
+  if (groupIds.length === 0) return new Map();
+  const body = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
+  const described = await client.askBroker(coordinator, { api: shareGroupDescribeApi, body: { groupIds } });
+  // The coordinator waits for the partitions' leaders. A frozen one must not make the coordinator look silent too.
+  const own = client.fork();
+  const progress = await own.askBroker(coordinator, { api: describeShareGroupOffsetsApi, body }).catch(() => undefined);
+  own.close();
+  return new Map(
+    described.groups.map(({ groupId, members }) => {
+      const found = progress?.groups.find((each) => each.groupId === groupId && each.errorCode === ErrorCode.NONE);
+      const shares = found === undefined ? null : sharePositionsIn(found);
+      return [groupId, { members: members.length, offsets: startOffsetsIn(shares ?? []), shares }];
+    }),
+  );
+}

@@ -1,0 +1,143 @@
+/** The parts of a group's page that only share groups have. */
+import { counted, listed, short, whole } from '../../format.ts';
+import { link, recordLink, topicLink } from '../../links.ts';
+import { sum } from '../../sum.ts';
+import type { DataOf } from '../../views/views.ts';
+import { call, useAnswer } from '../api.ts';
+import { Command } from '../parts/command.tsx';
+import { Dialog, Effects } from '../parts/dialog.tsx';
+import { Refusal } from '../parts/form.tsx';
+import { Section } from '../parts/layout.tsx';
+import { Name } from '../parts/marks.tsx';
+import { type Column, Table } from '../parts/table.tsx';
+import { toast } from '../parts/toast.tsx';
+
+type Share = NonNullable<DataOf<'group'>['share']>;
+type Row = Share['positions'][number];
+
+const COUNTS = [
+  { name: 'waiting', title: 'Waiting', meaning: 'for a worker' },
+  { name: 'running', title: 'Running', meaning: 'locked by a worker' },
+  { name: 'delayed', title: 'Delayed', meaning: 'until the next attempt' },
+  { name: 'archiving', title: 'Archiving', meaning: 'dead letter pending', isRare: true },
+  { name: 'accepted', title: 'Accepted', meaning: 'so far' },
+  { name: 'retried', title: 'Retried', meaning: 'attempts so far' },
+  { name: 'dead', title: 'Dead', meaning: 'given up so far' },
+  { name: 'deleted', title: 'Deleted', meaning: 'never processed', isRare: true },
+] as const;
+
+function countsOf(positions: readonly Row[]) {
+  if (positions.every(({ counts }) => counts === null)) return [];
+  const totals = COUNTS.map((each) => ({ ...each, total: sum(positions, ({ counts }) => counts?.[each.name] ?? 0) }));
+  return totals.filter((each) => each.total > 0 || !('isRare' in each));
+}
+
+export function ShareTotals({ positions }: Share) {
+  const counts = countsOf(positions);
+  return counts.length === 0 ? null : (
+    <Section title="Records" aside={positions.some(({ isOffline }) => isOffline) && 'without the offline partitions'}>
+      <dl class="totals">
+        {counts.map(({ title, meaning, total }) => (
+          <div key={title}>
+            <dt>{title}</dt>
+            <dd class="big">{short(total)}</dd>
+            <dd class="sub">{meaning}</dd>
+          </div>
+        ))}
+      </dl>
+    </Section>
+  );
+}
+
+export function ShareDetails({ positions, members, settings }: Share) {
+  const figure = (title: string, style: string, of: (row: Row) => number | null): Column<Row> => ({
+    ...{ title, class: style, width: 80 },
+    cell: (row) => (of(row) === null ? '–' : short(of(row)!)),
+    sortBy: (row) => of(row) ?? -1,
+  });
+  const columns: Column<Row>[] = [
+    { title: 'Topic', cell: ({ topic }) => <Name text={topic} href={topicLink(topic)} /> },
+    { title: 'No.', class: 'r', width: 48, cell: ({ partition }) => partition },
+    { title: 'Start offset', class: 'r', width: 112, cell: startOf },
+    figure('Lag', 'r', ({ lag }) => lag),
+    ...countsOf(positions).map(({ name, title }, at) =>
+      figure(title, at < 3 ? 'r m' : 'r w', ({ counts }) => counts?.[name] ?? null),
+    ),
+  ];
+  const topic = settings?.deadLetterTopic;
+  return (
+    <>
+      <Section title="Partitions" aside="all records before the start offset are finished">
+        <Table rows={positions} keyOf={(row) => `${row.topic} ${row.partition}`} columns={columns} />
+      </Section>
+      <div class="cols">
+        {settings && (
+          <Section
+            title="Configs"
+            aside={topic ? <a href={link('messages', { topic })}>View dead letters</a> : 'no dead-letter topic'}
+          >
+            <Table
+              rows={Object.entries(settings.configs)}
+              keyOf={([name]) => name}
+              columns={[
+                { title: 'Config', cell: ([name]) => <Name text={name} /> },
+                { title: 'Value', width: 140, cell: ([, value]) => <Name text={value ?? ''} /> },
+              ]}
+            />
+          </Section>
+        )}
+        {members.length > 0 && (
+          <Section title="Members">
+            <Table
+              rows={members}
+              keyOf={({ memberId }) => memberId}
+              columns={[
+                { title: 'Client', cell: ({ clientId }) => <Name text={clientId} /> },
+                { title: 'Host', class: 'sub', width: 120, cell: ({ clientHost }) => clientHost.replace(/^\//, '') },
+                { title: 'Partitions', class: 'r', width: 80, cell: ({ partitions }) => partitions.length },
+              ]}
+            />
+          </Section>
+        )}
+      </div>
+    </>
+  );
+}
+
+function startOf(row: Row) {
+  if (row.start !== null) return <a href={recordLink(row, row.start)}>{whole(row.start)}</a>;
+  return row.isOffline ? 'offline' : 'not started';
+}
+
+export function ResendDialog({ group }: { group: string }) {
+  const { answer: plan, error } = useAnswer('planResend', { group });
+  return (
+    <Dialog
+      title="Send the dead letters again?"
+      confirm={plan?.records ? `Send ${counted(plan.records, 'record')}` : 'Send'}
+      submit={plan?.records ? async () => toast(await call('resendDeadLetters', { group })) : undefined}
+    >
+      <Refusal text={error} />
+      {!plan && !error && <p role="status">Reading the dead letters…</p>}
+      {plan && (
+        <>
+          <p>
+            {plan.records === 0
+              ? 'There is nothing new to send.'
+              : 'They become new records, so other groups that read the same topic get them again too.'}
+          </p>
+          <Effects
+            of={{
+              From: plan.deadLetterTopic,
+              ...(plan.records > 0 && { To: listed(plan.topics) }),
+              ...(plan.duplicates > 0 && { 'Duplicates left out': whole(plan.duplicates) }),
+              ...(plan.skipped > 0 && { 'Cannot be sent': whole(plan.skipped) }),
+            }}
+          />
+          <Refusal text={plan.problems[0]} />
+          <Command words={['groups', 'resend', { operand: group }, '--execute']} />
+        </>
+      )}
+    </Dialog>
+  );
+}
