@@ -79,7 +79,7 @@ function dryRun(plan: ResetPlan): string {
 }
 
 function effectOf({ skipped, repeated, moves, isShareGroup }: ResetPlan): string {
-  if (isShareGroup) return 'skip all records before these offsets, and get all later ones, even those it has finished';
+  if (isShareGroup) return 'get every record from these offsets on, finished or not';
   const fresh = moves.filter(({ from }) => from === null).length;
   const effects = [
     skipped > 0 && `skip ${counted(skipped, 'record')}`,

@@ -17,6 +17,7 @@ import { build, ROOT } from '../support/build.ts';
 import { claimPorts } from '../support/claim-ports.ts';
 import { pairsOf } from '../support/cluster-layout.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
+import { startMailer } from '../support/queue-workers.ts';
 import { ScriptCluster } from '../support/script-cluster.ts';
 import { PrivateDisk } from './private-disk.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';
@@ -180,7 +181,10 @@ test('a broker is killed, and started again', async () => {
   await fires('FlotillaTooFewReplicas');
   await doctorSays('too-few-replicas');
   await fires('FlotillaProduceErrors', { error: 'NOT_ENOUGH_REPLICAS' });
+  const worker = await startMailer({ brokers: brokers.bootstrap }, { topic: 'orders' });
   await expect.poll(emptyQueries, { timeout: 60_000, interval: 1_000 }).toEqual([]);
+  await worker.stop();
+  await flotilla('groups', 'delete', 'mailer');
   await flotilla('topics', 'alter', 'strict', 'min.insync.replicas=2');
   await ends('FlotillaTooFewReplicas');
   await ends('FlotillaProduceErrors');

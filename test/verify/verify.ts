@@ -192,7 +192,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
   console: {
-    tests: ['states', 'stories', 'records', 'cluster', 'lake', 'access', 'schemas'].map(
+    tests: ['states', 'stories', 'records', 'queues', 'cluster', 'lake', 'access', 'schemas'].map(
       (name) => `console/${name}.verify.ts`,
     ),
     programs: { chromium: CHROMIUM },

@@ -69,9 +69,7 @@ export async function resendDeadLetters(
   }).catch((error: unknown) => failures.unshift(messageOf(error)));
   if (run.inDoubt > 0) failures.push(`${counted(run.inDoubt, 'unacknowledged record')} may have been stored`);
   if (failures.length === 0) return resent;
-  const message = [...failures, `Sent ${counted(resent.records, 'record')}; another run continues from there`].join(
-    '. ',
-  );
+  const message = [...failures, `Sent ${counted(resent.records, 'record')} before that`].join('. ');
   throw resent.records + run.inDoubt > 0 ? new PartialResendError(message) : new Error(message);
 }
 

@@ -133,7 +133,12 @@ export class GroupTrack {
         behindMs,
         isStuck: isTried && behindMs !== undefined && track.standsFor(limitMs),
         losesInMs,
-        ...(share && { committed: share.start!, next: share.start!, lag: share.lag ?? lag, isStuck: false }),
+        ...(share && {
+          committed: share.start!,
+          next: share.lag === 0 ? next : share.start!,
+          lag: share.lag ?? lag,
+          isStuck: false,
+        }),
       };
     });
     const behindMs = behindOf(this.positions);

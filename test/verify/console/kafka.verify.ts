@@ -1,8 +1,11 @@
 /** The console on Apache Kafka, which lacks Flotilla's admin APIs. */
-import { it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { createClient, parseEndpoints } from '../../../src/cli/connection-options.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { partitionsOf } from '../../../src/client/topic-partition.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { beginTransaction } from '../../support/begin-transaction.ts';
+import { startMailer } from '../../support/queue-workers.ts';
 import { RunningProgram } from '../running-program.ts';
 import { startKafka } from '../start-kafka.ts';
 import { ORDERS, Shop } from './shop.ts';
@@ -34,6 +37,29 @@ it('skips a stuck record, and shows every page', async () => {
     await page.locator('main h1').waitFor();
     await screenshot(page, `kafka-page-${await entry.locator('kbd').textContent()}`);
   }
+});
+
+it('shows and resets a share group, for which Kafka has no counts', async () => {
+  const bootstrap = await startKafka();
+  const client = createClient({ bootstrapServer: parseEndpoints(bootstrap), timeout: 120 });
+  onTestFinished(() => client.close());
+  await createTopic(client, 'emails');
+  await expect.poll(() => partitionsOf(client, 'emails'), { timeout: 30_000 }).toHaveLength(1);
+  await (await Producer.open(client, 'emails')).send([
+    { key: null, value: Buffer.from('good'), timestamp: Date.now() },
+  ]);
+  const worker = await startMailer({ brokers: [bootstrap] });
+  const page = await stage.open('/group?name=mailer', (await stage.startConsole('--bootstrap-server', bootstrap)).url);
+  // Kafka stores the start offset from before the latest acknowledgement.
+  await sees(page, /share group.*1 member.*Start offset\s+Lag\s+emails\s+0\s+[01]\s+0/is);
+  await screenshot(page, 'kafka-share-group');
+  await worker.stop();
+  const groups = (words: string) => stage.flotilla('groups', ...words.split(' '), '--bootstrap-server', bootstrap);
+  expect(await groups('describe mailer')).toMatch(/START +LAG\nemails +0 +[01] +0\n.*share.delivery.count.limit +5/s);
+  expect(await groups('list')).toMatch(/mailer +Empty +share +share +0/);
+  expect(await groups('reset-offsets mailer --topic emails --to latest')).toMatch(/emails +0 +1 /);
+  await expect(groups('resend mailer')).rejects.toThrow('has no dead-letter topic');
+  expect(await groups('delete mailer')).toContain('Deleted mailer');
 });
 
 it('marks the records of transactions, aborts one, and empties the topic', async () => {

@@ -1,0 +1,120 @@
+/** Share groups in the command line and its client. */
+import { spawnSync } from 'node:child_process';
+import { expect, onTestFinished, test } from 'vitest';
+import type { PartitionRecovery } from '../../src/admin-api/recovery.ts';
+import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { copyGroups } from '../../src/cli/copy-groups.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
+import { resendDeadLetters } from '../../src/client/dead-letters/resend.ts';
+import { rewindGroups } from '../../src/client/group-rewind.ts';
+import { deleteGroup, describeGroup } from '../../src/client/groups.ts';
+import { applyReset, planReset } from '../../src/client/reset-plan.ts';
+import { deleteRecords } from '../../src/client/topics.ts';
+import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
+import { builtFile } from '../support/build.ts';
+import { startMailer } from '../support/queue-workers.ts';
+import { clusterForTest, valuesIn } from '../support/testing-package.ts';
+
+const DLQ = 'dlq.emails';
+
+async function queueWith(values: readonly string[], configs: Record<string, string> = {}) {
+  const cluster = await clusterForTest({ brokers: 1, topics: { emails: 1, other: 1 } });
+  const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrapServers), timeout: 60 });
+  onTestFinished(() => client.close());
+  const worker = await startMailer(cluster, { deadLetterTopic: DLQ, attempts: 2 });
+  const changes = Object.entries(configs).map(([name, value]) => ({ name, value }));
+  await alterConfigs(client, { kind: 'group', name: 'mailer' }, changes);
+  const finish = (group = 'mailer') => cluster.waitForLag(group, 0, { timeout: '60s' });
+  await cluster.produce(
+    'emails',
+    values.map((value) => ({ key: 'ada', value, headers: { trace: '7' } })),
+  );
+  await finish();
+  const groups = (words: string) =>
+    spawnSync(
+      builtFile('flotilla.cjs'),
+      ['groups', ...words.split(' '), '--bootstrap-server', cluster.bootstrapServers],
+      { encoding: 'utf8' },
+    );
+  const resend = (isDryRun = false) =>
+    resendDeadLetters(client, 'mailer', { isDryRun, signal: new AbortController().signal });
+  const added = async () => (await valuesIn(cluster, 'emails')).slice(values.length);
+  return { cluster, client, worker, finish, groups, resend, added };
+}
+
+test('a share group is described, reset, listed and deleted', async () => {
+  const { client, worker, groups } = await queueWith(['good', 'bad', 'flaky']);
+  expect(groups('describe mailer').stdout).toMatch(
+    /LAG +WAITING +RUNNING +DELAYED +ACCEPTED +RETRIED +DEAD\nemails +0 +3 +0 +0 +0 +0 +1 +1 +2\n.*flotilla-queue.*topic.name +dlq.emails/s,
+  );
+  const plan = await planReset(client, 'mailer', { target: { kind: 'shift', by: -1 } });
+  expect(plan.moves).toMatchObject([{ from: 3, to: 2 }]);
+  await expect(applyReset(client, plan)).rejects.toThrow('has members');
+  await worker.stop();
+  expect(groups('reset-offsets mailer --topic emails --to earliest').stdout).toMatch(/emails +0 +0 +3 +3 /);
+  expect(groups('list').stdout).toMatch(/mailer +Empty +share +share +3\n/);
+  await deleteGroup(client, 'mailer');
+  expect((await describeGroup(client, 'mailer')).state).toBe('Dead');
+});
+
+test('neither a recovery nor a restore gives a share group committed offsets', async () => {
+  const { client } = await queueWith(['good']);
+  expect(await rewindGroups(client, [{ topic: 'emails', partition: 0, endOffset: 0 } as PartitionRecovery])).toEqual(
+    [],
+  );
+  const offsets = [{ partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }];
+  expect(await copyGroups(client, 'emails', [{ group: 'mailer', offsets }])).toMatchObject({
+    copied: 0,
+    problems: { length: 1 },
+  });
+  expect((await describeGroup(client, 'mailer')).type).toBe('share');
+});
+
+test("each of the group's own dead letters is sent once, even much later", async () => {
+  const { cluster, client, worker, finish, resend, added } = await queueWith(['bad 1', 'good', 'bad 2']);
+  await worker.stop();
+  const letters = await cluster.records(DLQ);
+  const audit = await startMailer(cluster, { group: 'audit', deadLetterTopic: DLQ });
+  await finish('audit');
+  await audit.stop();
+  await cluster.produce(DLQ, [letters[0]!, { value: 'no letter' }]);
+  expect([await resend(true), await added()]).toMatchObject([{ records: 2, duplicates: 1 }, []]);
+  await Promise.all([resend(), resend()]);
+  expect(await added()).toEqual(['bad 1', 'bad 2']);
+  const { key, headers } = (await cluster.records('emails')).at(-1)!;
+  expect([key, headers]).toEqual(['ada', { trace: '7' }]);
+
+  await alterConfigs(client, { kind: 'topic', name: DLQ }, [{ name: 'retention.ms', value: '-1' }]);
+  await cluster.advanceTime('400d');
+  await cluster.produce(DLQ, [letters[1]!]);
+  expect(await resend()).toMatchObject({ records: 0, duplicates: 1 });
+});
+
+test('a failed run leaves its letters to the next, which does not chase those that fail again', async () => {
+  const { cluster, finish, resend, added } = await queueWith(['bad']);
+  await cluster.fail({ api: 'Produce', topic: 'emails' }, 'TOPIC_AUTHORIZATION_FAILED');
+  await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
+  await cluster.loseAnswer({ api: 'Produce', topic: 'emails' });
+  await resend();
+  await finish();
+  expect([await added(), await resend(true)]).toMatchObject([['bad'], { records: 1 }]);
+  await cluster.fail({ api: 'OffsetCommit', times: Number.POSITIVE_INFINITY }, 'GROUP_AUTHORIZATION_FAILED');
+  await expect(resend()).rejects.toThrow(/GROUP_AUTHORIZATION_FAILED.*Sent 1 record/);
+});
+
+test('a letter without a copy is read from its source, and those that cannot be sent are reported', async () => {
+  const configs = { 'errors.deadletterqueue.copy.record.enable': 'false' };
+  const { cluster, client, worker, groups } = await queueWith(['bad 1', 'bad 2'], configs);
+  await worker.stop();
+  await deleteRecords(client, [{ topic: 'emails', partition: 0, offset: 1 }]);
+  const { headers } = (await cluster.records(DLQ))[0]!;
+  await cluster.produce(DLQ, [{ value: 'stray', headers: { ...headers, [DEAD_LETTER_HEADER.topic]: 'other' } }]);
+  const { stdout, stderr, status } = groups('resend mailer --execute');
+  expect(stdout).toMatch(/Sent 1 record from dlq.emails to emails.\nOther groups/);
+  expect(stderr).toMatch(/2 dead letters cannot be sent.*0 of emails-0 is gone.*other-0.*does not read/s);
+  expect([status, await valuesIn(cluster, 'emails'), await valuesIn(cluster, 'other')]).toEqual([
+    1,
+    ['bad 2', 'bad 2'],
+    [],
+  ]);
+});
