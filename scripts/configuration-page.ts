@@ -1,11 +1,13 @@
 /** `npm run generate` writes docs/configuration.md from the broker's property tables. */
+
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { CONFIGURED_GROUPS_MAX } from '../src/broker/cluster/changes/next-group-configs.ts';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';
 import type { ConfigDefinition } from '../src/broker/config/config-definition.ts';
-import { GROUP_CONFIGS, GROUP_TIMES, isGroupTime } from '../src/broker/config/group-config.ts';
+import { GROUP_CONFIGS, isGroupTime } from '../src/broker/config/group-config.ts';
 import { PER_BROKER_CONFIGS } from '../src/broker/config/per-broker-configs.ts';
+import { isInheritedShareConfig } from '../src/broker/config/share-configs.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
 
@@ -31,7 +33,7 @@ export function configurationPage(): string {
     (_, definition) => definition.synonyms.map(({ property }) => code(property)).join(', ') || defaultOf(definition),
   );
   const groupRows = rowsOf(Object.entries(GROUP_CONFIGS), (name, definition) =>
-    isGroupTime(name) ? code(GROUP_TIMES[name].property) : defaultOf(definition),
+    isGroupTime(name) || isInheritedShareConfig(name) ? code(`group.${name}`) : defaultOf(definition),
   );
   return `# Configuration
 
@@ -39,8 +41,8 @@ A broker reads one Java properties file: \`flotilla-broker FILE.properties\`. Pr
 has an equivalent. An invalid value stops the broker with an error that gives the property, the value and what is
 allowed. An unknown property logs a warning. \`cluster.sh start KEY=VALUE ...\` adds properties to every broker's file.
 
-As an exception, an invalid value of \`group.consumer.*\` or \`compression.*.level\` only logs a warning,
-and the default applies. Times of groups that contradict their bounds or each other also log a warning.
+As an exception, an invalid value of \`group.consumer.*\`, \`group.share.*\`, \`errors.deadletterqueue.*\` or
+\`compression.*.level\` only logs a warning, and the default applies. Times of groups that contradict their bounds or each other also log a warning.
 
 This page is generated from the code. Ranges are of integers unless they say otherwise, and "at least" ends at the largest
 32-bit or 64-bit integer.
@@ -83,11 +85,12 @@ ${topicRows.join('\n')}
 ## Group configs
 
 Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`. They need
-[feature level](upgrades.md#feature-levels) 13, and apply to groups with \`group.protocol=consumer\` from each member's
-next heartbeat. The group need not exist, and its configs stay when it is deleted. At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have
+[feature level](upgrades.md#feature-levels) 13. Those for dead letters and backoff need 15. \`consumer.*\` applies to groups with
+\`group.protocol=consumer\` from each member's next heartbeat, and the others apply to [share groups](queues.md).
+The group need not exist, and its configs stay when it is deleted. At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have
 configs.
 
-A value outside the controller's bounds fails with INVALID_CONFIG. If the bounds move later, the value is clamped. The
+A \`consumer.*\` value outside the controller's bounds fails with INVALID_CONFIG. If the bounds move later, the value is clamped. The
 heartbeat interval must be below the session timeout; if clamping breaks that, a third of the timeout is used.
 
 | config | falls back to | allowed | meaning |

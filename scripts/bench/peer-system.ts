@@ -1,7 +1,7 @@
 /**
  * Another system to compare with, driven by a script that the user supplies:
  *
- *     SCRIPT install | start [KEY=VALUE ...] | restart N | stop | wipe | produce ARGS | consume ARGS
+ *     SCRIPT install | start [KEY=VALUE ...] | restart N | stop | wipe | produce ARGS | consume ARGS | run CLASS ARGS
  *
  * Its environment has KAFKA_PEER_NODES, KAFKA_PEER_PORT (broker N listens on that port + N) and KAFKA_PEER_HOME. The
  * home has the data directories node1, node2, …, each with a `pid` file, and the installed software.

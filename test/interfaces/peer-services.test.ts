@@ -17,8 +17,10 @@ import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts'
 import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
 import * as scrub from '../../src/broker/partition/scrub/scrub-peers.ts';
 import { ADOPT, APPOINT, SURVEY } from '../../src/broker/recovery/replica-survey.ts';
+import { SHARE_OFFSETS, START_SHARE } from '../../src/modules/groups/share/share-calls.ts';
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
+import { WRITE_DEAD_LETTERS } from '../../src/modules/queues/dead-letters/dead-letter-topic.ts';
 import { BACKUP_SERVICES } from '../../src/modules/remote/cluster-backup.ts';
 import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
@@ -268,6 +270,29 @@ golden(
 );
 golden(HOLD, [{ name: 'a', limitMs: 256 }, '0261 00000100 00'], [{ partitions: [3] }, '02 00000003 00']);
 golden(RELEASE, [{ name: 'a', limitMs: 256 }, '0261 00000100 00'], [{ partitions: [] }, '01 00']);
+const [start, START] = [{ partition: 2, offset: 5, leaderEpoch: 4 }, '{"partition":2,"offset":5,"leaderEpoch":4}'];
+const counts = { waiting: 1, running: 2, delayed: 3, archiving: 4, accepted: 5, retried: 6, dead: 7, deleted: 8 };
+golden(
+  START_SHARE,
+  [{ groupId: 'g', topicId: 't', proposed: start }, `{"groupId":"g","topicId":"t","proposed":${START}}`],
+  [{ start }, `{"start":${START}}`],
+);
+golden(
+  SHARE_OFFSETS,
+  [
+    { action: 'reset', groupId: 'g', targets: [{ topicId: 't', partition: 2, offset: 5 }] },
+    '{"action":"reset","groupId":"g","targets":[{"topicId":"t","partition":2,"offset":5}]}',
+  ],
+  [
+    [{ errorCode: 0, progress: { startOffset: 5, leaderEpoch: 4, lag: 10, counts } }],
+    '[{"errorCode":0,"progress":{"startOffset":5,"leaderEpoch":4,"lag":10,"counts":{"waiting":1,"running":2,"delayed":3,"archiving":4,"accepted":5,"retried":6,"dead":7,"deleted":8}}}]',
+  ],
+);
+golden(
+  WRITE_DEAD_LETTERS,
+  [{ topicId, partition: 2, batch: batches }, `00 ${TOPIC} 00000002 abcd`],
+  [{ errorCode: 0, errorMessage: null }, '{"errorCode":0,"errorMessage":null}'],
+);
 
 // interfaces.test.ts compares the released names with the declarations in the source.
 test('every service has one golden request and response', () => {

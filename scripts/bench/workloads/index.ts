@@ -1,4 +1,5 @@
 /** In running order. Workloads that share warm clusters are adjacent. */
+
 import type { Workload } from '../workload.ts';
 import { backup } from './backup.ts';
 import { clients, connections, fanOut } from './clients.ts';
@@ -15,6 +16,7 @@ import { logSize } from './log-size.ts';
 import { batchSize, brokers, keys, partitions, produce, recordSize } from './produce.ts';
 import { reconnect } from './reconnect.ts';
 import { rollingRestart } from './rolling-restart.ts';
+import { shareConsumer } from './share-consumer.ts';
 import { javaProducer, tools, toolsLatency } from './tools.ts';
 import { transactions } from './transactions.ts';
 import { trickle } from './trickle.ts';
@@ -27,6 +29,7 @@ export const WORKLOADS: readonly Workload[] = [
   consume,
   javaProducer,
   tools,
+  shareConsumer,
   fsync,
   connections,
   clients,

@@ -5,7 +5,7 @@ import type { Cell, Context, Figure, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, megabytesPerSecond, milliseconds, recordsPerSecond } from './figures.ts';
 import { heatLatency } from './latency.ts';
 
-const NO_TOOLS = "This workload needs the peer's tools: set --peer-script";
+export const NO_TOOLS = "This workload needs the peer's tools: set --peer-script";
 const RECORD_BYTES = 1024;
 /** The tool's JVM starts cold and competes with the brokers, so its first seconds do not count. */
 const TOOL_HEAT_SECONDS = { short: 5, full: 10 };
@@ -127,16 +127,18 @@ const named =
   (suffix: string) =>
   (figure: Figure): Figure => ({ ...figure, name: `${figure.name}, ${suffix}` });
 
-/** A header line with names and a line with values, separated by commas. */
+/** A consumer tool prints a line with names and a line with values, separated by commas. */
+export function columnOf(output: string, name: string): number {
+  const rows = output.split('\n').map((line) => line.split(',').map((cell) => cell.trim()));
+  const header = rows.findIndex((cells) => cells.includes(name));
+  const values = rows.slice(header + 1).findLast((cells) => cells.length === rows[header]?.length);
+  return Number(values?.[rows[header]!.indexOf(name)]);
+}
+
 function parseConsumed(output: string): Figure[] {
-  const lines = output.trim().split('\n');
-  const header = lines.findIndex((line) => line.includes('fetch.MB.sec'));
-  const names = (lines[header] ?? '').split(',').map((name) => name.trim());
-  const values = (lines[header + 1] ?? '').split(',').map((value) => value.trim());
-  const column = (name: string): number => Number(values[names.indexOf(name)]);
   return [
-    megabytesPerSecond(column('MB.sec'), 'consumed, with the start of the group'),
-    megabytesPerSecond(column('fetch.MB.sec'), 'consumed, fetching alone'),
+    megabytesPerSecond(columnOf(output, 'MB.sec'), 'consumed, with the start of the group'),
+    megabytesPerSecond(columnOf(output, 'fetch.MB.sec'), 'consumed, fetching alone'),
   ];
 }
 

@@ -10,7 +10,7 @@ import { asksForProtection, protects, refuseUnknown, unknownProperty } from './u
 import { valueWarnings } from './value-warnings.ts';
 
 /** Earlier releases ignored these, so an existing file may have any value, such as the class of a custom assignor. */
-const ONCE_IGNORED = /^(group\.consumer\.|compression\.\w+\.level$)/;
+const ONCE_IGNORED = /^(group\.(consumer|share)\.|errors\.deadletterqueue\.|compression\.\w+\.level$)/;
 
 export interface SetValues {
   readonly fileValues: ReadonlyMap<string, string>;

@@ -115,11 +115,7 @@ function* requests(handlers: HandlerTable, random: SeededRandom): Generator<[Any
   const resources = [{ resourceType: 32, resourceName: 'g', configurationKeys: null, configs: [] }];
   for (const { api } of [...handlers.all()].filter(({ api }) => /(Describe|Alter)Configs$/.test(api.name))) {
     const body = { resources, validateOnly: false } as never;
-    yield [
-      api,
-      1,
-      Buffer.concat(encodeRequest(api, api.versions.max, { correlationId: 7, clientId: null }, body)).subarray(4),
-    ];
+    yield [api, 1, Buffer.concat(encodeRequest(api, 1, { correlationId: 7, clientId: null }, body)).subarray(4)];
   }
 }
 
@@ -191,7 +187,7 @@ describe('handlers', () => {
     served.broker.authorizer = { ...served.broker.authorizer, rightsOf: () => ({ ...rights, has: allow }) };
     const ask = (api: AnyApi, body: object): Promise<string> => {
       current = asked.get(api.name)!;
-      const frame = encodeRequest(api, 1, { correlationId: 7, clientId: null }, body as never);
+      const frame = encodeRequest(api, api.versions.max, { correlationId: 7, clientId: null }, body as never);
       return served.ask(api, api.versions.max, Buffer.concat(frame).subarray(4));
     };
     const member = { groupId: 'assigned', memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 1000 };

@@ -2,6 +2,7 @@
  * Fuzzes every API version. Each request must produce an encodable response or close the connection, because any other
  * outcome would stop the broker.
  */
+
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
@@ -13,6 +14,7 @@ import { decodeRequest, decodeResponse, encodeResponse } from '../../kafka-proto
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { HandlerTable } from '../network/dispatch.ts';
 
@@ -32,6 +34,7 @@ class AnyBroker {
   constructor(seed: number) {
     this.random = new SeededRandom(seed);
     const { broker } = this;
+    if (seed % 2 === 0) broker.featureLevel = HIGHEST_FEATURE_LEVEL;
     broker.addTopic('t', [1, 1]);
     broker.addTopic('elsewhere', [2, undefined]);
     broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);

@@ -5,9 +5,7 @@ import { type Lane, LeaderLanes } from './leader-lanes.ts';
 import { RETRY_BACKOFF_MS, type TopicLeaders } from './raw-client.ts';
 
 const PRODUCE_VERSION = 7;
-const RECORD_BYTES = 1024;
 const RECORDS_PER_BATCH = 64;
-const BATCH_BYTES = RECORD_BYTES * RECORDS_PER_BATCH;
 const PARTITIONS_PER_REQUEST = 8;
 const IN_FLIGHT = 4;
 
@@ -15,11 +13,15 @@ const IN_FLIGHT = 4;
 export async function fill(
   target: TopicLeaders & { readonly topic: string },
   totalBytes: number,
+  recordBytes = 1024,
 ): Promise<ReadonlyMap<number, number>> {
-  const value = Buffer.alloc(RECORD_BYTES, 'x');
+  const value = Buffer.alloc(recordBytes, 'x');
   const timestamp = Date.now();
   const records = encodeRecordBatch(Array.from({ length: RECORDS_PER_BATCH }, () => ({ timestamp, value })));
-  const batchesPerPartition = Math.max(1, Math.ceil(totalBytes / BATCH_BYTES / target.leaders.size));
+  const batchesPerPartition = Math.max(
+    1,
+    Math.ceil(totalBytes / recordBytes / RECORDS_PER_BATCH / target.leaders.size),
+  );
   const filled = new Map<number, number>();
   let lanes: LeaderLanes | undefined;
   /** The remaining batches of each partition. */

@@ -55,9 +55,7 @@ export class ShareOffsets {
   }
 
   async deleteTopics(groups: ShareGroups, groupId: string, topics: readonly TopicImage[]): Promise<ErrorCode> {
-    const targets = topics.flatMap(({ topicId, partitions }) =>
-      partitions.map(({ partition }) => ({ topicId, partition })),
-    );
+    const targets = topics.flatMap(targetsOf);
     // Nothing is deleted if a partition is offline already.
     for (const action of ['describe', 'delete'] as const) {
       const results = await this.#ask({ action, groupId, targets });
@@ -67,10 +65,16 @@ export class ShareOffsets {
   }
 
   deleteGroup(groups: ShareGroups, groupId: string): Promise<ErrorCode> {
-    return groups.whileEmpty(
-      groupId,
-      async () => (await this.deleteTopics(groups, groupId, this.topicsOf(groups, groupId))) || groups.delete(groupId),
-    );
+    return groups.whileEmpty(groupId, async () => {
+      // A restored topic can have progress that the coordinator does not know of.
+      const all = [...this.#cluster.image.topics.values()];
+      const targets = all.flatMap(targetsOf);
+      const results = await this.#ask({ action: 'describe', groupId, targets });
+      const found = targets.filter((_, at) => results[at]!.progress !== undefined);
+      const ids = new Set([...groups.stateOf(groupId).topics, ...found].map(({ topicId }) => topicId));
+      const topics = all.filter(({ topicId }) => ids.has(topicId));
+      return (await this.deleteTopics(groups, groupId, topics)) || groups.delete(groupId);
+    });
   }
 
   async #ask(request: ShareOffsetsRequest): Promise<ShareResult[]> {
@@ -93,4 +97,8 @@ export class ShareOffsets {
     await Promise.all(calls);
     return request.targets.map((target) => results.get(target) ?? OFFLINE);
   }
+}
+
+function targetsOf({ topicId, partitions }: TopicImage): ShareTarget[] {
+  return partitions.map(({ partition }) => ({ topicId, partition }));
 }
