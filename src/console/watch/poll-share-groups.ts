@@ -1,17 +1,17 @@
+import type { CommittedOffset } from '../../client/group-positions.ts';
 import type { ListedGroup } from '../../client/groups.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { sharePositionsIn, startOffsetsIn } from '../../client/share-offsets.ts';
+import { type SharePosition, sharePositionsIn, startOffsetsIn } from '../../client/share-offsets.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group-describe.ts';
 import { describeShareGroupOffsetsApi } from '../../kafka-protocol/messages/share-group-offsets.ts';
-import type { Group } from './poll.ts';
 
 /** What the requests about consumer groups do not tell of one coordinator's share groups. */
 export async function pollShareGroups(
   client: KafkaClient,
   coordinator: number,
   listed: readonly ListedGroup[],
-): Promise<Map<string, Pick<Group, 'members' | 'offsets' | 'shares'>>> {
+): Promise<Map<string, { members: number; offsets: CommittedOffset[]; shares: SharePosition[] | null }>> {
   const groupIds = listed.filter(({ type }) => type === 'share').map(({ group }) => group);
   if (groupIds.length === 0) return new Map();
   const body = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
