@@ -62,6 +62,7 @@ export class LeaderSession {
   #lockMs = 30_000;
   #sentMs: number | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #hasConnected = false;
   #isProbing = false;
   #ticks = 0;
   #heardTick = 0;
@@ -72,8 +73,7 @@ export class LeaderSession {
     this.#host = host;
     this.#client = host.newClient();
     this.#prober = host.newClient();
-    // This connects before slots are reserved, and frees the locks of a connection whose end the broker has missed.
-    void this.#request(() => this.#endOnBroker());
+    void this.#request(() => this.#connect());
   }
 
   get targets(): readonly Target[] {
@@ -108,10 +108,12 @@ export class LeaderSession {
         locks.lose('The partition has a new leader', (lock) => lock.outcome === undefined || this.isLate);
       locks.lose('It was not renewed in time', (lock) => lock.outcome === undefined && lock.renewedMs <= expiredMs);
     }
+    // Connecting has its own time limits, and a quota delays the probes too.
+    if (!this.#hasConnected || this.isPaused) this.#heardTick = this.#ticks;
     const silentTicks = this.#ticks - this.#heardTick;
     if (silentTicks >= TICKS.silent) this.#fail(new Error(`The broker at ${this.#address} is not responding`));
     else if (this.isLate && this.targets.length === 0 && !this.hasLocks) this.close();
-    // A new connection could reach the broker at a new address, and would say nothing about the old one.
+    // The probes' connection is kept open, because a new one could reach the broker at a new address.
     else if (silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
     this.#ticks++;
   }
@@ -185,9 +187,11 @@ export class LeaderSession {
     }
   }
 
-  #endOnBroker(): Promise<unknown> {
+  /** Closing the member's previous session frees the locks of a connection whose end the broker has missed. */
+  async #connect(): Promise<void> {
     const body = { ...this.#bodyWith([]), shareSessionEpoch: SHARE_SESSION_EPOCH.close };
-    return this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
+    await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
+    this.#hasConnected = true;
   }
 
   #bodyWith(targets: readonly Acknowledged[]): Omit<ShareAcknowledgeRequest, 'isRenewAck'> {
