@@ -62,7 +62,9 @@ const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` }
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
 /** CommonJS serves both import and require. No banner: applications may bundle it again. */
 const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: false };
-/** For libraries, for programs that print no stack traces, and for the second copy of the broker, which only tests run. */
+/**
+ * For libraries, for programs that print no stack traces, and for the second copy of the broker, which only tests run.
+ */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
 interface Bundle {

@@ -1,6 +1,6 @@
 /**
- * `npx tsx scripts/bench/queue.ts bullmq|backlog`: one worker with concurrency 100 and an empty handler works off jobs of
- * 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
+ * `npx tsx scripts/bench/queue.ts bullmq|backlog`: one worker with concurrency 100 and an empty handler works off jobs
+ * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * The share session with one leader. It has one request at a time, and its locks end with its connection. Giving up on a
- * slow response would therefore cost attempts, so a second connection tells whether the broker is slow or silent.
+ * The share session with one leader. It has one request at a time, and its locks end with its connection. Giving up on
+ * a slow response would therefore cost attempts, so a second connection tells whether the broker is slow or silent.
  */
 import { addressOf, type Endpoint, isFinalError, type KafkaClient } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
@@ -16,7 +16,7 @@ import {
 } from '../kafka-protocol/messages/share-fetch.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { groupBy } from '../std/group-by.ts';
-import type { Member } from './membership.ts';
+import type { Member, Membership } from './membership.ts';
 import { type Lock, PartitionLocks } from './partition-locks.ts';
 import type { Routes, Target } from './routes.ts';
 
@@ -34,6 +34,7 @@ const DEPOSED: readonly number[] = [
 ];
 
 export interface SessionHost extends Member {
+  readonly membership: Membership;
   readonly routes: Routes;
   readonly newClient: () => KafkaClient;
   readonly run: (lock: Lock, record: LogRecord) => void;
@@ -234,6 +235,8 @@ export class LeaderSession {
   #rest(locks: PartitionLocks, { errorCode, errorMessage }: Verdict): void {
     const error = new RequestError(`Partition ${this.#host.topic}-${locks.target.partition}`, errorCode, errorMessage);
     this.#host.routes.forget(locks.target, this.#address);
+    // Kafka sets a group's partitions up before it assigns them, and has no better code for a fetch until then.
+    if (errorCode === ErrorCode.UNKNOWN_SERVER_ERROR && !this.#host.membership.hasBeenAssigned) return;
     if (DEPOSED.includes(errorCode)) locks.lose(error.message);
     else if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#host.report(error);
   }

@@ -4,11 +4,9 @@
  */
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone } from '../client/request-error.ts';
+import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import {
-  type ShareGroupHeartbeatResponse,
-  shareGroupHeartbeatApi,
-} from '../kafka-protocol/messages/share-group-heartbeat.ts';
+import { shareGroupHeartbeatApi } from '../kafka-protocol/messages/share-group-heartbeat.ts';
 import type { TimerHandle } from '../std/environment.ts';
 
 const EPOCH = { join: 0, leave: -1 };
@@ -29,6 +27,7 @@ export interface Member {
 }
 
 export class Membership {
+  hasBeenAssigned = false;
   readonly #client: KafkaClient;
   readonly #member: Member;
   #epoch = EPOCH.join;
@@ -41,7 +40,7 @@ export class Membership {
 
   /** After one has succeeded, heartbeats go on until the worker leaves. */
   async heartbeat(): Promise<void> {
-    const { errorCode, errorMessage, memberEpoch = EPOCH.join, heartbeatIntervalMs = RETRY_MS } = await this.#send();
+    const { errorCode, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = await this.#send();
     if (this.#epoch === EPOCH.leave) return;
     if (this.#epoch !== EPOCH.join && FORGOTTEN.includes(errorCode)) {
       this.#epoch = EPOCH.join;
@@ -49,6 +48,7 @@ export class Membership {
     }
     expectNone(`Group ${this.#member.groupId}`, errorCode, errorMessage);
     this.#epoch = memberEpoch;
+    this.hasBeenAssigned ||= Boolean(assignment?.topicPartitions.length);
     this.#schedule(heartbeatIntervalMs);
   }
 
@@ -73,7 +73,7 @@ export class Membership {
     );
   }
 
-  #send(): Promise<ShareGroupHeartbeatResponse> {
+  #send(): Promise<DecodedResponseOf<typeof shareGroupHeartbeatApi>> {
     const { groupId, memberId, topic } = this.#member;
     const body = {
       groupId,

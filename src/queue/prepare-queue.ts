@@ -1,4 +1,7 @@
-/** Turns the options into the group's configs and its dead-letter topic. What is already right needs no permission to alter. */
+/**
+ * Turns the options into the group's configs and its dead-letter topic. What is already right needs no permission to
+ * alter.
+ */
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { RequestError, unlessRejected } from '../client/request-error.ts';

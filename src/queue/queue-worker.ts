@@ -1,4 +1,6 @@
-/** Runs the jobs, and divides the free slots among the leaders. A fetch reserves a slot for each job that it may bring. */
+/**
+ * Runs the jobs, and divides the free slots among the leaders. A fetch reserves a slot for each job that it may bring.
+ */
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
 import { parseEndpoint } from '../client/parse-endpoint.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
@@ -30,6 +32,7 @@ export class QueueWorker {
   readonly #options: WorkerOptions;
   readonly #handler: Handler;
   readonly #machine: WorkerMachine;
+  readonly #client: KafkaClient;
   readonly #host: SessionHost;
   readonly #sessions = new Map<string, LeaderSession>();
   readonly #reportedMs = new Map<string, number>();
@@ -43,9 +46,8 @@ export class QueueWorker {
   /** The options must be valid. */
   static async start(options: WorkerOptions, handler: Handler, machine: WorkerMachine): Promise<Worker> {
     const worker = new QueueWorker(options, handler, machine);
-    const { newClient, routes, report } = worker.#host;
-    const client = newClient();
-    const membership = new Membership(client, worker.#host);
+    const { membership, routes, report } = worker.#host;
+    const client = worker.#client;
     try {
       const metadata = await client.metadata([options.topic]);
       await prepareQueue(client, options, report);
@@ -78,9 +80,11 @@ export class QueueWorker {
     this.#handler = handler;
     this.#machine = machine;
     this.#vacant = concurrency;
+    this.#client = newClient();
     this.#host = {
       ...member,
       newClient,
+      membership: new Membership(this.#client, member),
       routes: new Routes(newClient(), bootstrap, member),
       run: (lock, record) => void this.#run(lock, record),
       wake: () => this.#wake(),

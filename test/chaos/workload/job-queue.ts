@@ -1,4 +1,6 @@
-/** Worker processes of `flotilla/queue` that share one partition. Jobs are numbered, and every hundredth always throws. */
+/**
+ * Worker processes of `flotilla/queue` that share one partition. Jobs are numbered, and every hundredth always throws.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
