@@ -1,6 +1,6 @@
 /**
- * The share session with one leader. It has one request at a time, and its locks end with its connection. Giving up on a
- * slow response would therefore cost attempts, so a second connection tells whether the broker is slow or silent.
+ * The share session with one leader. It has one request at a time, and its locks end with its connection. Giving up on
+ * a slow response would therefore cost attempts, so a second connection tells whether the broker is slow or silent.
  */
 import { addressOf, type Endpoint, isFinalError, type KafkaClient } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
@@ -16,7 +16,7 @@ import {
 } from '../kafka-protocol/messages/share-fetch.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { groupBy } from '../std/group-by.ts';
-import type { Member } from './membership.ts';
+import type { Member, Membership } from './membership.ts';
 import { type Lock, PartitionLocks } from './partition-locks.ts';
 import type { Routes, Target } from './routes.ts';
 
@@ -34,6 +34,7 @@ const DEPOSED: readonly number[] = [
 ];
 
 export interface SessionHost extends Member {
+  readonly membership: Membership;
   readonly routes: Routes;
   readonly newClient: () => KafkaClient;
   readonly run: (lock: Lock, record: LogRecord) => void;
@@ -62,6 +63,7 @@ export class LeaderSession {
   #lockMs = 30_000;
   #sentMs: number | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #hasConnected = false;
   #isProbing = false;
   #ticks = 0;
   #heardTick = 0;
@@ -72,8 +74,7 @@ export class LeaderSession {
     this.#host = host;
     this.#client = host.newClient();
     this.#prober = host.newClient();
-    // This connects before slots are reserved, and frees the locks of a connection whose end the broker has missed.
-    void this.#request(() => this.#endOnBroker());
+    void this.#request(() => this.#connect());
   }
 
   get targets(): readonly Target[] {
@@ -108,10 +109,12 @@ export class LeaderSession {
         locks.lose('The partition has a new leader', (lock) => lock.outcome === undefined || this.isLate);
       locks.lose('It was not renewed in time', (lock) => lock.outcome === undefined && lock.renewedMs <= expiredMs);
     }
+    // Connecting has its own time limits, and a quota delays the probes too.
+    if (!this.#hasConnected || this.isPaused) this.#heardTick = this.#ticks;
     const silentTicks = this.#ticks - this.#heardTick;
     if (silentTicks >= TICKS.silent) this.#fail(new Error(`The broker at ${this.#address} is not responding`));
     else if (this.isLate && this.targets.length === 0 && !this.hasLocks) this.close();
-    // A new connection could reach the broker at a new address, and would say nothing about the old one.
+    // The probes' connection is kept open, because a new one could reach the broker at a new address.
     else if (silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
     this.#ticks++;
   }
@@ -185,9 +188,11 @@ export class LeaderSession {
     }
   }
 
-  #endOnBroker(): Promise<unknown> {
+  /** Closing the member's previous session frees the locks of a connection whose end the broker has missed. */
+  async #connect(): Promise<void> {
     const body = { ...this.#bodyWith([]), shareSessionEpoch: SHARE_SESSION_EPOCH.close };
-    return this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
+    await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
+    this.#hasConnected = true;
   }
 
   #bodyWith(targets: readonly Acknowledged[]): Omit<ShareAcknowledgeRequest, 'isRenewAck'> {
@@ -230,6 +235,8 @@ export class LeaderSession {
   #rest(locks: PartitionLocks, { errorCode, errorMessage }: Verdict): void {
     const error = new RequestError(`Partition ${this.#host.topic}-${locks.target.partition}`, errorCode, errorMessage);
     this.#host.routes.forget(locks.target, this.#address);
+    // Kafka sets a group's partitions up before it assigns them, and has no better code for a fetch until then.
+    if (errorCode === ErrorCode.UNKNOWN_SERVER_ERROR && !this.#host.membership.hasBeenAssigned) return;
     if (DEPOSED.includes(errorCode)) locks.lose(error.message);
     else if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#host.report(error);
   }
