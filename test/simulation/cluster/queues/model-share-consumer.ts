@@ -1,4 +1,4 @@
-/** A member of the share group that accepts, releases, rejects, renews and forgets records, and drops its connections. */
+/** A share consumer that accepts, releases, rejects, renews and forgets records, and drops its connections. */
 import { ErrorCode, errorName } from '../../../../src/kafka-protocol/error-codes.ts';
 import { shareGroupHeartbeatApi } from '../../../../src/kafka-protocol/messages/share-group-heartbeat.ts';
 import { Violation } from '../../raft-oracle.ts';

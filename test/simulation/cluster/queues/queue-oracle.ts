@@ -1,4 +1,4 @@
-/** Follows the logs of a share group's topics and of its dead-letter topic, and checks each step in a {@link JobLedger}. */
+/** Follows the logs of a share group's topics and of its dead-letter topic, and checks each step. */
 
 import type { PartitionState } from '../../../../src/broker/partition/partition-checkpoint.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';

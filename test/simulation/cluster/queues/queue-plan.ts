@@ -1,4 +1,4 @@
-/** The share group that a seed draws. It reads the topics of the other workloads, and so meets all of their features. */
+/** The share group that a seed draws. It reads the topics of the other workloads, and so meets their features. */
 import type { Draw } from '../draw.ts';
 
 export const QUEUE_GROUP = 'workers';

@@ -10,7 +10,7 @@ import { expectSame } from '../recovery/recovery-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { JOBS, QueueStage } from './queue-stage.ts';
 
-/** A member that has left still holds a lock at the reset. With odd seeds the group is deleted, otherwise its offsets. */
+/** A member that has left still holds a lock at the reset. Odd seeds delete the group, and even ones its offsets. */
 export async function resetQueue(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const stage = await QueueStage.form(cluster);

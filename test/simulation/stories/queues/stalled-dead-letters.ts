@@ -1,4 +1,4 @@
-/** Records wait while their dead letters cannot be written. Doctor says why, and following its advice once is enough. */
+/** Records wait while their dead letters cannot be written. Doctor says why, and its first advice is enough. */
 import { DEAD_LETTERS } from '../../cluster/queues/queue-plan.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { ENABLED, QueueStage } from './queue-stage.ts';

@@ -1,5 +1,5 @@
 /**
- * The worker of `flotilla/queue` has a backlog in two partitions when a lasting fault begins. The victim leads the first
+ * The production worker has a backlog in two partitions when a lasting fault begins. The victim leads the first
  * partition, the dead-letter topic and the group, and sometimes the metadata. Consecutive seeds go through the faults.
  */
 import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-topics.ts';
