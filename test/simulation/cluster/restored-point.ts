@@ -3,7 +3,7 @@
 import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
-import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
+import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/backup/backup-keys.ts';
@@ -26,6 +26,7 @@ import type { CombinedTopic } from './combined/combined-topic.ts';
 import type { OffsetRange } from './combined/keyed-history.ts';
 import { damagedBackup } from './damaged-backup.ts';
 import { imageOf } from './node-image.ts';
+import { DEAD_LETTERS } from './queues/queue-plan.ts';
 import type { SchemaWorkload } from './schemas/schema-workload.ts';
 import { TYPED } from './schemas/typed-records.ts';
 
@@ -44,6 +45,7 @@ export async function checkRestored(
   const skipDamaged = random.chance(0.5);
   const objects = skipDamaged ? damagedBackup(all, random) : all;
   for (const [key, content] of objects) backups.change(key, content);
+  expectDeadLetters(cluster);
   await cluster.form();
   const options = Buffer.from(
     JSON.stringify({ from: 's3://backups', replicationFactor: random.between(1, 3), skipDamaged }),
@@ -87,6 +89,20 @@ export async function checkRestored(
   return compared;
 }
 
+/** The restored cluster appends the dead letters that were due at the recovery point. */
+function expectDeadLetters(cluster: StoryCluster): void {
+  let isKnown = false;
+  cluster.onReplica = (_, { groupId }, machine) => {
+    if (!(machine instanceof PartitionStateMachine) || !machine.log.directory.includes(DEAD_LETTERS)) return;
+    const { apply } = machine;
+    machine.apply = (entry) => {
+      if (!isKnown) cluster.oracle.restored(groupId, machine.log.endOffset);
+      isKnown = true;
+      return apply.call(machine, entry);
+    };
+  };
+}
+
 async function compare(
   cluster: StoryCluster,
   node: StoryCluster['nodes'][number],
@@ -117,6 +133,10 @@ async function compare(
       const end = row?.logEndOffset ?? 0;
       const first = row === undefined ? 0 : firstOffset(row);
       const start = hole === -1 ? first : (all[hole + 1]?.base ?? end);
+      if (name === DEAD_LETTERS && logStartOffset === start && logEndOffset > end) {
+        const backedUp = Buffer.concat(bytes);
+        if (backedUp.equals(batches.subarray(0, backedUp.length))) continue;
+      }
       if (logStartOffset !== start || logEndOffset !== end) {
         throw new Violation(`${who} has offsets ${logStartOffset} to ${logEndOffset} instead of ${start} to ${end}`);
       }

@@ -107,7 +107,9 @@ export class JobLedger {
   }
 
   confirm(offset: number, type: AcknowledgeType): string | undefined {
-    if (type === 'release' || type === 'renew' || this.#isFinished(offset)) return undefined;
+    if (type === 'release' || type === 'renew') return undefined;
+    // The broker passes over deleted records, even those that still wait for their dead letters.
+    if (offset < this.log.start || this.#isFinished(offset)) return undefined;
     const isStored = type === 'reject' && this.#settled.get(offset)?.outcome === 'rejected';
     return isStored ? undefined : `has a successful ${type} that no replica has applied`;
   }
