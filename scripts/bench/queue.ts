@@ -126,9 +126,6 @@ async function againstBullmq(cluster: BenchCluster): Promise<void> {
 
 async function withBacklog(cluster: BenchCluster, jobs: number): Promise<Record<string, () => Promise<Figures>>> {
   await fill(cluster, jobs);
-  // After a restart, memory and compiled code no longer depend on how long the filling took.
-  await cluster.endAll('SIGTERM');
-  await cluster.start();
   return {
     [`${jobs} jobs`]: async () => ({
       ...(await runFlotilla(cluster, jobs)),
