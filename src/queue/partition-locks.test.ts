@@ -47,3 +47,11 @@ test('a job that arrives again aborts its earlier run, and is not decoded again'
   expect([...jobs, ...again].map(([{ lost }]) => lost.signal.aborted)).toEqual([true, false]);
   expect(again[0]![1]).toBe(jobs[0]![1]);
 });
+
+test('records are not taken for gaps because an earlier part of their batch had the same checksum', () => {
+  const [first, second] = [batch(0, 1), batch(0, 2)];
+  second.set(first.subarray(17, 21), 17);
+  const { locks } = acquire(first, 0);
+  locks.acquire({ records: second, acquiredRecords: [{ firstOffset: 1, lastOffset: 1, deliveryCount: 1 }] }, 0);
+  expect(locks.nextAcknowledgements(-1)).toMatchObject([{ acknowledgeTypes: [ACKNOWLEDGE_TYPE.release] }]);
+});

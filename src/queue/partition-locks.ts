@@ -35,7 +35,7 @@ export class PartitionLocks {
   readonly #report: Member['report'];
   readonly #locks = new Map<number, Lock>();
   #sent: (readonly [Lock, Lock['outcome']])[] = [];
-  #decoded: { readonly id: string; readonly records: readonly LogRecord[] }[] = [];
+  #decoded: { readonly bytes: Uint8Array; readonly records: readonly LogRecord[] }[] = [];
 
   constructor(target: Target, { topic, report }: Member) {
     this.target = target;
@@ -135,11 +135,11 @@ export class PartitionLocks {
   }
 
   #decode(batch: RecordBatch): readonly LogRecord[] {
-    const id = `${batch.baseOffset} ${batch.crc}`;
-    let decoded = this.#decoded.find((each) => each.id === id);
+    // Different parts of one batch can have the same header, checksum included.
+    let decoded = this.#decoded.find(({ bytes }) => Buffer.compare(bytes, batch.bytes) === 0);
     if (decoded === undefined && !batch.isCrcValid()) throw new Error('Their checksum is wrong');
-    decoded ??= { id, records: batch.isControl ? [] : readRecords(batch) };
-    this.#decoded = [decoded, ...this.#decoded.filter((each) => each.id !== id)].slice(0, CACHED_BATCHES);
+    decoded ??= { bytes: batch.bytes, records: batch.isControl ? [] : readRecords(batch) };
+    this.#decoded = [decoded, ...this.#decoded.filter((each) => each !== decoded)].slice(0, CACHED_BATCHES);
     return decoded.records;
   }
 }
