@@ -80,9 +80,10 @@ export class SecureCluster {
       resourcePatternType: PATTERN_TYPE.literal,
     };
     const onTopics = [OPERATION.create, OPERATION.read, OPERATION.write, OPERATION.describeConfigs];
+    const onGroups = [OPERATION.read, OPERATION.describeConfigs, OPERATION.alterConfigs];
     const creations = [
       ...onTopics.map((operation) => ({ ...rule, resourceType: RESOURCE_TYPE.topic, operation })),
-      { ...rule, resourceType: RESOURCE_TYPE.group, operation: OPERATION.read },
+      ...onGroups.map((operation) => ({ ...rule, resourceType: RESOURCE_TYPE.group, operation })),
       { ...rule, resourceType: RESOURCE_TYPE.transactionalId, operation: OPERATION.write },
     ];
     const { results } = await client.ask({ api: createAclsApi, body: { creations } });

@@ -182,7 +182,9 @@ test('a broker is killed, and started again', async () => {
   await doctorSays('too-few-replicas');
   await fires('FlotillaProduceErrors', { error: 'NOT_ENOUGH_REPLICAS' });
   const worker = await startMailer({ brokers: brokers.bootstrap }, { topic: 'orders' });
-  await expect.poll(emptyQueries, { timeout: 60_000, interval: 1_000 }).toEqual([]);
+  // The WAL has a line of its own only if it has a volume of its own.
+  const hidden = [expect.stringContaining('flotilla_wal_disk_free_bytes')];
+  await expect.poll(emptyQueries, { timeout: 60_000, interval: 1_000 }).toEqual(hidden);
   await worker.stop();
   await flotilla('groups', 'delete', 'mailer');
   await flotilla('topics', 'alter', 'strict', 'min.insync.replicas=2');

@@ -10,7 +10,7 @@ import { cpuPerGigabyte, recordsPerSecond } from './figures.ts';
 import { columnOf, NO_TOOLS } from './tools.ts';
 
 const RECORD_BYTES = 200;
-const RECORDS = { short: 200_000, full: 1_000_000 };
+const RECORDS = { short: 1_000_000, full: 3_000_000 };
 
 async function run(context: Context, threads: number): Promise<Outcome> {
   const script = context.toolScript;
@@ -24,6 +24,8 @@ async function run(context: Context, threads: number): Promise<Outcome> {
   const output = await runPeerTool(script, [
     ...['run', 'org.apache.kafka.tools.ShareConsumerPerformance', '--bootstrap-server', context.bootstrap],
     ...['--topic', topic, '--group', topic, '--num-records', `${records}`, '--threads', `${threads}`],
+    // The tool applies this to its whole run.
+    ...['--timeout', '120000'],
   ]);
   const usage = usageBetween(before, context.takeSnapshot());
   if (!(columnOf(output, 'data.consumed.in.nMsg') >= records)) throw new Error(`The tool gave up: ${output}`);
@@ -48,7 +50,7 @@ async function startGroup({ bootstrap }: Context, name: string): Promise<void> {
 
 export const shareConsumer: Workload = {
   name: 'share-consumer',
-  about: `kafka-share-consumer-perf-test with its defaults: ${RECORDS.full} records of ${RECORD_BYTES} B in one partition`,
+  about: `kafka-share-consumer-perf-test with its defaults: a backlog of records of ${RECORD_BYTES} B in one partition`,
   everyday: false,
   cells: () =>
     [1, 4].map((threads) => ({

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
-import { Delivery } from './delivery.ts';
+import { Allowance, Delivery } from './delivery.ts';
 
 const RECORDS = Array.from({ length: 100 }, (_, at) => ({ timestamp: 7 * at, value: Buffer.alloc(3 * at, at) }));
 const stored = () => RecordBatch.at(encodeRecordBatch(RECORDS, { baseOffset: 1000 }))!;
@@ -33,4 +33,8 @@ it('gives a corrupt batch no valid checksum', () => {
   const batch = stored();
   batch.bytes[batch.sizeBytes - 5]! ^= 1;
   expect(deliver(batch, [1099]).isCrcValid()).toBe(false);
+});
+
+it('takes a batch whole, unless its records have failed often', () => {
+  expect([Infinity, 128, 1].map((lotSize) => new Allowance(10, 1, false).take(500, 0, lotSize))).toEqual([500, 10, 1]);
 });

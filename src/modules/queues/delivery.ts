@@ -28,8 +28,9 @@ export class Allowance {
   }
 
   /** Returns how many of the `wanted` records fit. The first batch fits whatever its size. */
-  take(wanted: number, bytes: number, recordsMax: number): number {
-    if (recordsMax <= this.#recordsMax) [this.#recordsMax, this.#isExact] = [recordsMax, true];
+  take(wanted: number, bytes: number, lotSize: number): number {
+    this.#recordsMax = Math.min(this.#recordsMax, lotSize);
+    this.#isExact ||= Number.isFinite(lotSize);
     if (this.#taken > 0 && bytes > this.#bytesLeft) this.#recordsMax = 0;
     if (!this.isOpen) return 0;
     const count = this.#isExact ? Math.min(wanted, this.#recordsMax - this.#taken) : wanted;

@@ -145,6 +145,7 @@ export class LedShares {
       skippedMsSince: this.#options.skippedMsSince,
       waitingMax: config['group.share.partition.max.waiting.records'],
       configs: () => this.configsOf(groupId),
+      metadataIndex: () => this.#options.cluster.image.appliedIndex,
       wake: (isWorthIt) => this.#wake(log, groupId, isWorthIt),
       onDeadRecords: () => onDeadRecords(share),
     });
@@ -158,11 +159,12 @@ export class LedShares {
     return share;
   }
 
-  /** A new leader may have missed the group's configs, and would then deliver aborted records or ignore the backoff. */
+  /** A new leader may have missed the group's configs, and would then deliver aborted records. */
   async #confirmConfigs(share: SharePartition): Promise<void> {
     const { cluster, timers } = this.#options;
     while (share.host.isCurrent()) {
-      if (await cluster.refresh(SHARE_CALL_TIMEOUT_MS)) return share.didConfirmConfigs();
+      const isAsRecent = cluster.image.appliedIndex >= share.host.state.metadataIndex;
+      if (isAsRecent || (await cluster.refresh(SHARE_CALL_TIMEOUT_MS))) return share.didConfirmConfigs();
       await sleep(timers, START_RETRY_MS);
     }
   }

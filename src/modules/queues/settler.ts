@@ -37,9 +37,10 @@ export class Settler {
   }
 
   #propose(settlements: readonly Settlement[], done: (errorCode: ErrorCode) => void): void {
-    const { log, groupId, state, timers, stampMs, isCurrent } = this.#host;
+    const { log, groupId, state, timers, stampMs, metadataIndex, isCurrent } = this.#host;
     if (this.#isClosed || !isCurrent()) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    log.proposeShare({ kind: 'settle', groupId, epoch: state.epoch, atMs: stampMs(), settlements }, (outcome) => {
+    const change = { groupId, epoch: state.epoch, atMs: stampMs(), metadataIndex: metadataIndex(), settlements };
+    log.proposeShare({ kind: 'settle', ...change }, (outcome) => {
       this.#refused.delete(done);
       if (outcome.kind === 'applied') {
         if (!this.#isClosed) this.#onApplied(settlements);

@@ -15,6 +15,8 @@ export interface ShareHost {
   /** group.share.partition.max.waiting.records */
   readonly waitingMax: number;
   readonly configs: () => ShareConfigs;
+  /** The index of the metadata that the configs come from. */
+  readonly metadataIndex: () => number;
   /** The cluster's time. */
   readonly stampMs: () => number;
   /** Only a test cluster skips time. */

@@ -47,6 +47,12 @@ describe('ClusterTime', () => {
     expect(agreedByOneVoter(NOW_MS, undefined)).toBe(NOW_MS);
   });
 
+  it('does not backdate records on a leader that hears only brokers without a vote', () => {
+    const { time, voters } = stage(NOW_MS - 40 * DAY_MS, undefined, undefined, NOW_MS);
+    voters.length = 3;
+    expect(time.stampNowMs()).toBe(NOW_MS);
+  });
+
   it('ignores a wrong minority of clocks for deletion and timestamps', () => {
     const wrong = fc.option(fc.integer({ min: -2_000, max: 2_000 }), { nil: undefined });
     const right = fc.integer({ min: -10_000, max: 10_000 });

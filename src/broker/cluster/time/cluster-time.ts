@@ -98,7 +98,9 @@ export class ClusterTime {
 
   /** A timestamp that is too early could expire a record at once. One that is too late only keeps it longer. */
   #latestMs(): number {
-    return Math.floor(Math.max(this.#options.clock.wallMs(), ...this.#clocks()));
+    // A partition can have a quorum without any voter.
+    const others = Array.from(this.#options.registeredBrokers(), ({ brokerId }) => this.#clockOf(brokerId) ?? 0);
+    return Math.floor(Math.max(this.#options.clock.wallMs(), ...this.#clocks(), ...others));
   }
 
   #isConfirmed(timeMs: number, spreadMaxMs: number): boolean {

@@ -42,6 +42,7 @@ it('agrees with a list of all records, through checkpoints, and merges equal nei
             groupId,
             epoch: 1,
             atMs: 0,
+            metadataIndex: 0,
             settlements: [{ from, to: from + count, outcome, deliveries }],
           });
           const next = ['accepted', 'skipped', 'archived'].includes(outcome) ? outcome : `${outcome} ${deliveries}`;
@@ -69,7 +70,7 @@ it('keeps the first start, and rejects a settlement from before a reset', () => 
   expect(shares.groups.get(groupId)).toMatchObject({ epoch: 1, startOffset: 5 });
   apply(shares, { kind: 'reset', groupId, offset: 0 }, 3);
   const settlements = [{ from: 0, to: 9, outcome: 'accepted', deliveries: 1 }] as const;
-  expect(apply(shares, { kind: 'settle', groupId, epoch: 1, atMs: 0, settlements })).toBe(
+  expect(apply(shares, { kind: 'settle', groupId, epoch: 1, atMs: 0, metadataIndex: 0, settlements })).toBe(
     ErrorCode.INVALID_RECORD_STATE,
   );
   expect(shares.groups.get(groupId)!.startOffset).toBe(0);

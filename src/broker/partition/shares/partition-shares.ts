@@ -13,6 +13,7 @@ const STORED = binary(
       groupId: compactString,
       epoch: int64,
       nextOffset: int64,
+      metadataIndex: int64,
       totals: struct({ accepted: int64, retried: int64, dead: int64, deleted: int64 }),
       unfinished: list(
         struct({ from: int64, to: int64, value: struct({ outcome, deliveries: uvarint, atMs: int64 }) }),
@@ -31,8 +32,9 @@ export class PartitionShares {
 
   static decode(bytes: Uint8Array): PartitionShares {
     const shares = new PartitionShares();
-    for (const { groupId, epoch, nextOffset, totals, unfinished } of STORED.decode(bytes)) {
+    for (const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } of STORED.decode(bytes)) {
       const state = new ShareState(epoch, nextOffset, totals);
+      state.metadataIndex = metadataIndex;
       for (const range of unfinished) state.unfinished.set(range, range.value);
       shares.#groups.set(groupId, state);
     }
@@ -58,6 +60,7 @@ export class PartitionShares {
         if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
         if (change.settlements.some(({ to }) => to > endOffset)) return ErrorCode.INVALID_REQUEST;
         for (const settlement of change.settlements) known.settle(settlement, change.atMs);
+        known.metadataIndex = change.metadataIndex;
         return ErrorCode.NONE;
       case 'delete':
         this.#groups.delete(change.groupId);

@@ -28,6 +28,8 @@ interface Bodies {
     readonly epoch: number;
     /** The cluster's time, from which a backoff counts. */
     readonly atMs: number;
+    /** See {@link ShareState.metadataIndex}. */
+    readonly metadataIndex: number;
     readonly settlements: readonly Settlement[];
   };
 }
@@ -51,7 +53,7 @@ const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
   start: binary(struct({ groupId, offset: int64 })),
   reset: binary(struct({ groupId, offset: int64 })),
   delete: binary(struct({ groupId })),
-  settle: binary(struct({ groupId, epoch: int64, atMs: int64, settlements })),
+  settle: binary(struct({ groupId, epoch: int64, atMs: int64, metadataIndex: int64, settlements })),
 };
 
 /** The header has no time, because the partition's time tells retention when it was last written to. */

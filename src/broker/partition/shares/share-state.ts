@@ -21,6 +21,8 @@ export class ShareState {
   readonly epoch: number;
   /** Nothing is settled from this offset on. Below it, all records are finished except the `unfinished` ones. */
   nextOffset: number;
+  /** How recent the group's configs were at the last settlement. A leader with older ones must not deliver. */
+  metadataIndex = Number.MAX_SAFE_INTEGER;
   readonly unfinished = new OffsetRanges<LastAttempt>(
     (some, other) => some.outcome === other.outcome && some.deliveries === other.deliveries && some.atMs === other.atMs,
   );

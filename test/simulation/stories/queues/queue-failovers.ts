@@ -124,6 +124,14 @@ export async function outdatedQueueSuccessor(seed: number): Promise<void> {
   await cluster.moveLeader(JOBS, outdated);
   cluster.time.after(1_000, () => cluster.network.heal());
   await stage.work([3], 'accept');
+
+  // A leader that knows as much as its predecessor needs no controller.
+  await cluster.time.runFor(1_000);
+  await stage.add(1);
+  await cluster.moveLeader(CONSUMER_OFFSETS_TOPIC, outdated);
+  cluster.cut(controller, third);
+  await cluster.moveLeader(JOBS, third);
+  await stage.work([4], 'accept');
 }
 
 /** Otherwise a controller that cannot reach a broker hands over to one that can. */
