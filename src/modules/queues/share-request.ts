@@ -47,6 +47,8 @@ interface Acquired {
   readonly share: SharePartition;
   readonly delivery: Delivery;
   readonly records: readonly Uint8Array[];
+  /** The result of acknowledgements that went to the same partition at the moment of the acquisition. */
+  readonly verdict: Promise<Verdict> | undefined;
 }
 
 export class ShareRequest {
@@ -55,6 +57,7 @@ export class ShareRequest {
   readonly #context: RequestContext;
   readonly #responses = new Map<string, PartitionResponse & { readonly topicId: string }>();
   readonly #acquired: Acquired[] = [];
+  readonly #verdicts = new Map<SharePartition, Promise<Verdict>>();
 
   constructor(services: ShareServices, session: ShareSession, context: RequestContext) {
     this.#services = services;
@@ -80,18 +83,17 @@ export class ShareRequest {
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements };
     if (acknowledgements.length === 0) return { errorCode: ErrorCode.NONE };
     const share = this.#services.shares.find(log, this.#session.groupId);
-    return (
-      share?.acknowledge(this.#session.memberId, acknowledgements) ?? { errorCode: ErrorCode.INVALID_RECORD_STATE }
-    );
+    if (share === undefined) return { errorCode: ErrorCode.INVALID_RECORD_STATE };
+    const verdict = share.acknowledge(this.#session.memberId, acknowledgements);
+    this.#verdicts.set(share, verdict);
+    return verdict;
   }
 
   /** The wait for records ends once the request's acknowledgements are applied, so as not to delay their results. */
   async fetch(request: ShareFetchRequest, acknowledged: Promise<unknown> | undefined): Promise<void> {
     const { responseMemory } = this.#services;
     await this.#awaitRecords(request, acknowledged);
-    // A deposed leader would deliver records that its successor has seen accepted.
-    const confirmations = this.#acquired.map(({ share }) => confirmed(share.host.log));
-    const [isConfirmed] = await Promise.all([Promise.all(confirmations), acknowledged]);
+    const [isConfirmed] = await Promise.all([Promise.all(this.#acquired.map(isFromLeader)), acknowledged]);
     for (const [at, each] of this.#acquired.entries()) {
       responseMemory.release(bytesOf(each));
       if (isConfirmed[at] && this.#mayDeliver(each.share)) this.#deliver(each);
@@ -122,6 +124,7 @@ export class ShareRequest {
     const { shares, timers } = this.#services;
     this.#session.fetches++;
     let state = this.#acquire(request);
+    this.#verdicts.clear();
     const waitWhile = (states: readonly (typeof state)[], waitMs: number, end?: Promise<unknown>): Promise<void> =>
       new Promise((resolve) => {
         const finish = (): void => {
@@ -169,7 +172,7 @@ export class ShareRequest {
       if (share === undefined && !shares.start(log, groupId)) this.report(target, NO_ROOM);
       const delivery = share?.acquire(allowance);
       if (share === undefined || delivery === undefined) continue;
-      this.#acquired.push({ share, delivery, records: delivery.records() });
+      this.#acquired.push({ share, delivery, records: delivery.records(), verdict: this.#verdicts.get(share) });
       responseMemory.take(bytesOf(this.#acquired.at(-1)!));
     }
     if (hasFailed || this.#acquired.length > 0) return 'done';
@@ -199,6 +202,14 @@ export class ShareRequest {
       ? this.#services.shares.partitionOf(target)
       : TOPIC.read.errorCode;
   }
+}
+
+/**
+ * A deposed leader would deliver records that its successor has seen accepted. Acknowledgements succeed only with a
+ * quorum, so they save the round trip.
+ */
+async function isFromLeader({ share, verdict }: Acquired): Promise<boolean> {
+  return (await verdict)?.errorCode === ErrorCode.NONE || confirmed(share.host.log);
 }
 
 function bytesOf({ records }: Acquired): number {
