@@ -59,15 +59,15 @@ test('configs of a group are set, described and reset', async () => {
   const configs = (...args: readonly string[]) => flotilla('configs', ...args, '--group', 'billing');
   const inherited = await configs('describe');
   expect(inherited).toMatch(/^consumer.heartbeat.interval.ms +file +500$/m);
-  await configs('set', 'consumer.session.timeout.ms=50000', 'share.isolation.level=read_committed');
+  await configs('set', 'consumer.session.timeout.ms=50000', 'streams.num.standby.replicas=1');
   const described = await configs('describe');
   expect(described).toMatch(/^consumer.session.timeout.ms +group +50000$/m);
-  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['share.isolation.level']);
-  expect(cluster.lines).toContainEqual(expect.stringMatching(/^Config share.isolation.level=read_committed has no/));
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['streams.num.standby.replicas']);
+  expect(cluster.lines).toContainEqual(expect.stringMatching(/^Config streams.num.standby.replicas=1 has no/));
   await expect(configs('set', 'consumer.session.timeout.ms=70000')).rejects.toThrow(
     /^Group billing: INVALID_CONFIG.*above group.consumer.max.session.timeout.ms=60000/,
   );
-  await configs('reset', 'consumer.session.timeout.ms', 'share.isolation.level');
+  await configs('reset', 'consumer.session.timeout.ms', 'streams.num.standby.replicas');
   expect(await configs('describe')).toBe(inherited);
 });
 

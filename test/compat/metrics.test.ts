@@ -336,6 +336,8 @@ async function groupLabels(): Promise<string[]> {
 }
 
 const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
+  // test/compat/share-groups.test.ts
+  'share_sessions',
   // test/compat/schema-registry.test.ts
   'schema_registry_schemas',
   'schema_registry_bytes',

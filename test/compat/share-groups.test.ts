@@ -68,6 +68,8 @@ test('a fetch keeps to its limits and to the limit on locks, which a long job do
   const waiting = a.fetch(500);
   expect(await b.acknowledge(['accept', 3, 99])).toBe(ErrorCode.NONE);
   expect((await waiting).acquired).toBe('100-196#1');
+  expect([...(await cluster.metric(1, 'share_group_records')).values()]).toEqual([333, 100, 0, 0]);
+  expect((await cluster.metric(1, 'share_sessions')).get('')).toBe(2);
   expect(await progress()).toMatchObject({
     startOffset: 0,
     lag: 433,

@@ -35,6 +35,7 @@ class AnyBroker {
     this.random = new SeededRandom(seed);
     const { broker } = this;
     if (seed % 2 === 0) broker.featureLevel = HIGHEST_FEATURE_LEVEL;
+    broker.services.cluster.routes.request = () => Promise.reject(new Error('The link is down'));
     broker.addTopic('t', [1, 1]);
     broker.addTopic('elsewhere', [2, undefined]);
     broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
