@@ -27,6 +27,7 @@ const REQUEST_TIMEOUT_MS = 30_000;
 const REJECTED_PAUSE_MS = 1000;
 const FETCH_BYTES = 8 * 2 ** 20;
 const INT32_MAX = 2 ** 31 - 1;
+const PROBE = { api: apiVersionsApi, body: {}, maxVersion: 0 };
 const DEPOSED: readonly number[] = [
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
@@ -114,7 +115,7 @@ export class LeaderSession {
     const silentTicks = this.#ticks - this.#heardTick;
     if (silentTicks >= TICKS.silent) this.#fail(new Error(`The broker at ${this.#address} is not responding`));
     else if (this.isLate && this.targets.length === 0 && !this.hasLocks) this.close();
-    // The probes' connection is kept open, because a new one could reach the broker at a new address.
+    // The probes' connection must not be closed as idle.
     else if (silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
     this.#ticks++;
   }
@@ -188,11 +189,14 @@ export class LeaderSession {
     }
   }
 
-  /** Closing the member's previous session frees the locks of a connection whose end the broker has missed. */
   async #connect(): Promise<void> {
+    // If the probes' connection were the younger one, it could reach the broker at a new address.
+    for (const client of [this.#prober, this.#client])
+      await client.askOnce(this.#leader, PROBE, TICKS.silent * TICK_MS);
+    this.#hasConnected = true;
+    // Closing the member's previous session frees the locks of a connection whose end the broker has missed.
     const body = { ...this.#bodyWith([]), shareSessionEpoch: SHARE_SESSION_EPOCH.close };
     await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
-    this.#hasConnected = true;
   }
 
   #bodyWith(targets: readonly Acknowledged[]): Omit<ShareAcknowledgeRequest, 'isRenewAck'> {
@@ -244,8 +248,7 @@ export class LeaderSession {
   async #probe(): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;
-    const request = { api: apiVersionsApi, body: {}, maxVersion: 0 };
-    if (await this.#prober.askOnce(this.#leader, request, REQUEST_TIMEOUT_MS).catch(() => false))
+    if (await this.#prober.askOnce(this.#leader, PROBE, REQUEST_TIMEOUT_MS).catch(() => false))
       this.#heardTick = this.#ticks;
     this.#isProbing = false;
   }

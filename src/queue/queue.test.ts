@@ -59,7 +59,7 @@ const setConfig = (group: string, name: string, value: string) =>
   alterConfigs(client, { kind: 'group', name: group }, [{ name, value }]);
 
 describe.concurrent('a worker', () => {
-  test('waits for a connection that takes longer than a broker may be silent', async (t) => {
+  test('waits for connections that take longer than a broker may be silent', async (t) => {
     await fill('distant', many(1));
     let [delayMs, done] = [0, 0];
     const { stop } = await startThrough(
@@ -68,8 +68,22 @@ describe.concurrent('a worker', () => {
       (socket) => sleep(nodeTimers, delayMs).then(() => socket),
     );
     t.onTestFinished(stop);
-    delayMs = 3500;
+    // A session opens two connections in turn.
+    delayMs = 1800;
     await until(() => done === 1);
+  });
+
+  test('reconnects if its connections go silent right after they were opened', async (t) => {
+    await fill('silenced', many(2));
+    const sockets: Socket[] = [];
+    let done = 0;
+    const silence = () => done++ > 0 || sockets.map((socket) => Object.assign(socket, { write: () => true }));
+    const { stop } = await startThrough('silenced', silence, async (socket) => {
+      sockets.push(socket);
+      return socket;
+    });
+    t.onTestFinished(stop);
+    await until(() => done > 1, 20_000);
   });
 
   test('accepts, retries and rejects jobs, also when ten start at once', async (t) => {
