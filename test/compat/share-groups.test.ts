@@ -156,6 +156,17 @@ test("a last attempt is made alone, and dead letters have Kafka's headers", asyn
   );
 });
 
+test('after a crash, a member gets one last attempt at a time, and other records beside it', async () => {
+  const { a, b } = await queue([5], { 'share.delivery.count.limit': 2 });
+  await a.fetch(3);
+  a.epoch = -1;
+  await a.acknowledge();
+  expect((await b.fetch(9)).acquired).toBe('0-0#2');
+  expect((await b.fetch(9)).acquired).toBe('3-4#1');
+  await b.acknowledge(['accept', 0]);
+  expect((await b.fetch(9)).acquired).toBe('1-1#2');
+});
+
 test('a group starts by duration, and counts the records that are deleted before it gets them', async () => {
   const { name, client, a, write, progress } = await queue([], { 'share.auto.offset.reset': 'by_duration:PT1H' });
   await write(5, Date.now() - 7_200_000);

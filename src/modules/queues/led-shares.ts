@@ -68,6 +68,10 @@ export class LedShares {
     return Array.from(this.#running.values(), ({ share }) => share).filter(({ host }) => host.isCurrent());
   }
 
+  ofGroup(groupId: string): SharePartition[] {
+    return this.all().filter(({ host }) => host.groupId === groupId);
+  }
+
   configsOf(groupId: string): ShareConfigs {
     const own = this.#options.cluster.image.groupConfigs.get(groupId) ?? NO_CONFIGS;
     if (!this.#configs.has(own)) this.#configs.set(own, resolveShareConfigs(own, this.#options.config));
@@ -147,6 +151,7 @@ export class LedShares {
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
       wake: (isWorthIt) => this.#wake(log, groupId, isWorthIt),
+      holdsSuspect: (memberId) => this.ofGroup(groupId).some((each) => each.holdsSuspect(memberId)),
       onDeadRecords: () => onDeadRecords(share),
     });
     const running: Running = {

@@ -30,12 +30,7 @@ export function queuesModule(
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
   });
   const sessions = new ShareSessions(config['group.share.max.share.sessions'], ({ groupId, memberId }) =>
-    Promise.all(
-      shares
-        .all()
-        .filter(({ host }) => host.groupId === groupId)
-        .map((share) => share.releaseAll(memberId)),
-    ),
+    Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId))),
   );
   return {
     shares,

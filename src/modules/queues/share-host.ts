@@ -25,6 +25,8 @@ export interface ShareHost {
   readonly isCurrent: () => boolean;
   /** Waiting fetches should try again, for as long as `isWorthIt`. */
   readonly wake: (isWorthIt: () => boolean) => void;
+  /** Whether the member holds a suspect in any of the group's partitions on this broker. */
+  readonly holdsSuspect: (memberId: string) => boolean;
   readonly onDeadRecords: () => void;
   readonly fail: (error: unknown) => void;
 }

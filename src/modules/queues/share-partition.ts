@@ -54,6 +54,11 @@ export class SharePartition {
   readonly #locked = new OffsetRanges<Lock>();
   readonly #delayed = new OffsetRanges<Delay>();
   readonly #dead = new OffsetRanges<LastAttempt>();
+  /**
+   * Marks the records that have one attempt left after their member died or hung. One of them may be the cause, so a
+   * member gets one at a time.
+   */
+  readonly #suspects = new OffsetRanges<true>();
   readonly #settler: Settler;
   readonly #newBatches: BatchSource;
   readonly #readyBatches: BatchSource;
@@ -65,7 +70,10 @@ export class SharePartition {
   constructor(host: ShareHost) {
     const sources = { ...host, onReady: () => host.wake(() => true) };
     this.host = host;
-    this.#settler = new Settler(host, (settlements) => this.#load(settlements));
+    this.#settler = new Settler(host, (settlements) => {
+      for (const each of settlements) if (each.outcome !== 'released') this.#suspects.take(each);
+      this.#load(settlements);
+    });
     this.#newBatches = new BatchSource({ ...sources, windowsMax: 1 });
     this.#readyBatches = new BatchSource({ ...sources, windowsMax: RETRY_WINDOWS });
     this.#firstNewOffset = host.state.nextOffset;
@@ -122,11 +130,12 @@ export class SharePartition {
   }
 
   /** Takes the oldest available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
-  acquire(allowance: Allowance): Delivery | undefined {
+  acquire(memberId: string, allowance: Allowance): Delivery | undefined {
     const delivery = new Delivery();
     const skipped = new OffsetRanges<number>();
     this.#dropDeleted();
-    this.#collect(() => this.#readyRange(), this.#readyBatches, allowance, delivery, skipped);
+    const skipsSuspects = this.#suspects.size > 0 && this.host.holdsSuspect(memberId);
+    this.#collect(() => this.#readyRange(skipsSuspects), this.#readyBatches, allowance, delivery, skipped);
     this.#collect(() => this.#newRange(), this.#newBatches, allowance, delivery, skipped);
     if (this.#newRange() === undefined) this.#newBatches.clear();
     if (skipped.size > 0) void this.#settler.settle(skipped.all.map((span) => this.#settlement(span, 'skipped', 0)));
@@ -163,6 +172,10 @@ export class SharePartition {
     return { errorCode: (await confirmed(this.host.log)) ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER };
   }
 
+  holdsSuspect(memberId: string): boolean {
+    return this.#suspects.all.some((span) => this.#locksOf(memberId, span).length > 0);
+  }
+
   releaseAll(memberId: string): Promise<ErrorCode> {
     return this.#release((lock) => lock.memberId === memberId);
   }
@@ -189,8 +202,8 @@ export class SharePartition {
     return this.#settler.isBlocked ? 0 : locksMax - this.#locked.size - this.#recordsOnTheirWay;
   }
 
-  #readyRange(): OffsetRange<number> | undefined {
-    const range = this.#ready.all[0];
+  #readyRange(skipsSuspects = false): OffsetRange<number> | undefined {
+    const range = this.#ready.all.find((span) => !skipsSuspects || this.#suspects.within(span).length === 0);
     return range !== undefined && range.from < this.#endOffset ? range : undefined;
   }
 
@@ -220,7 +233,7 @@ export class SharePartition {
         const count = allowance.take(
           Math.min(span.to - from, this.#lockRoom),
           bytes,
-          lotSize(deliveries, this.host.configs()),
+          this.#suspects.within(span).length > 0 ? 1 : lotSize(deliveries, this.host.configs()),
         );
         if (count === 0) return;
         span.to = from + count;
@@ -237,6 +250,7 @@ export class SharePartition {
     const deleted = { from: 0, to: this.host.log.logStartOffset };
     this.#ready.take(deleted);
     this.#delayed.take(deleted);
+    this.#suspects.take(deleted);
     this.#firstNewOffset = Math.max(this.#firstNewOffset, deleted.to);
   }
 
@@ -264,9 +278,14 @@ export class SharePartition {
   }
 
   #release(matches: (lock: Lock) => boolean): Promise<ErrorCode> {
-    return this.#settler.settle(
-      this.#locked.takeWhere(matches).map((range) => this.#settlement(range, 'released', range.value.deliveries)),
-    );
+    const settlements = this.#locked
+      .takeWhere(matches)
+      .map((range) => this.#settlement(range, 'released', range.value.deliveries));
+    for (const each of settlements) {
+      if (each.outcome === 'released' && isExhausted(each.deliveries + 1, this.host.configs()))
+        this.#suspects.set(each, true);
+    }
+    return this.#settler.settle(settlements);
   }
 
   #settlement({ from, to }: OffsetSpan, outcome: ShareOutcome, deliveries: number): Settlement {

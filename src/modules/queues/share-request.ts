@@ -150,7 +150,7 @@ export class ShareRequest {
   /** `done`: there are records or errors to respond with. */
   #acquire({ maxRecords, maxBytes, shareAcquireMode }: ShareFetchRequest): 'done' | 'reading' | 'empty' {
     const { shares, config, responseMemory } = this.#services;
-    const { groupId, fetches } = this.#session;
+    const { groupId, memberId, fetches } = this.#session;
     const bytesMax = Math.min(
       maxBytes,
       config['fetch.max.bytes'],
@@ -170,7 +170,7 @@ export class ShareRequest {
       }
       const share = shares.find(log, groupId);
       if (share === undefined && !shares.start(log, groupId)) this.report(target, NO_ROOM);
-      const delivery = share?.acquire(allowance);
+      const delivery = share?.acquire(memberId, allowance);
       if (share === undefined || delivery === undefined) continue;
       this.#acquired.push({ share, delivery, records: delivery.records(), verdict: this.#verdicts.get(share) });
       responseMemory.take(bytesOf(this.#acquired.at(-1)!));
