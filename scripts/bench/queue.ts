@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { expectNone } from '../../src/client/request-error.ts';
-import { createTopic, deleteRecords } from '../../src/client/topics.ts';
+import { createTopic } from '../../src/client/topics.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import type * as Queue from '../../src/queue/queue.d.cts';
@@ -34,13 +34,13 @@ const command = clusterCommand('queue')
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
-  .option('--equal-writes', 'the small backlog is what remains of a large one, so both clusters have written as much')
+  .option('--restart', 'restart the brokers after writing the backlog, which frees the memory that the writes took')
   .parse();
 const options = command.opts<{
   rounds: number;
   seconds: number;
   jobs: number;
-  equalWrites?: true;
+  restart?: true;
   port: number;
   main: string;
 }>();
@@ -63,7 +63,7 @@ async function rateOf(
   return { 'jobs/s': rate };
 }
 
-function fill(cluster: BenchCluster, backlog: number, jobs = backlog): Promise<void> {
+function fill(cluster: BenchCluster, jobs: number): Promise<void> {
   const records = encodeRecordBatch(Array(BATCH_JOBS).fill({ timestamp: Date.now(), value: Buffer.from(VALUE) }));
   const body = { acks: -1, timeoutMs: 60_000, topicData: [{ name: 'jobs', partitionData: [{ index: 0, records }] }] };
   return withClient({ bootstrapServer: cluster.endpoints, timeout: 60 }, async (client) => {
@@ -80,8 +80,6 @@ function fill(cluster: BenchCluster, backlog: number, jobs = backlog): Promise<v
       }
     };
     await Promise.all(Array.from({ length: IN_FLIGHT }, send));
-    const [start] = await deleteRecords(client, [{ topic: 'jobs', partition: 0, offset: jobs - backlog }]);
-    if (start instanceof Error) throw start;
   });
 }
 
@@ -135,7 +133,8 @@ async function againstBullmq(cluster: BenchCluster): Promise<void> {
 }
 
 async function withBacklog(cluster: BenchCluster, jobs: number): Promise<Record<string, () => Promise<Figures>>> {
-  await fill(cluster, jobs, options.equalWrites ? 10 * options.jobs : jobs);
+  await fill(cluster, jobs);
+  if (options.restart) await cluster.endAll('SIGTERM').then(() => cluster.start());
   return {
     [`${jobs} jobs`]: async () => ({
       ...(await runFlotilla(cluster, jobs)),

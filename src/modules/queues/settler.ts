@@ -1,5 +1,5 @@
 /** Proposes a share group's settlements, and retries those that Raft has no room for. */
-import type { Settlement } from '../../broker/partition/shares/share-command.ts';
+import { encodeShareCommand, type Settlement, type ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ShareHost } from './share-host.ts';
 
@@ -36,11 +36,24 @@ export class Settler {
     for (const done of this.#refused) done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   }
 
+  /** Raft calls back in each of its passes, and a rejected proposal would cause the next pass at once. */
+  #whenRoomFor(bytes: number, retry: () => void): void {
+    const { group } = this.#host.log;
+    group.whenRoom(() => (this.#isClosed || group.hasRoomFor(bytes) ? retry() : this.#whenRoomFor(bytes, retry)));
+  }
+
   #propose(settlements: readonly Settlement[], done: (errorCode: ErrorCode) => void): void {
     const { log, groupId, state, timers, stampMs, metadataIndex, isCurrent } = this.#host;
     if (this.#isClosed || !isCurrent()) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    const change = { groupId, epoch: state.epoch, atMs: stampMs(), metadataIndex: metadataIndex(), settlements };
-    log.proposeShare({ kind: 'settle', ...change }, (outcome) => {
+    const change: ShareChange = {
+      kind: 'settle',
+      groupId,
+      epoch: state.epoch,
+      atMs: stampMs(),
+      metadataIndex: metadataIndex(),
+      settlements,
+    };
+    log.proposeShare(change, (outcome) => {
       this.#refused.delete(done);
       if (outcome.kind === 'applied') {
         if (!this.#isClosed) this.#onApplied(settlements);
@@ -49,7 +62,7 @@ export class Settler {
       if (outcome.kind === 'unknown' || this.#isClosed) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
       this.#refused.add(done);
       const retry = (): void => this.#propose(settlements, done);
-      if (outcome.reason === 'overloaded') log.group.whenRoom(retry);
+      if (outcome.reason === 'overloaded') this.#whenRoomFor(encodeShareCommand(change).length, retry);
       else timers.after(RETRY_MS, retry);
     });
   }
