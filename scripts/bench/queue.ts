@@ -34,16 +34,8 @@ const command = clusterCommand('queue')
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
-  .option('--restart', 'restart the brokers after writing the backlog, which frees the memory that the writes took')
   .parse();
-const options = command.opts<{
-  rounds: number;
-  seconds: number;
-  jobs: number;
-  restart?: true;
-  port: number;
-  main: string;
-}>();
+const options = command.opts<{ rounds: number; seconds: number; jobs: number; port: number; main: string }>();
 const { startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
 let groups = 0;
 
@@ -134,7 +126,6 @@ async function againstBullmq(cluster: BenchCluster): Promise<void> {
 
 async function withBacklog(cluster: BenchCluster, jobs: number): Promise<Record<string, () => Promise<Figures>>> {
   await fill(cluster, jobs);
-  if (options.restart) await cluster.endAll('SIGTERM').then(() => cluster.start());
   return {
     [`${jobs} jobs`]: async () => ({
       ...(await runFlotilla(cluster, jobs)),
