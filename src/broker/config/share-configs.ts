@@ -116,13 +116,25 @@ export function isInheritedShareConfig(name: string): name is Inherited {
   return Object.hasOwn(INHERITED, name);
 }
 
+type OwnConfigs = ReadonlyMap<string, string>;
+type Defaults = Readonly<Record<`group.${Inherited}`, number>>;
 /** `own` has the values that are set for the group. */
-export function resolveShareConfigs(
-  own: ReadonlyMap<string, string> | undefined,
-  properties: Readonly<Record<`group.${Inherited}`, number>>,
-): ShareConfigs {
+export type ResolveShareConfigs = (own: OwnConfigs | undefined) => ShareConfigs;
+
+const NO_CONFIGS: OwnConfigs = new Map();
+
+/** Fetches and heartbeats ask all the time, so each version of a group's configs is parsed once. */
+export function shareConfigsResolver(properties: Defaults): ResolveShareConfigs {
+  const parsed = new WeakMap<OwnConfigs, ShareConfigs>();
+  return (own = NO_CONFIGS) => {
+    if (!parsed.has(own)) parsed.set(own, parseShareConfigs(own, properties));
+    return parsed.get(own)!;
+  };
+}
+
+function parseShareConfigs(own: OwnConfigs, properties: Defaults): ShareConfigs {
   const entries = Object.entries(SHARE_CONFIGS).map(([name, { parse, defaultText }]) => {
-    const value = own?.get(name);
+    const value = own.get(name);
     const isInherited = value === undefined && isInheritedShareConfig(name);
     return [name, isInherited ? properties[`group.${name}`] : parse(value ?? defaultText!)];
   });

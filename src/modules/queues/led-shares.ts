@@ -2,7 +2,11 @@
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { resolveShareConfigs, type ShareConfigs } from '../../broker/config/share-configs.ts';
+import {
+  type ResolveShareConfigs,
+  type ShareConfigs,
+  shareConfigsResolver,
+} from '../../broker/config/share-configs.ts';
 import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
@@ -19,7 +23,6 @@ import { SharePartition } from './share-partition.ts';
 import { changeShare, startShare } from './start-share.ts';
 
 const START_RETRY_MS = 200;
-const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export interface LedSharesOptions {
   readonly cluster: Cluster;
@@ -47,11 +50,12 @@ export class LedShares {
   readonly #running = new Map<ShareState, Running>();
   readonly #starting = new Set<string>();
   readonly #waiters = new Map<string, Set<Waiter>>();
-  readonly #configs = new WeakMap<ReadonlyMap<string, string>, ShareConfigs>();
+  readonly #resolveConfigs: ResolveShareConfigs;
   #isStopped = false;
 
   constructor(options: LedSharesOptions) {
     this.#options = options;
+    this.#resolveConfigs = shareConfigsResolver(options.config);
   }
 
   /** Dead letters, metrics and findings must not wait for a member's fetch. */
@@ -73,9 +77,7 @@ export class LedShares {
   }
 
   configsOf(groupId: string): ShareConfigs {
-    const own = this.#options.cluster.image.groupConfigs.get(groupId) ?? NO_CONFIGS;
-    if (!this.#configs.has(own)) this.#configs.set(own, resolveShareConfigs(own, this.#options.config));
-    return this.#configs.get(own)!;
+    return this.#resolveConfigs(this.#options.cluster.image.groupConfigs.get(groupId));
   }
 
   /** The partition, if this broker leads it. It need not be ready. */

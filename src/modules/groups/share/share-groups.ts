@@ -4,7 +4,11 @@
  */
 import type { MetadataImage, TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { heartbeatWithin } from '../../../broker/config/group-config.ts';
-import { resolveShareConfigs, type ShareConfigs } from '../../../broker/config/share-configs.ts';
+import {
+  type ResolveShareConfigs,
+  type ShareConfigs,
+  shareConfigsResolver,
+} from '../../../broker/config/share-configs.ts';
 import type { CoordinatorLog } from '../../../broker/coordinator/coordinator-log.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { DescribedShareGroup } from '../../../kafka-protocol/messages/share-group-describe.ts';
@@ -45,6 +49,7 @@ export class ShareGroups {
   readonly #log: CoordinatorLog;
   readonly #state: GroupState;
   readonly #host: ShareHost;
+  readonly #resolveConfigs: ResolveShareConfigs;
   readonly #deadlines = new Map<string, MemberDeadlines>();
   readonly #assignments = new WeakMap<ShareGroupState, AssignedTopic[][]>();
   /** By group, the number of members that are proposed but not applied. */
@@ -56,6 +61,7 @@ export class ShareGroups {
     this.#log = log;
     this.#state = state;
     this.#host = host;
+    this.#resolveConfigs = shareConfigsResolver(host.config.shareProperties);
   }
 
   /** Starts the sessions of all members. */
@@ -296,7 +302,7 @@ export class ShareGroups {
   }
 
   #configsOf(groupId: string): ShareConfigs {
-    return resolveShareConfigs(this.#host.image().groupConfigs.get(groupId), this.#host.config.shareProperties);
+    return this.#resolveConfigs(this.#host.image().groupConfigs.get(groupId));
   }
 
   #assignmentOf(group: ShareGroupState, member: ShareMember): AssignedTopic[] {
