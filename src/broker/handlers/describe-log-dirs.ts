@@ -1,5 +1,7 @@
 /** DescribeLogDirs (35). Reports this broker's single data directory. Null topics means all. */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { listedPartitions } from '../../kafka-protocol/listed-partitions.ts';
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
@@ -13,16 +15,13 @@ export function describeLogDirsHandler({ cluster, config, space }: HandlerServic
       if (!context.isAllowed(CLUSTER.describe)) {
         return { throttleTimeMs: 0, errorCode: CLUSTER.describe.errorCode, results: [] };
       }
-      const wanted =
-        request.topics === null
-          ? undefined
-          : new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+      const isWanted = request.topics === null ? () => true : listedPartitions(request.topics, ({ topic }) => topic);
       const topics = new Map<
         string,
         { partitionIndex: number; partitionSize: number; offsetLag: number; isFutureKey: boolean }[]
       >();
       for (const { topic, partition, sizeBytes } of cluster.partitions()) {
-        if (wanted !== undefined && wanted.get(topic)?.has(partition) !== true) continue;
+        if (!isWanted(topic, partition)) continue;
         const partitions = topics.get(topic) ?? [];
         topics.set(topic, partitions);
         partitions.push({ partitionIndex: partition, partitionSize: sizeBytes, offsetLag: 0, isFutureKey: false });

@@ -3,7 +3,9 @@
  * a time. JoinGroup is the member's step towards its target, and SyncGroup returns the result. The generation is the
  * member's own epoch, and no member is the leader.
  */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { listedPartitions } from '../../../kafka-protocol/listed-partitions.ts';
 import { commonProtocols } from '../classic/select-protocol.ts';
 import { CONSUMER_PROTOCOL_TYPE, encodeAssignment, readSubscription } from '../consumer-subscription.ts';
 import { joinError, syncError } from '../group-answers.ts';
@@ -57,10 +59,9 @@ export class ClassicProtocol {
       if (tooLarge !== undefined || before === undefined) {
         return joinError(tooLarge?.errorCode ?? ErrorCode.UNKNOWN_MEMBER_ID, request.memberId);
       }
-      const owned = new Map(subscription.ownedPartitions.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-      const member = membership.advance(
-        before,
-        (topicId, partition) => owned.get(membership.nameOf(topicId) ?? '')?.has(partition) ?? false,
+      const owns = listedPartitions(subscription.ownedPartitions, ({ topic }) => topic);
+      const member = membership.advance(before, (topicId, partition) =>
+        owns(membership.nameOf(topicId) ?? '', partition),
       );
       membership.renewSession(member);
       membership.deadlines.restart('rebalance', memberId, member.profile.rebalanceTimeoutMs);

@@ -514,6 +514,20 @@ describe('changes of protocol', () => {
     expect(await join({ memberId: first.memberId })).toMatchObject({ leader: first.memberId });
   });
 
+  it('wait for a cooperative member that lists its topic once for each partition', async () => {
+    const first = await join();
+    await sync(first, [0, 1, 2, 3]);
+    const a = new Member('z');
+    await settled(a);
+    const ownedPartitions = [3, 2, 1, 0].map((partition) => ({ topic: 't', partitions: [partition] }));
+    const metadata = encodeVersioned(consumerProtocolSubscription, { topics: ['t'], ownedPartitions }, 1);
+    const second = await join({ memberId: first.memberId, protocols: [{ name: 'range', metadata }] });
+    expect(await sync(second)).toEqual([0, 1]);
+    expect(await settled(a)).toEqual([[]]);
+    await join({ memberId: first.memberId }, [0, 1]);
+    expect(await settled(a)).toEqual([['t2', 't3']]);
+  });
+
   it('remove a classic member that does not rejoin', async () => {
     const joined = await join();
     await sync(joined, [0, 1, 2, 3]);

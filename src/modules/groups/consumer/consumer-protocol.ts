@@ -1,5 +1,7 @@
 /** Serves ConsumerGroupHeartbeat, with which a member joins, leaves, learns its partitions and confirms revocations. */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { listedPartitions } from '../../../kafka-protocol/listed-partitions.ts';
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -205,14 +207,7 @@ function checkEpoch({ current }: ConsumerMember, request: ConsumerHeartbeat): Re
 
 /** Without a list, the member may still own anything. */
 function ownsOf(owned: ConsumerHeartbeat['topicPartitions']): PartitionTest {
-  if (owned === null) return () => true;
-  const byTopic = new Map<string, Set<number>>();
-  for (const { topicId, partitions } of owned) {
-    const known = byTopic.get(topicId) ?? new Set();
-    for (const partition of partitions) known.add(partition);
-    byTopic.set(topicId, known);
-  }
-  return (topicId, partition) => byTopic.get(topicId)?.has(partition) ?? false;
+  return owned === null ? () => true : listedPartitions(owned, ({ topicId }) => topicId);
 }
 
 function isSameGrants({ current: a }: ConsumerMember, { current: b }: ConsumerMember): boolean {
