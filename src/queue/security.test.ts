@@ -1,13 +1,24 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
+import { builtFile } from '../../test/support/build.ts';
 import { ScriptCluster } from '../../test/support/script-cluster.ts';
 import { connected } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
 import { startWorker } from './queue.ts';
 
-test('a worker uses TLS and SASL, names each missing permission, and needs few once the group is set up', async () => {
+const { AclOperationTypes: OPERATION, AclResourceTypes: RESOURCE } = kafkajs;
+const rule = {
+  principal: 'User:alice',
+  host: '*',
+  permissionType: kafkajs.AclPermissionTypes.ALLOW,
+  resourcePatternType: kafkajs.ResourcePatternTypes.LITERAL,
+};
+
+/** Has one job, and a user alice without permissions. */
+async function secureQueue() {
   const cluster = await ScriptCluster.create();
   onTestFinished(() => cluster.close());
   await cluster.command('start', '--secure', '--no-console', '--nodes', '1');
@@ -20,13 +31,12 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   const kafka = new kafkajs.Kafka({ ...as('admin'), logLevel: kafkajs.logLevel.NOTHING });
   const admin = await connected(kafka.admin());
   await (await connected(kafka.producer())).send({ topic: 'jobs', messages: [{ value: 'first' }] });
-  const { AclOperationTypes: OPERATION, AclResourceTypes: RESOURCE } = kafkajs;
-  const rule = {
-    principal: 'User:alice',
-    host: '*',
-    permissionType: kafkajs.AclPermissionTypes.ALLOW,
-    resourcePatternType: kafkajs.ResourcePatternTypes.LITERAL,
-  };
+  await admin.deleteAcls({ filters: [{ ...rule, resourceType: RESOURCE.ANY, operation: OPERATION.ANY }] });
+  return { cluster, admin, as };
+}
+
+test('a worker uses TLS and SASL, names each missing permission, and needs few once the group is set up', async () => {
+  const { admin, as } = await secureQueue();
   const needed = [
     ['Read on topic jobs', RESOURCE.TOPIC, 'jobs', OPERATION.DESCRIBE],
     ['Read on topic jobs', RESOURCE.TOPIC, 'jobs', OPERATION.READ],
@@ -49,7 +59,6 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
     );
 
   await expect(start(as('alice', 'wrong'))).rejects.toThrow('Authentication as alice');
-  await admin.deleteAcls({ filters: [{ ...rule, resourceType: RESOURCE.ANY, operation: OPERATION.ANY }] });
   for (const [at, [permission]] of needed.entries()) {
     await expect(start()).rejects.toThrow(`The worker needs the permission ${permission}`);
     await admin.createAcls({ acl: [acls[at]!] });
@@ -57,4 +66,41 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   await admin.deleteAcls({ filters: acls.slice(3, 6) });
   onTestFinished((await start()).stop);
   await until(() => values.includes('first'));
+});
+
+test('sending dead letters again needs each permission of the manual, and a denied run skips no letter', async () => {
+  const { cluster, admin, as } = await secureQueue();
+  const options = { ...as('admin'), topic: 'jobs', group: 'mailer', attempts: 2, deadLetterTopic: 'dlq.jobs' };
+  const worker = await startWorker({ ...options, backoffMs: 0, onError() {} }, () =>
+    Promise.reject(new Error('No mail today')),
+  );
+  const recordsIn = async (topic: string) =>
+    (await admin.fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + Number(high), 0);
+  await until(async () => (await recordsIn('dlq.jobs')) === 1);
+  await worker.stop();
+  const acl = [
+    { resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.DESCRIBE },
+    { resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.DESCRIBE_CONFIGS },
+    { resourceType: RESOURCE.GROUP, resourceName: 'mailer.resent-dead-letters', operation: OPERATION.READ },
+    { resourceType: RESOURCE.TOPIC, resourceName: 'dlq.jobs', operation: OPERATION.READ },
+    { resourceType: RESOURCE.TOPIC, resourceName: 'jobs', operation: OPERATION.WRITE },
+  ].map((each) => ({ ...rule, ...each }));
+  const login = [
+    '--bootstrap-server',
+    cluster.bootstrap[0]!,
+    '--command-config',
+    join(cluster.directory, 'secure', 'alice.properties'),
+  ];
+  const resend = () =>
+    spawnSync(builtFile('flotilla.cjs'), ['groups', 'resend', 'mailer', '--execute', ...login], { encoding: 'utf8' });
+
+  await admin.createAcls({ acl });
+  for (const missing of acl) {
+    await admin.deleteAcls({ filters: [missing] });
+    expect(resend()).toMatchObject({ status: 1, stderr: expect.stringContaining(missing.resourceName) });
+    await admin.createAcls({ acl: [missing] });
+  }
+  expect(await recordsIn('jobs')).toBe(1);
+  expect(resend().status).toBe(0);
+  expect(await recordsIn('jobs')).toBe(2);
 });
