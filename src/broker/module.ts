@@ -57,9 +57,8 @@ export interface BrokerModule {
 
 /** What a running module adds to the broker. */
 export interface ModuleParts {
-  readonly handlers?: readonly AnyHandler[];
-  /** For handlers that share the limits and counters of the core's. */
-  createHandlers?(services: HandlerServices): readonly AnyHandler[];
+  /** `services` has the limits and counters that the core's handlers share. */
+  handlers?(services: HandlerServices): readonly AnyHandler[];
   readonly commands?: readonly ServedCommand[];
   metrics?(registry: Registry): void;
   findings?(): Iterable<Finding>;

@@ -171,10 +171,7 @@ export class ClientFront {
       recordRefusal: others.reduce((first, next) => () => first() ?? next(), refuseProduce),
       space: () => disk.space(),
     };
-    const ofModules = parts.flatMap((each) => [
-      ...(each.handlers ?? []),
-      ...(each.createHandlers?.(handlerServices) ?? []),
-    ]);
+    const ofModules = parts.flatMap((each) => each.handlers?.(handlerServices) ?? []);
     const commit = ofModules.find(({ api }) => api.key === ApiKey.OffsetCommit)!;
     this.#gateway = new Gateway(handlerServices, {
       channel: raft.forwarding,

@@ -8,6 +8,7 @@
  * - With read_committed the broker filters out aborted records, so clients have nothing to filter.
  * - zstd batches are also sent below v10. A client that cannot decode them reports that itself.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type FetchRequest, type FetchResponse, fetchApi } from '../../kafka-protocol/messages/fetch.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
@@ -19,8 +20,9 @@ import { FetchWait } from './fetch/fetch-wait.ts';
 import { FullScope } from './fetch/full-scope.ts';
 import { failedPartition, readTargets } from './fetch/read-targets.ts';
 import { type RackReads, ReplicaSelector } from './fetch/replica-selector.ts';
+import { responseLimit } from './fetch/response-limit.ts';
 import type { HandlerServices } from './handler-services.ts';
-import { endpointsOf, leaderHint } from './partition-access.ts';
+import { endpointsOf, otherLeaderHint } from './partition-access.ts';
 
 const HINTED_FROM_VERSION = 16;
 /** The errors after which another replica may do better. */
@@ -69,14 +71,8 @@ async function fetch(
   if (!wait.isOver) await wait.untilOver(context);
   if (context.isClosed) return undefined;
 
-  const { cluster, config, responseMemory, records, clock } = services;
-  const limit = (): number =>
-    Math.min(
-      Math.max(0, request.maxBytes),
-      config['fetch.max.bytes'],
-      context.fetchBytesMax,
-      responseMemory.availableBytes,
-    );
+  const { cluster, responseMemory, records, clock } = services;
+  const limit = (): number => responseLimit(services, context, request.maxBytes);
   const cold = readCold(targets, scope.rotation, limit());
   if (cold !== undefined) await cold.arrived(services, context);
   if (context.isClosed) return undefined;
@@ -134,8 +130,8 @@ function addLeaderHints(
       continue;
     }
     const { topicImage, partition } = targets[position]!;
-    const currentLeader = leaderHint(cluster, topicImage, partition);
-    if (currentLeader === undefined || currentLeader.leaderId === cluster.brokerId) continue;
+    const currentLeader = otherLeaderHint(cluster, topicImage, partition);
+    if (currentLeader === undefined) continue;
     hinted ??= new Set();
     hinted.add(currentLeader.leaderId);
     answers[position] = { ...answer, currentLeader };

@@ -79,6 +79,16 @@ export function leaderHint(
   return { leaderId: announcement.leader, leaderEpoch: announcement.term };
 }
 
+/** The hint for a client that this broker has just turned away. */
+export function otherLeaderHint(
+  cluster: Cluster,
+  topic: TopicImage | undefined,
+  partition: number,
+): ReturnType<typeof leaderHint> {
+  const hint = leaderHint(cluster, topic, partition);
+  return hint?.leaderId === cluster.brokerId ? undefined : hint;
+}
+
 /** Addresses of the brokers named by hints, for clients of a listener. */
 export function endpointsOf(
   cluster: Cluster,

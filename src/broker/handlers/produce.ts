@@ -20,7 +20,7 @@ import type { ProduceOptions, ProduceResult } from '../partition/partition-log.t
 import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
-import { endpointsOf, leaderHint, localPartition } from './partition-access.ts';
+import { endpointsOf, localPartition, otherLeaderHint } from './partition-access.ts';
 
 type TopicResponse = ProduceResponse['responses'][number];
 type PartitionResponse = TopicResponse['partitionResponses'][number];
@@ -187,8 +187,8 @@ function toResponse(
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
-  const currentLeader = leaderHint(services.cluster, topic, index);
-  if (currentLeader === undefined || currentLeader.leaderId === services.cluster.brokerId) return response;
+  const currentLeader = otherLeaderHint(services.cluster, topic, index);
+  if (currentLeader === undefined) return response;
   hinted.add(currentLeader.leaderId);
   return { ...response, currentLeader };
 }

@@ -10,7 +10,7 @@ export function groupsModule(core: BrokerCore): BrokerModule & { readonly coordi
   return {
     coordinator,
     start: () => ({
-      handlers: groupHandlers(coordinator, core.audit),
+      handlers: () => groupHandlers(coordinator, core.audit),
       metrics: (registry) => GROUP_METRICS.register(registry, coordinator),
       findings: () => groupFindings(coordinator),
     }),

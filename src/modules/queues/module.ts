@@ -49,7 +49,7 @@ export function queuesModule(
       });
       for (const log of cluster.partitions()) shares.resume(log);
       return {
-        createHandlers: (services) => shareHandlers({ ...services, shares, sessions }),
+        handlers: (services) => shareHandlers({ ...services, shares, sessions }),
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
         findings: () => queueFindings({ shares, sessions }, deadLetters, cluster.brokerId),
         stop: () => shares.stop(),

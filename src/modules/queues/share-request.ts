@@ -1,7 +1,8 @@
 /** One ShareFetch or ShareAcknowledge within its session: the work on each partition, and the response. */
 
+import { responseLimit } from '../../broker/handlers/fetch/response-limit.ts';
 import type { HandlerServices } from '../../broker/handlers/handler-services.ts';
-import { confirmed, endpointsOf, leaderHint } from '../../broker/handlers/partition-access.ts';
+import { confirmed, endpointsOf, otherLeaderHint } from '../../broker/handlers/partition-access.ts';
 import type { RequestContext } from '../../broker/network/dispatch.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
@@ -106,8 +107,8 @@ export class ShareRequest {
     const hinted = new Set<number>();
     for (const each of this.#responses.values()) {
       if (![each.errorCode, each.acknowledgeErrorCode].includes(ErrorCode.NOT_LEADER_OR_FOLLOWER)) continue;
-      const currentLeader = leaderHint(cluster, cluster.image.topicById(each.topicId), each.partitionIndex);
-      if (currentLeader === undefined || currentLeader.leaderId === cluster.brokerId) continue;
+      const currentLeader = otherLeaderHint(cluster, cluster.image.topicById(each.topicId), each.partitionIndex);
+      if (currentLeader === undefined) continue;
       Object.assign(each, { currentLeader });
       hinted.add(currentLeader.leaderId);
     }
@@ -149,14 +150,9 @@ export class ShareRequest {
 
   /** `done`: there are records or errors to respond with. */
   #acquire({ maxRecords, maxBytes, shareAcquireMode }: ShareFetchRequest): 'done' | 'reading' | 'empty' {
-    const { shares, config, responseMemory } = this.#services;
+    const { shares, responseMemory } = this.#services;
     const { groupId, memberId, fetches } = this.#session;
-    const bytesMax = Math.min(
-      maxBytes,
-      config['fetch.max.bytes'],
-      this.#context.fetchBytesMax,
-      responseMemory.availableBytes,
-    );
+    const bytesMax = responseLimit(this.#services, this.#context, maxBytes);
     const allowance = new Allowance(maxRecords, bytesMax, shareAcquireMode === ACQUIRE_MODE.recordLimit);
     const targets = [...this.#session.targets.values()];
     let hasFailed = false;

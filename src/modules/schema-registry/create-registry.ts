@@ -66,7 +66,7 @@ export function createRegistry(core: BrokerCore, { http, thread, httpClient }: R
   return {
     client: new RegistryClient(({ method, path, body }) => respond(withBody(method, path, body), THIS_BROKER)),
     start: () => ({
-      handlers: [registryHandler((request, caller) => respond(request, caller).then(count))],
+      handlers: () => [registryHandler((request, caller) => respond(request, caller).then(count))],
       metrics: (metrics) => REGISTRY_METRICS.register(metrics, { state: () => cluster.image.schemas, responses }),
       findings: () => (urls === undefined ? registryFindings(cluster.image) : []),
       certificates: () =>

@@ -15,5 +15,5 @@ export function schemaRegistryModule(core: BrokerCore, create: CreateRegistry | 
   if (create !== undefined) return create(core);
   const message = `Broker ${core.cluster.brokerId} has no schema registry: set schema.registry.listener or schema.registry.url`;
   const off = async (): Promise<RegistryReply> => errorReply(new RegistryError(REGISTRY_ERROR.off, message));
-  return { client: undefined, start: () => ({ handlers: [registryHandler(off)] }) };
+  return { client: undefined, start: () => ({ handlers: () => [registryHandler(off)] }) };
 }

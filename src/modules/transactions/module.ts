@@ -20,7 +20,7 @@ export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): 
     start() {
       const orphans = new OrphanedTransactions({ cluster, raft, coordinator: transactions });
       return {
-        handlers: transactionHandlers({ transactions, groups, cluster, audit, clock, timers }),
+        handlers: () => transactionHandlers({ transactions, groups, cluster, audit, clock, timers }),
         commands: [
           serve(RECOVERY.endTransactions, async () => ({ ended: (await orphans.end()) ?? null }), recoveryRules(raft)),
         ],

@@ -10,7 +10,7 @@ import type { MetadataState } from '../metadata/metadata-state.ts';
 
 /** A group need not exist, and its configs outlive it. These two limits keep all of them at about 20 MB. */
 export const CONFIGURED_GROUPS_MAX = 10_000;
-const GROUP_ID_BYTES_MAX = 1024;
+export const GROUP_ID_BYTES_MAX = 1024;
 
 /** A group's complete configs after the change. `added` groups got their first config earlier in the same request. */
 export function nextGroupConfigs(

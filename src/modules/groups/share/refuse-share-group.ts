@@ -1,8 +1,9 @@
+import { GROUP_ID_BYTES_MAX } from '../../../broker/cluster/changes/next-group-configs.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 
-/** Every settlement carries the group's id. */
-export const ID_BYTES_MAX = 1024;
+/** Every settlement carries the group's id, and every share group must be able to have configs. */
+export const ID_BYTES_MAX = GROUP_ID_BYTES_MAX;
 
 export interface Verdict {
   readonly errorCode: ErrorCode;
