@@ -34,6 +34,7 @@ import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
 import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
+import { startScavenging } from '../node/tuning/buffer-scavenger.ts';
 import { DirectoryError, IdentityError } from '../raft/identity/identity-error.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
@@ -208,6 +209,7 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   const open = (await Promise.all(directories.all.map((directory) => makePrivate(directory.path)))).flat();
   if (open.length > 0)
     log.warn({ paths: open.slice(0, 10) }, 'Other users of this machine may have access to the data');
+  startScavenging();
   const machine = await openNodeMachine(config, {
     descriptors,
     log,

@@ -8,6 +8,11 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvariantError(message);
 }
 
+/** For hot paths, where {@link assert} would build its message in every call. */
+export function violated(message: string): never {
+  throw new InvariantError(message);
+}
+
 /** Marks a branch that the types rule out. Throws if external data reaches it anyway. */
 export function unreachable(value: never, what: string): never {
   throw new InvariantError(`Unexpected ${what}: ${JSON.stringify(value)}`);

@@ -1,7 +1,9 @@
 /** An open file of a `NodeDisk`. Short reads and writes are continued until they are complete. */
+
 import * as fs from 'node:fs';
-import { assert } from '../../std/assert.ts';
+import { assert, violated } from '../../std/assert.ts';
 import { DiskError, type DiskFile } from '../../std/disk.ts';
+import { noteBuffered } from '../tuning/buffer-scavenger.ts';
 import type { AlignedMemory } from './aligned-memory.ts';
 
 /** Buffers that one system call takes (IOV_MAX). */
@@ -60,8 +62,8 @@ export class NodeFile implements DiskFile {
     let rest = buffers.filter((buffer) => buffer.length > 0);
     if (this.#direct) {
       for (const buffer of rest)
-        assert(this.#memory.isAligned(buffer), `A direct write to ${this.path} needs aligned memory`);
-      assert(position % BLOCK_BYTES === 0, `A direct write to ${this.path} needs an aligned position`);
+        if (!this.#memory.isAligned(buffer)) violated(`A direct write to ${this.path} needs aligned memory`);
+      if (position % BLOCK_BYTES !== 0) violated(`A direct write to ${this.path} needs an aligned position`);
     }
     let at = position;
     while (rest.length > 0) {
@@ -78,6 +80,7 @@ export class NodeFile implements DiskFile {
 
   async read(position: number, length: number): Promise<Uint8Array> {
     this.#check();
+    noteBuffered(length);
     // Not from Node's shared pool, whose slices may not be aligned for word views.
     const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
     const read = this.#direct ? await this.#readDirect(position, bytes) : await this.#fill(position, bytes);
@@ -155,7 +158,7 @@ export class NodeFile implements DiskFile {
   }
 
   #check(): void {
-    assert(!this.#closed, `${this.path} is used after it was closed`);
+    if (this.#closed) violated(`${this.path} is used after it was closed`);
   }
 }
 

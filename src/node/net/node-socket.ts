@@ -2,9 +2,11 @@
  * {@link Socket} on Node's TCP and TLS sockets. Writes in one turn are corked, so the responses to a hundred requests
  * that one flush commits take a single writev.
  */
+
 import type { OnReadOpts, Socket as TcpSocket } from 'node:net';
 import type { PeerCertificate, Socket, SocketHandlers } from '../../std/network.ts';
 import type { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { noteBuffered } from '../tuning/buffer-scavenger.ts';
 import { readInto } from '../tuning/read-into.ts';
 
 const NO_HANDLERS: SocketHandlers = { data() {}, closed() {} };
@@ -91,14 +93,19 @@ export class NodeSocket implements Socket {
       buffer: () => this.handlers.space ?? SHARED_SPACE,
       callback: (length, space) => {
         const chunk = space.subarray(0, length);
-        this.handlers.data(space === SHARED_SPACE ? Buffer.from(chunk) : chunk);
+        this.#received(space === SHARED_SPACE ? Buffer.from(chunk) : chunk);
         return !this.#isPaused;
       },
     };
   }
 
+  #received(chunk: Uint8Array): void {
+    noteBuffered(chunk.length);
+    this.handlers.data(chunk);
+  }
+
   #listenTo(socket: TcpSocket): void {
-    socket.on('data', (chunk: Buffer) => this.handlers.data(chunk));
+    socket.on('data', (chunk: Buffer) => this.#received(chunk));
     // Every error is followed by `close`, which handles it.
     socket.on('error', () => {});
     socket.on('close', () => this.handlers.closed());

@@ -5,6 +5,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import type { OnReadOpts, Socket } from 'node:net';
+import { noteBuffered } from '../../node/tuning/buffer-scavenger.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { type CallTarget, GrpcCall } from './http2/grpc-call.ts';
 import { type CallStatus, STATUS } from './http2/grpc-status.ts';
@@ -42,6 +43,7 @@ export class CallConnection implements PeerCall {
           this.onOpened(path);
         },
         message: (message) => {
+          noteBuffered(message.length);
           if (!this.#socket.destroyed) this.onMessage(message);
         },
         ended: (status) => this.#end(status),

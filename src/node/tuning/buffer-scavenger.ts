@@ -1,0 +1,33 @@
+/**
+ * Frees record buffers early. V8 scavenges when its heap has filled, but buffers lie outside the heap. With large
+ * batches, it would rather mark the whole heap for every 64 MB of them, which takes ten times as long.
+ */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+/** A buffer that outlives two scavenges waits for a full mark, so this must exceed the usual bytes in flight. */
+const SCAVENGE_BYTES = 16 * 2 ** 20;
+
+type Collect = (options: { readonly type: 'minor' }) => void;
+
+let bytesLeft = Number.POSITIVE_INFINITY;
+let collect: Collect | undefined;
+
+/** Only for a process that the broker owns. */
+export function startScavenging(): void {
+  bytesLeft = SCAVENGE_BYTES;
+}
+
+/** Reports bytes that were read into new buffers. */
+export function noteBuffered(bytes: number): void {
+  bytesLeft -= bytes;
+  if (bytesLeft > 0) return;
+  bytesLeft = SCAVENGE_BYTES;
+  collect ??= findCollector();
+  collect({ type: 'minor' });
+}
+
+function findCollector(): Collect {
+  setFlagsFromString('--expose-gc');
+  return (runInNewContext('globalThis.gc') as Collect | undefined) ?? (() => {});
+}
