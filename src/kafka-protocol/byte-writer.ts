@@ -2,7 +2,7 @@
  * Builds a message as a list of buffers. Small fields are packed. Large byte strings, such as record batches, are
  * referenced instead of copied, so they must not change until they are sent.
  */
-import { assert } from '../std/assert.ts';
+import { violated } from '../std/assert.ts';
 import { STRING_BYTES_MAX } from './byte-reader.ts';
 import { ProtocolError } from './protocol-error.ts';
 
@@ -33,34 +33,34 @@ export class ByteWriter {
   }
 
   int8(value: number): void {
-    assert((value << 24) >> 24 === value, `Value ${value} is not an int8`);
+    if ((value << 24) >> 24 !== value) violated(`Value ${value} is not an int8`);
     this.#byte(value);
   }
 
   int16(value: number): void {
-    assert((value << 16) >> 16 === value, `Value ${value} is not an int16`);
+    if ((value << 16) >> 16 !== value) violated(`Value ${value} is not an int16`);
     const at = this.#take(2);
     this.#buffer[at] = value >> 8;
     this.#buffer[at + 1] = value;
   }
 
   uint16(value: number): void {
-    assert((value & 0xffff) === value, `Value ${value} is not a uint16`);
+    if ((value & 0xffff) !== value) violated(`Value ${value} is not a uint16`);
     this.int16((value << 16) >> 16);
   }
 
   int32(value: number): void {
-    assert((value | 0) === value, `Value ${value} is not an int32`);
+    if ((value | 0) !== value) violated(`Value ${value} is not an int32`);
     this.#word(this.#take(4), value);
   }
 
   uint32(value: number): void {
-    assert(value >>> 0 === value, `Value ${value} is not a uint32`);
+    if (value >>> 0 !== value) violated(`Value ${value} is not a uint32`);
     this.#word(this.#take(4), value);
   }
 
   int64(value: number): void {
-    assert(Number.isSafeInteger(value), `Value ${value} is not a safe integer`);
+    if (!Number.isSafeInteger(value)) violated(`Value ${value} is not a safe integer`);
     const at = this.#take(8);
     this.#word(at, Math.floor(value / 0x1_0000_0000));
     this.#word(at + 4, value >>> 0);
@@ -80,14 +80,14 @@ export class ByteWriter {
   /** The 16 bytes of a UUID given as 22 characters of base64url. */
   uuid(value: string): void {
     const raw = Buffer.from(value, 'base64url');
-    assert(raw.length === 16, `Value ${value} is not a UUID`);
+    if (raw.length !== 16) violated(`Value ${value} is not a UUID`);
     const at = this.#take(16);
     this.#buffer.set(raw, at);
   }
 
   /** Unsigned varint; not zig-zag. */
   uvarint(value: number): void {
-    assert(value >>> 0 === value, `Value ${value} is not a uint32`);
+    if (value >>> 0 !== value) violated(`Value ${value} is not a uint32`);
     while (value >= 0x80) {
       this.#byte((value & 0x7f) | 0x80);
       value >>>= 7;
@@ -129,7 +129,7 @@ export class ByteWriter {
 
   #stringBytes(value: string): number {
     const length = Buffer.byteLength(value);
-    assert(length <= STRING_BYTES_MAX, `String of ${length} bytes is longer than ${STRING_BYTES_MAX}`);
+    if (length > STRING_BYTES_MAX) violated(`String of ${length} bytes is longer than ${STRING_BYTES_MAX}`);
     this.#textBytesLeft -= length;
     if (this.#textBytesLeft < 0) throw new ProtocolError('The message would be too large: ask for less at a time');
     return length;

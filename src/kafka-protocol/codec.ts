@@ -1,5 +1,5 @@
 /** Compiles a schema into closures, once per message and version, so that the hot path does not interpret it. */
-import { assert } from '../std/assert.ts';
+import { assert, violated } from '../std/assert.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { ProtocolError } from './protocol-error.ts';
@@ -7,7 +7,6 @@ import {
   type AnyField,
   type Bytes,
   type Decoded,
-  defaultsOf,
   type Encodable,
   type Fields,
   type FieldType,
@@ -280,20 +279,25 @@ function structCodec(fields: Fields, context: Context): Codec {
     else tagged.push(slot);
   }
   tagged.sort((left, right) => left.tag - right.tag);
-  const template: Values = { ...defaultsOf(fields) };
+  // A decoded value has every field, with its default if the version does not send it.
+  const readers = Object.entries(fields).map(([name, { defaultValue }]) => ({
+    name,
+    defaultValue,
+    read: plain.find((slot) => slot.name === name)?.codec.read,
+  }));
 
   return {
     bytesMin: plain.reduce((sum, slot) => sum + slot.codec.bytesMin, flexible ? 1 : 0),
     read(reader) {
-      const values: Values = { ...template };
+      const values: Values = {};
       let at = 0;
       try {
-        for (; at < plain.length; at++) {
-          const slot = plain[at]!;
-          values[slot.name] = slot.codec.read(reader);
+        for (; at < readers.length; at++) {
+          const { name, read, defaultValue } = readers[at]!;
+          values[name] = read === undefined ? defaultValue : read(reader);
         }
       } catch (error) {
-        throw located(error, plain[at]!.name);
+        throw located(error, readers[at]!.name);
       }
       if (flexible) {
         if (tagged.length === 0) reader.skipTaggedFields();
@@ -305,7 +309,8 @@ function structCodec(fields: Fields, context: Context): Codec {
       const values = value as Values;
       for (const slot of refused) {
         const given = values[slot.name];
-        assert(given === undefined || slot.isDefault(given), `Field ${slot.name} does not exist in version ${version}`);
+        if (!(given === undefined || slot.isDefault(given)))
+          violated(`Field ${slot.name} does not exist in version ${version}`);
       }
       for (const slot of plain) {
         const given = values[slot.name];
@@ -363,6 +368,7 @@ function readTagged(reader: ByteReader, tagged: readonly Slot[], values: Values)
 
 /** Fields that hold their default are left out, as every Kafka implementation does. */
 function writeTagged(writer: ByteWriter, tagged: readonly Slot[], values: Values): void {
+  if (tagged.length === 0) return writer.uvarint(0);
   const given = tagged.filter(({ name, isDefault }) => values[name] !== undefined && !isDefault(values[name]));
   writer.uvarint(given.length);
   for (const slot of given) {

@@ -9,7 +9,7 @@
  * The CRC-32C covers bytes 21 to the end: base offset and leader epoch are stamped without touching it. The view never
  * writes to the bytes it is on.
  */
-import { assert } from '../std/assert.ts';
+import { assert, violated } from '../std/assert.ts';
 import { crc32c } from '../std/crc32c.ts';
 import { ProtocolError } from './protocol-error.ts';
 
@@ -173,7 +173,7 @@ export interface Stamp {
  */
 export function stampedHeader(batch: RecordBatch, stamp: Stamp): Uint8Array {
   const { baseOffset, leaderEpoch, maxTimestamp, logAppendTime = false } = stamp;
-  assert(Number.isSafeInteger(baseOffset) && baseOffset >= 0, `Base offset ${baseOffset}`);
+  if (!(Number.isSafeInteger(baseOffset) && baseOffset >= 0)) violated(`Base offset ${baseOffset}`);
   assert(!logAppendTime || maxTimestamp !== undefined, 'logAppendTime requires maxTimestamp');
   // Not `slice`: on a Buffer that is a view, and the proposed bytes would be overwritten.
   const header = new Uint8Array(RECORD_BATCH_HEADER_BYTES);
@@ -255,7 +255,7 @@ export function writeBatchHeader(bytes: Uint8Array, header: BatchHeader): void {
 }
 
 function setInt64(view: DataView, at: number, value: number): void {
-  assert(Number.isSafeInteger(value), `Value ${value} is not a safe integer`);
+  if (!Number.isSafeInteger(value)) violated(`Value ${value} is not a safe integer`);
   view.setInt32(at, Math.floor(value / 0x1_0000_0000));
   view.setUint32(at + 4, value >>> 0);
 }

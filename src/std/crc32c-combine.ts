@@ -4,7 +4,7 @@
  *
  * A CRC is a polynomial over GF(2) modulo the generator. Each following byte multiplies it by x^8. Bit 31 is x^0.
  */
-import { assert } from './assert.ts';
+import { violated } from './assert.ts';
 
 /** Reversed form of the polynomial 0x1EDC6F41. */
 const POLYNOMIAL = 0x82f63b78;
@@ -16,7 +16,7 @@ const tables: Int32Array[] = [];
 
 /** The contribution of `crc` when `length` more bytes follow. */
 export function crc32cShifted(crc: number, length: number): number {
-  assert(Number.isSafeInteger(length) && length >= 0 && length < 2 ** 32, `Not a length: ${length}`);
+  if (!(Number.isSafeInteger(length) && length >= 0 && length < 2 ** 32)) violated(`Not a length: ${length}`);
   let shifted = crc;
   for (let bit = 0, rest = length; rest !== 0; bit++, rest >>>= 1) {
     if ((rest & 1) !== 0) shifted = shiftedBy(tables[bit] ?? crc32cShift(bit), shifted);

@@ -68,6 +68,7 @@ export class Flusher {
   #runningSinceMs: number | undefined;
   #emptyWanted = false;
   #lastWasEmpty = true;
+  #idleSinceMs = 0;
   #idleTimer: TimerHandle | undefined;
 
   constructor(options: FlusherOptions) {
@@ -290,14 +291,24 @@ export class Flusher {
     this.#runningSinceMs = undefined;
     // Start the next flush first, so that the disk works while the driver handles this one.
     if (this.#flushedLsn < this.#requestedLsn || this.#closed.length > 0 || this.#emptyWanted) this.#start();
-    if (this.#running === undefined && !this.#lastWasEmpty) this.#armIdleTimer();
+    if (this.#running === undefined && !this.#lastWasEmpty) this.#becomeIdle();
     this.#options.onFlushed();
   }
 
-  #armIdleTimer(): void {
-    this.#idleTimer?.cancel();
-    this.#idleTimer = this.#options.timers.after(this.#options.idleMs, () => {
-      if (this.#running === undefined && this.#open === undefined && !this.#lastWasEmpty) this.flushEmpty();
+  #becomeIdle(): void {
+    this.#idleSinceMs = this.#options.clock.monotonicMs();
+    if (this.#idleTimer === undefined) this.#checkIdleAfter(this.#options.idleMs);
+  }
+
+  /** The timer is left running when flushes follow, which is cheaper than setting it after each. */
+  #checkIdleAfter(delayMs: number): void {
+    const { timers, clock, idleMs } = this.#options;
+    this.#idleTimer = timers.after(delayMs, () => {
+      this.#idleTimer = undefined;
+      if (this.#running !== undefined || this.#open !== undefined || this.#lastWasEmpty) return;
+      const leftMs = Math.floor(this.#idleSinceMs + idleMs - clock.monotonicMs());
+      if (leftMs > 0) this.#checkIdleAfter(leftMs);
+      else this.flushEmpty();
     });
   }
 }

@@ -28,7 +28,7 @@
  * (limits, timestamp type) take effect before proposing, so apply does not depend on them.
  */
 
-import { assert } from '../../std/assert.ts';
+import { assert, violated } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
@@ -203,7 +203,7 @@ export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInP
 /** Asserts on an unknown version or kind. Views into `payload`, no copies. */
 export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
   assert(payload.length >= COMMON_BYTES, 'A partition command is shorter than its header');
-  assert(payload[0] === COMMAND_VERSION, `A partition command has unknown version ${payload[0]}`);
+  if (payload[0] !== COMMAND_VERSION) violated(`A partition command has unknown version ${payload[0]}`);
   const kind = payload[1];
   const timeMs = readInt64(payload, 2);
   switch (kind) {

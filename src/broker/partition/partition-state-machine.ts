@@ -13,7 +13,7 @@ import type {
   StateCheckpoint,
   StateMachine,
 } from '../../raft/state-machine.ts';
-import { assert } from '../../std/assert.ts';
+import { assert, violated } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
 import type { BatchesInPieces } from './batches-command.ts';
 import { type CatchUpState, decodeCatchUpPosition, encodeCatchUpPosition } from './catch-up-codec.ts';
@@ -286,7 +286,7 @@ export class PartitionStateMachine implements StateMachine {
    * tiered, and the extension's result or a TransactionalResult for extension commands.
    */
   apply(entry: AppliedEntry): unknown {
-    assert(entry.index === this.#index + 1, `Entry ${entry.index} is applied after ${this.#index}`);
+    if (entry.index !== this.#index + 1) violated(`Entry ${entry.index} is applied after ${this.#index}`);
     this.#index = entry.index;
     this.#term = entry.term;
     const { pieces } = entry;

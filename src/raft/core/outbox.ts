@@ -3,7 +3,8 @@ import type { LogIndex, ReplicaId, Term } from '../../std/brands.ts';
 import type { Entry, HardState } from '../../wal/replica-storage.ts';
 import type { ConfirmedRead, OutboundMessage } from './types.ts';
 
-const NOTHING: readonly never[] = Object.freeze([]);
+/** Not frozen, because V8 does not optimize loops that meet a frozen array. */
+const NOTHING: readonly never[] = [];
 
 export class Outbox {
   hardState: HardState | undefined;

@@ -351,13 +351,17 @@ function readAnnouncement(reader: WireReader): Announcement {
 }
 
 function readRaftMessage(reader: WireReader, kind: number): RaftMessage {
-  const base = { from: reader.number() as ReplicaId, to: reader.number() as ReplicaId, term: reader.number() as Term };
+  const from = reader.number() as ReplicaId;
+  const to = reader.number() as ReplicaId;
+  const term = reader.number() as Term;
   switch (kind) {
     case ITEM.preVote:
     case ITEM.requestVote:
       return {
         kind: kind === ITEM.preVote ? 'preVote' : 'requestVote',
-        ...base,
+        from,
+        to,
+        term,
         lastIndex: reader.number() as LogIndex,
         lastTerm: reader.number() as Term,
         transfer: reader.flag(),
@@ -366,7 +370,9 @@ function readRaftMessage(reader: WireReader, kind: number): RaftMessage {
     case ITEM.requestVoteResponse:
       return {
         kind: kind === ITEM.preVoteResponse ? 'preVoteResponse' : 'requestVoteResponse',
-        ...base,
+        from,
+        to,
+        term,
         granted: reader.flag(),
       };
     case ITEM.appendEntries: {
@@ -376,7 +382,7 @@ function readRaftMessage(reader: WireReader, kind: number): RaftMessage {
       const probe = reader.flag();
       let index = prevIndex as number;
       const entries = readList(reader, ENTRY_BYTES_MIN, () => readEntry(reader, ++index as LogIndex));
-      return { kind: 'appendEntries', ...base, prevIndex, prevTerm, entries, commitIndex, probe };
+      return { kind: 'appendEntries', from, to, term, prevIndex, prevTerm, entries, commitIndex, probe };
     }
     case ITEM.appendEntriesResponse: {
       const flags = reader.byte();
@@ -385,7 +391,9 @@ function readRaftMessage(reader: WireReader, kind: number): RaftMessage {
       const matchIndex = reader.number() as LogIndex;
       return {
         kind: 'appendEntriesResponse',
-        ...base,
+        from,
+        to,
+        term,
         accepted,
         overloaded: (flags & 2) !== 0,
         matchIndex,
@@ -395,7 +403,7 @@ function readRaftMessage(reader: WireReader, kind: number): RaftMessage {
       };
     }
     case ITEM.timeoutNow:
-      return { kind: 'timeoutNow', ...base };
+      return { kind: 'timeoutNow', from, to, term };
     default:
       throw new WireError(`Unknown item of a peer message: ${kind}`);
   }

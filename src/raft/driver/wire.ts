@@ -2,7 +2,7 @@
  * The primitives of peer messages. The writer produces pieces: it copies small payloads and keeps large ones as views.
  * The reader checks bounds and returns views. Numbers are unsigned LEB128 up to 2^53 − 1.
  */
-import { assert } from '../../std/assert.ts';
+import { violated } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { crc32cShifted } from '../../std/crc32c-combine.ts';
 import type { MessagePieces } from '../transport.ts';
@@ -39,7 +39,7 @@ export class WireWriter {
   #piecesBytes = 0;
   readonly #known: KnownContent[] = [];
 
-  constructor(firstBlockBytes = 1024) {
+  constructor(firstBlockBytes = 512) {
     // Uses Node's pool: most messages are too small to be worth their own allocation.
     this.#block = Buffer.allocUnsafe(firstBlockBytes);
   }
@@ -60,7 +60,7 @@ export class WireWriter {
 
   /** A safe integer ≥ 0. */
   number(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, `Not an unsigned safe integer: ${value}`);
+    if (!(Number.isSafeInteger(value) && value >= 0)) violated(`Not an unsigned safe integer: ${value}`);
     this.#reserve(8);
     const block = this.#block;
     while (value >= 0x8000_0000) {
@@ -144,7 +144,7 @@ export class WireWriter {
   #reserve(length: number): void {
     if (this.#at + length <= this.#block.length) return;
     this.#cut();
-    this.#block = new Uint8Array(Math.max(BLOCK_BYTES, length));
+    this.#block = Buffer.allocUnsafe(Math.max(length, Math.min(2 * this.#block.length, BLOCK_BYTES)));
     this.#at = 0;
     this.#from = 0;
   }
