@@ -79,7 +79,7 @@ export const SLOW_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'oneStarvedBroker',
     file: 'src/raft/driver/raft-driver.ts',
-    find: 'realMs - this.#timerAtMs',
+    find: 'this.#time.lateMs',
     replace: '0',
   },
   {

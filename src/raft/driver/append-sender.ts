@@ -3,16 +3,18 @@
  * backlog. Payloads are views of the WAL cache's or the proposer's memory.
  *
  * A new commit index (the "news") travels with the next entries, which under load saves a message and a follower pass
- * per entry. If no entries follow, it is sent after a short delay, for all groups at once.
+ * per entry. If no entries follow, it is sent after a short delay, for all groups at once, and if possible in a message
+ * that leaves anyway. Acknowledgements join these messages too.
  *
  * Partitions use the append channel, and the metadata log uses the control channel (control-sender.ts). Bytes in flight
  * are limited per (group, follower) and per (peer, channel). The excess waits as ranges, without its data.
  */
+
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendRange } from '../core/types.ts';
 import { CHANNEL } from '../transport.ts';
-import type { AppendQueue, AppendStream } from './append-stream.ts';
+import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import type { ControlSender } from './control-sender.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -27,12 +29,17 @@ const TURN_BYTES = 256 * 1024;
 /** Concurrent disk reads per peer. Together with TURN_BYTES, this bounds their memory. */
 const READS_MAX = 16;
 
+/** The streams to one peer whose last offer had only a new commit index. */
+interface News {
+  readonly streams: Set<AppendStream>;
+  readonly timer: DeadlineTimer;
+  sinceMs: number;
+}
+
 export class AppendSender {
   readonly #context: DriverContext;
   readonly #control: ControlSender;
-  /** Streams whose last offer had only a new commit index. */
-  readonly #news = new Set<AppendStream>();
-  readonly #newsTimer = new DeadlineTimer(() => this.#tellNews());
+  readonly #news = new WeakMap<AppendTarget, News>();
 
   constructor(context: DriverContext, control: ControlSender) {
     this.#context = context;
@@ -49,13 +56,26 @@ export class AppendSender {
 
   #keepNews(stream: AppendStream): void {
     const { deadlines, nowMs, config } = this.#context;
-    if (this.#news.size === 0) deadlines.schedule(this.#newsTimer, nowMs + config.newsDelayMs);
-    this.#news.add(stream);
+    const news = this.#newsFor(stream.peer);
+    if (news.streams.size === 0) {
+      news.sinceMs = nowMs;
+      deadlines.schedule(news.timer, nowMs + config.newsDelayMs);
+    }
+    news.streams.add(stream);
   }
 
-  #tellNews(): void {
-    for (const stream of this.#news) if (stream.range !== undefined) stream.wake();
-    this.#news.clear();
+  #newsFor(peer: AppendTarget): News {
+    const known = this.#news.get(peer);
+    if (known !== undefined) return known;
+    const news: News = { streams: new Set(), timer: new DeadlineTimer(() => this.#tellNews(news)), sinceMs: 0 };
+    this.#news.set(peer, news);
+    return news;
+  }
+
+  #tellNews({ streams, timer }: News): void {
+    for (const stream of streams) if (stream.range !== undefined) stream.wake();
+    streams.clear();
+    this.#context.deadlines.cancel(timer);
   }
 
   flush(peer: Peer): void {
@@ -75,8 +95,12 @@ export class AppendSender {
 
   #flushPartitions(peer: Peer): void {
     const queue = peer.partitionQueue;
-    while (peer.link !== undefined) {
-      const whole = queue.backlog.shift() ?? this.#build(queue);
+    if (queue.streams.size + queue.backlog.length + peer.acknowledgements.length === 0) return;
+    const { nowMs, config } = this.#context;
+    const news = this.#newsFor(peer);
+    if (news.streams.size > 0 && nowMs - news.sinceMs >= config.newsDelayMs / 2) this.#tellNews(news);
+    for (let begun = this.#takeAcknowledgements(peer); peer.link !== undefined; begun = undefined) {
+      const whole = queue.backlog.shift() ?? this.#build(queue, begun);
       if (whole === undefined) return;
       const [message, ...parts] = cutMessage(whole, peer.sizes.partBytes) as [readonly Uint8Array[]];
       if (parts.length > 0) queue.backlog.unshift(...parts);
@@ -88,21 +112,35 @@ export class AppendSender {
     }
   }
 
+  /** Begins a message with them. If it would wait behind a backlog, they take the costlier control channel. */
+  #takeAcknowledgements(peer: Peer): WireWriter | undefined {
+    const { acknowledgements, partitionQueue, brokerId } = peer;
+    if (acknowledgements.length === 0) return undefined;
+    peer.acknowledgements = [];
+    if (partitionQueue.backlog.length > 0 || this.#context.transport.queuedBytes(brokerId, CHANNEL.append) > 0) {
+      for (const message of acknowledgements) this.#control.add(peer, { kind: 'raft', message });
+      return undefined;
+    }
+    const writer = startPeerMessage();
+    for (const message of acknowledgements) writeRaftMessage(writer, message);
+    return writer;
+  }
+
   #count(message: readonly Uint8Array[]): void {
     this.#context.metrics.appendMessagesSent++;
     this.#context.metrics.appendBytesSent += sizeOf(message);
   }
 
-  #build({ streams }: AppendQueue): readonly Uint8Array[] | undefined {
-    let writer: WireWriter | undefined;
+  #build({ streams }: AppendQueue, begun?: WireWriter): readonly Uint8Array[] | undefined {
+    let writer = begun;
     const { appendMessageBytes } = this.#context.config;
     // A stream with more to send moves to the back. One that waits for an acknowledgement or the disk leaves the queue
     // until it is offered or woken again.
     for (const stream of streams) {
-      streams.delete(stream);
       const before = writer?.sizeBytes ?? 0;
+      if (before >= appendMessageBytes) break;
+      streams.delete(stream);
       writer = this.#write(stream, writer, Math.min(TURN_BYTES, appendMessageBytes - before));
-      if (writer !== undefined && writer.sizeBytes >= appendMessageBytes) break;
     }
     return writer?.seal();
   }

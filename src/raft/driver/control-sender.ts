@@ -1,5 +1,5 @@
 /**
- * Sends one control message per peer and pass, with all votes, acknowledgements, heartbeats and requests. Announcements
+ * Sends one control message per peer and pass, with all votes, rejections, heartbeats and requests. Announcements
  * and exceptions are sent as changes, so nothing may be lost while a link is up. Messages that the transport rejects
  * wait here in order, and the link is closed if too many bytes wait.
  *

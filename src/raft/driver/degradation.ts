@@ -45,6 +45,11 @@ export class Degradation {
     return this.#meter.recentMs;
   }
 
+  /** Nothing was written lately, and there is no delay to keep track of. */
+  get isIdle(): boolean {
+    return this.#meter.idleMs >= PROBE_AFTER_IDLE_MS && !isMuchSlower(this.delayMs, 0);
+  }
+
   /** Within a pass. It uses real time, because driver time hardly moves in a starved process. */
   tick(realMs: number, lateMs: number): void {
     this.#warmAtMs ??= realMs + WARM_UP_MS;

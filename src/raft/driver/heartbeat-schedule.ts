@@ -36,7 +36,7 @@ export class HeartbeatSchedule {
   tick(): void {
     const { nowMs, config, peers } = this.#context;
     if (nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + config.heartbeatIntervalMs;
+    this.#nextMs = nowMs + this.#untilNextBeatMs();
     const skippedBeats = Math.max(0, Math.floor(config.livenessTimeoutMs / config.heartbeatIntervalMs) - 1);
     const isForAll = this.#hasClockJumped() || ++this.#beats % (skippedBeats + 1) === 0;
     for (const peer of peers.values()) {
@@ -47,6 +47,17 @@ export class HeartbeatSchedule {
       peer.sentDelayMs = delayMs;
       peer.heartbeatDue ||= delayMs === 0 || isForAll || isChanged;
     }
+  }
+
+  /**
+   * Brokers beat together if their clocks agree, so that an idle one sends and receives in one burst. The wall clock
+   * can only shorten an interval, by a quarter at most.
+   */
+  #untilNextBeatMs(): number {
+    const { clock, config } = this.#context;
+    const intervalMs = config.heartbeatIntervalMs;
+    const lateMs = Math.abs(clock.wallMs()) % intervalMs;
+    return lateMs > intervalMs * 0.9 ? intervalMs : intervalMs - Math.min(lateMs, intervalMs / 4);
   }
 
   /** Heartbeats carry the wall clock, and peers extrapolate from the last one. */

@@ -156,6 +156,15 @@ export class Liveness {
     this.#leading.peerChanged(peer);
   }
 
+  /** Whether a peer that stays silent counts as dead within this time. */
+  mayTimeOut(withinMs: number): boolean {
+    const { nowMs, config, peers } = this.#context;
+    for (const { live, lastHeardMs, heardDelayMs } of peers.values()) {
+      if (live && nowMs + withinMs > lastHeardMs + heardDelayMs + config.livenessTimeoutMs) return true;
+    }
+    return false;
+  }
+
   /** After driver time moved. */
   tick(realMs: number): void {
     const { nowMs, config, storage, transport, metrics } = this.#context;

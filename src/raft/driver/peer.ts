@@ -4,7 +4,9 @@
  * A link carries two leadership lists. *Ours* has the groups that this broker leads, and `exceptions` are those that
  * the peer does not follow. *Theirs* is `leaderships`, and `ownExceptions` are those that this broker does not follow.
  */
+
 import type { BrokerId, GroupId } from '../../std/brands.ts';
+import type { AppendEntriesResponse } from '../core/types.ts';
 import type { LinkInfo } from '../transport.ts';
 import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import { Fifo } from './fifo.ts';
@@ -77,6 +79,8 @@ export class Peer implements AppendTarget {
   controlBacklogBytes = 0;
   /** The rest of one message of the metadata log, which shares the control channel. */
   readonly metadataParts: (readonly Uint8Array[])[] = [];
+  /** This pass's acknowledgements of partitions' entries. */
+  acknowledgements: AppendEntriesResponse[] = [];
   readonly partitionQueue: AppendQueue = { streams: new Set(), backlog: [] };
   readonly metadataQueue: AppendQueue = { streams: new Set(), backlog: [] };
   /** Streams that wait for a disk read slot. */
@@ -139,6 +143,7 @@ export class Peer implements AppendTarget {
     this.controlBacklog.length = 0;
     this.controlBacklogBytes = 0;
     this.metadataParts.length = 0;
+    this.acknowledgements = [];
     for (const { streams, backlog } of [this.partitionQueue, this.metadataQueue]) {
       for (const stream of streams) stream.reset();
       streams.clear();

@@ -17,7 +17,7 @@ export interface RaftDriverConfig {
   readonly leaderlessWaveDelayMs: number;
   /** Added to the rank delay when a live leader steps down, because a transfer is usually in progress. */
   readonly steppedDownDelayMs: number;
-  /** Most that driver time advances in one pass. */
+  /** Most that driver time advances in one pass, unless the driver was idle. */
   readonly timeStepMaxMs: number;
   /** A broker whose oldest flush waits longer has a stalled disk. */
   readonly flushWaitMaxMs: number;

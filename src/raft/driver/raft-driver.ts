@@ -8,13 +8,12 @@
  *
  * An idle group costs nothing: deadlines are in one heap, liveness is per peer (liveness.ts), and the ISR is checked
  * only where a follower lags (leading.ts).
- *
- * Driver time advances after the input is handled, by a bounded step per pass. A process that was paused therefore
- * reads its peers' messages before it can conclude that they are silent.
  */
+
 import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId, LogIndex, Lsn, ReplicaId } from '../../std/brands.ts';
-import type { Clock, Random, TimerHandle, Timers } from '../../std/environment.ts';
+import { METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { Clock, Random, Timers } from '../../std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
@@ -52,6 +51,7 @@ import { ControlSender } from './control-sender.ts';
 import { DeadlineHeap } from './deadline-heap.ts';
 import { Degradation } from './degradation.ts';
 import type { DriverContext } from './driver-context.ts';
+import { DriverTime } from './driver-time.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
 import { followerStates } from './follower-states.ts';
@@ -166,11 +166,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly #awaitingRoom = new Fifo<() => void>();
   #scheduled = false;
   #inPass = false;
-  #nowMs = 0;
-  /** Real time at which driver time was advanced last. */
-  #advancedAtMs: number;
-  #timer: TimerHandle | undefined;
-  #timerAtMs = Number.POSITIVE_INFINITY;
+  readonly #time: DriverTime;
   #nextReviewMs = 0;
 
   readonly #list = new LeadershipList();
@@ -209,7 +205,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.storage = options.storage;
     this.transport = options.transport;
     this.log = options.log;
-    this.#advancedAtMs = options.clock.monotonicMs();
+    this.#time = new DriverTime(options.timers, this.clock.monotonicMs(), config.timeStepMaxMs, () => this.schedule());
     this.#table = new LeaderTable(this.brokerId, this.#list, this.peers);
     this.#leading = new Leading(this, this.#list, this.#table);
     this.#following = new Following(this, this.#table);
@@ -253,7 +249,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }
 
   get nowMs(): number {
-    return this.#nowMs;
+    return this.#time.nowMs;
   }
 
   get delayMs(): number {
@@ -361,8 +357,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   #stop(): void {
     this.#state = 'stopped';
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#time.stop();
     this.#inbox.clear();
   }
 
@@ -387,6 +382,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const startMs = this.clock.monotonicMs();
     try {
       this.metrics.passes++;
+      this.#time.beforeInput(startMs);
       this.#takeInput();
       this.#takeFlushes();
       this.#advanceTime();
@@ -427,6 +423,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   #takeInput(): void {
     const inbox = this.#inbox;
+    if (inbox.size === 0) return;
     this.#inbox = new Fifo();
     for (let input = inbox.shift(); input !== undefined; input = inbox.shift()) {
       if (typeof input === 'function') input();
@@ -452,45 +449,36 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     if (persisted === undefined) return;
     for (const [replica, write] of persisted) {
       if (replica.removed) continue;
-      this.step(replica, { kind: 'persisted', nowMs: this.#nowMs, write });
+      this.step(replica, { kind: 'persisted', nowMs: this.nowMs, write });
       replica.flushesAdvanced();
     }
   }
 
   #advanceTime(): void {
     const realMs = this.clock.monotonicMs();
-    const passedMs = realMs - this.#advancedAtMs;
-    this.#advancedAtMs = realMs;
-    const stepMs = Math.min(Math.max(passedMs, 0), this.config.timeStepMaxMs);
-    this.#nowMs += stepMs;
-    this.metrics.stalledMs += Math.max(passedMs - stepMs, 0);
+    this.metrics.stalledMs += this.#time.afterInput(realMs);
     // Without links, every peer would time out and stopped cores would be stepped.
     if (this.#state === 'closing') return;
-    this.deadlines.fire(this.#nowMs);
+    this.deadlines.fire(this.nowMs);
     this.#liveness.tick(realMs);
-    this.#degradation.tick(realMs, realMs - this.#timerAtMs);
+    this.#degradation.tick(realMs, this.#time.lateMs);
     this.#heartbeats.tick();
-    if (this.#nowMs < this.#nextReviewMs) return;
-    this.#nextReviewMs = this.#nowMs + this.config.reviewIntervalMs;
+    if (this.nowMs < this.#nextReviewMs) return;
+    this.#nextReviewMs = this.nowMs + this.config.reviewIntervalMs;
     this.#leading.review();
     this.#catchUpSender.review();
   }
 
   #armTimer(): void {
     if (this.#state === 'stopped') return;
-    const nextMs = Math.min(this.deadlines.nextMs, this.#heartbeats.nextMs, this.#nextReviewMs);
-    // Half a step at most: driver time must be able to follow real time.
-    const delayMs = Math.min(Math.max(1, Math.ceil(nextMs - this.#nowMs)), this.config.timeStepMaxMs / 2);
-    const atMs = this.#advancedAtMs + delayMs;
-    if (this.#timer !== undefined) {
-      if (this.#timerAtMs <= atMs) return;
-      this.#timer.cancel();
-    }
-    this.#timerAtMs = atMs;
-    this.#timer = this.#options.timers.after(delayMs, () => {
-      this.#timer = undefined;
-      this.schedule();
-    });
+    const { reviewIntervalMs, timeStepMaxMs, heartbeatIntervalMs } = this.config;
+    const isIdle =
+      this.#awaitingFlush.size === 0 && this.#degradation.isIdle && !this.#liveness.mayTimeOut(heartbeatIntervalMs);
+    // Silent peers, slow flushes and pauses are found by looking often.
+    const lookMs = isIdle
+      ? this.nowMs + reviewIntervalMs
+      : Math.min(this.#nextReviewMs, this.nowMs + timeStepMaxMs / 2);
+    this.#time.wakeBy(Math.min(this.deadlines.nextMs, this.#heartbeats.nextMs, lookMs));
   }
 
   step(replica: GroupReplica, event: RaftEvent): Effects {
@@ -519,7 +507,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const { deadlineMs } = effects;
     if (deadlineMs !== replica.deadlineMs) {
       // Let time advance before the same core fires again.
-      this.deadlines.schedule(replica, deadlineMs <= this.#nowMs ? this.#nowMs + 1 : deadlineMs);
+      this.deadlines.schedule(replica, deadlineMs <= this.nowMs ? this.nowMs + 1 : deadlineMs);
     }
     if (core.quarantined) this.#repair.consider(replica);
     return effects;
@@ -660,9 +648,11 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       if (replica.withholding.isFrom(peer.brokerId)) return;
       const stream = replica.streamTo(message.to);
       if (stream !== undefined) this.#appendSender.offer(stream, message);
+    } else if (message.kind === 'appendEntriesResponse' && message.accepted && replica.groupId !== METADATA_GROUP_ID) {
+      peer.acknowledgements.push(message);
     } else {
       // Only the first grant counts, or a candidate that cannot win would keep this replica waiting.
-      if (message.kind === 'preVoteResponse' && message.granted) replica.openVote ??= { flushedMs: this.#nowMs };
+      if (message.kind === 'preVoteResponse' && message.granted) replica.openVote ??= { flushedMs: this.nowMs };
       this.sendControl(peer, { kind: 'raft', message });
     }
   }
@@ -797,7 +787,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }
 
   startsOf(broker: BrokerId, withinMs: number): number {
-    return this.peers.get(broker)?.starts.since(this.#nowMs - withinMs) ?? 0;
+    return this.peers.get(broker)?.starts.since(this.nowMs - withinMs) ?? 0;
   }
 
   clientAddressesOf(broker: BrokerId): readonly NamedAddress[] | undefined {
