@@ -1,5 +1,6 @@
 /** What a running broker reports about itself: metrics, findings, HTTP routes and the responses to doctor. */
 
+import type { Registry } from 'prom-client';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
@@ -57,8 +58,15 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
     lastMinute: () => activity.lastMinute(),
   };
   activity.start();
-  const registry = createMetricsRegistry(sources);
-  for (const each of parts) each.metrics?.(registry);
+  // Built for the first scrape, which a broker in a test never gets.
+  let registry: Registry | undefined;
+  const metrics = async (): Promise<{ contentType: string; body: string }> => {
+    if (registry === undefined) {
+      registry = createMetricsRegistry(sources);
+      for (const each of parts) each.metrics?.(registry);
+    }
+    return { contentType: registry.contentType, body: await scrape(registry, machine) };
+  };
   const admin = new AdminHttp({
     cluster,
     raft: driver,
@@ -68,8 +76,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
     joinObstacle: () => services.registrar.obstacle,
     scrub: () => partitions.scrubber,
     events: (lastEventId, closed) => eventStream(events, { timers: machine.timers, lastEventId, closed }),
-    metrics: () => scrape(registry, machine),
-    metricsContentType: registry.contentType,
+    metrics,
     openListeners: anonymous,
   });
   const commands = [

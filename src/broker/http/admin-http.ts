@@ -28,8 +28,7 @@ export interface AdminHttpOptions {
   events(lastEventId: string | undefined, closed: AbortSignal): AsyncIterable<string>;
   scrub(): Scrubs | undefined;
   /** Text in Prometheus's exposition format. */
-  metrics(): Promise<string>;
-  readonly metricsContentType: string;
+  metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   /** Listeners that accept remote clients without authentication. */
   readonly openListeners: readonly string[];
 }
@@ -44,7 +43,7 @@ export class AdminHttp {
   async answer(path: string, lastEventId?: string): Promise<HttpReply> {
     switch (path) {
       case '/metrics':
-        return { status: 200, contentType: this.#options.metricsContentType, body: await this.#options.metrics() };
+        return { status: 200, ...(await this.#options.metrics()) };
       case '/healthz':
         return plain(200, 'ok');
       case '/readyz':
