@@ -2,11 +2,15 @@
  * Background work that runs at start, on a trigger and after an interval, one run at a time. A trigger during a run
  * causes one more run. A rejected run is a broken invariant and goes to `fail`.
  */
+
 import type { TimerHandle, Timers } from './environment.ts';
+import { onSharedTimer } from './shared-timer.ts';
+
+const SHARED_MS_MAX = 1_000;
 
 export interface BackgroundTaskOptions {
   readonly timers: Timers;
-  /** Pause between the end of a run and the next one without a trigger. */
+  /** The pause after a run. Intervals of up to a second share timers, so the pause after a trigger can be shorter. */
   readonly intervalMs: number;
   run(): Promise<void>;
   /** The broker stops. */
@@ -55,7 +59,9 @@ export class BackgroundTask {
     if (this.#state !== 'running' && this.#state !== 'runningAndDue') return;
     const isDue = this.#state === 'runningAndDue';
     this.#state = 'idle';
+    const { timers, intervalMs } = this.#options;
     if (isDue) this.trigger();
-    else this.#timer = this.#options.timers.after(this.#options.intervalMs, () => this.trigger());
+    else if (intervalMs > SHARED_MS_MAX) this.#timer = timers.after(intervalMs, () => this.trigger());
+    else this.#timer = onSharedTimer(timers, intervalMs, () => this.trigger());
   }
 }

@@ -5,6 +5,7 @@
  * have moved since. So it is told that one broker leads everything. A send is then one request, a retry repeats all of
  * it, and that broker forwards to the true leaders. Consumers are then redirected by a field that only they read.
  */
+
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
@@ -14,6 +15,7 @@ import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
+import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { isExemptClient } from '../config/gateway-properties.ts';
@@ -45,8 +47,6 @@ import { type CallService, PeerCalls } from './peer-calls.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
 import { ProducerShedding } from './producer-shedding.ts';
 import { RewindChallenges } from './rewind-challenges.ts';
-
-const TICK_MS = 250;
 
 export interface GatewayOptions {
   readonly channel: ForwardChannel;
@@ -162,7 +162,7 @@ export class Gateway {
     this.#parts.offline.review();
     this.#homes.review();
     this.#reviewConsumers();
-    this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
+    this.#timer = onSharedTimer(this.#parts.timers, TICK_MS, () => this.#tick());
   }
 
   #reviewConsumersSoon(): void {

@@ -435,11 +435,11 @@ describe('EventLoopMonitor', () => {
     const clock = { monotonicMs: () => broker.time.now + lateMs, wallMs: () => 0 };
     const monitor = new EventLoopMonitor(clock, broker.machine);
     monitor.start();
-    await broker.time.runFor(100);
+    await broker.time.runFor(250);
     expect([...monitor.delayMs.counts].reduce((sum, count) => sum + count)).toBe(1);
     expect(monitor.delayMs.sum).toBe(0);
     lateMs = 30;
-    await broker.time.runFor(100);
+    await broker.time.runFor(250);
     expect(monitor.delayMs.sum).toBe(30);
     monitor.stop();
     await broker.time.runFor(1_000);

@@ -1,8 +1,8 @@
 /** Measures timer delay, which shows when the broker's event loop is overloaded. */
+
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { Histogram } from '../../std/histogram.ts';
-
-const INTERVAL_MS = 100;
+import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 
 export class EventLoopMonitor {
   readonly delayMs = new Histogram();
@@ -16,8 +16,8 @@ export class EventLoopMonitor {
   }
 
   start(): void {
-    const dueMs = this.#clock.monotonicMs() + INTERVAL_MS;
-    this.#timer = this.#timers.after(INTERVAL_MS, () => {
+    const dueMs = this.#clock.monotonicMs() + TICK_MS;
+    this.#timer = onSharedTimer(this.#timers, TICK_MS, () => {
       this.delayMs.observe(Math.max(0, this.#clock.monotonicMs() - dueMs));
       this.start();
     });

@@ -2,8 +2,10 @@
  * The Kafka listeners. They serve admitted clients (`connection-admission.ts`), and close connections that are idle,
  * do not read, hold memory without progress, or have an expired certificate.
  */
+
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
+import { onSharedTimer } from '../../std/shared-timer.ts';
 import type { Client } from '../security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
@@ -177,7 +179,7 @@ export class ClientListener {
   }
 
   #scheduleSweep(): void {
-    this.#sweepTimer = this.#options.timers.after(SWEEP_INTERVAL_MS, () => {
+    this.#sweepTimer = onSharedTimer(this.#options.timers, SWEEP_INTERVAL_MS, () => {
       this.#sweep();
       this.#scheduleSweep();
     });

@@ -2,14 +2,15 @@
  * Brokers that were frozen together are still a quorum when they thaw, even if a recovery has declared them lost
  * meanwhile. So after a long pause, clients get no response until every peer has had the chance to say so.
  */
+
 import { StoreRefusedError } from '../../raft/identity/store-claim.ts';
 import type { PeerAddress } from '../../raft/transport.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 
 /** A recovery waits until the lost brokers have been offline this long, so a shorter pause cannot hide one. */
 export const LONG_PAUSE_MS = 3_000;
-const TICK_MS = 500;
 /** A process that has just thawed is busy, and its first requests may time out. */
 const ATTEMPTS = 3;
 
@@ -38,7 +39,7 @@ export class PauseFence {
 
   start(): void {
     this.#notePause();
-    this.#timer = this.#options.timers.after(TICK_MS, () => this.start());
+    this.#timer = onSharedTimer(this.#options.timers, TICK_MS, () => this.start());
   }
 
   stop(): void {

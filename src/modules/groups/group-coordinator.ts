@@ -102,9 +102,12 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
   }
 
   override strandedClients(isGone: (broker: BrokerId) => boolean): StrandedClient[] {
-    return [...this.shardsByPartition()].flatMap(([partition, shard]) =>
-      shard.availability() === ErrorCode.NONE && this.mayHaveLostLeader(partition, isGone) ? shard.unheard.list() : [],
-    );
+    const stranded: StrandedClient[][] = [];
+    for (const [partition, shard] of this.shardsByPartition()) {
+      if (shard.unheard.isEmpty || shard.availability() !== ErrorCode.NONE) continue;
+      if (this.mayHaveLostLeader(partition, isGone)) stranded.push(shard.unheard.list());
+    }
+    return stranded.flat();
   }
 
   /** Undefined if the topic or partition does not exist. */

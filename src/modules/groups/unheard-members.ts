@@ -18,6 +18,10 @@ export class UnheardMembers {
     this.#state = state;
   }
 
+  get isEmpty(): boolean {
+    return this.#groups.size === 0;
+  }
+
   load(): void {
     this.#groups.clear();
     for (const { groupId } of this.#state.groups()) {
