@@ -67,6 +67,10 @@ const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: 
  */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
+const LAZY_IN_TESTS = Object.fromEntries(
+  ['pako', 'prom-client', 're2js'].map((name) => [name, './src/testing/thread/lazy-libraries.cjs']),
+);
+
 interface Bundle {
   readonly source: string;
   readonly kind?: BuildOptions;
@@ -107,7 +111,11 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
     types: 'src/testing/testing.d.cts',
   },
   'testing-thread.cjs': { source: 'src/testing/thread/testing-thread.ts' },
-  'testing-brokers.cjs': { source: 'src/testing/thread/serve-clusters.ts', kind: SHORT_NAMES },
+  'testing-brokers.cjs': {
+    source: 'src/testing/thread/serve-clusters.ts',
+    kind: { ...SHORT_NAMES, alias: LAZY_IN_TESTS },
+  },
+  'testing-libraries.cjs': { source: 'src/testing/thread/testing-libraries.ts', kind: SHORT_NAMES },
 };
 
 /** Released paths of programs, which scripts and service files may name. */

@@ -1,8 +1,11 @@
 /** Enforces the import rules of docs/architecture.md, and which files may access the machine. */
+
 import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import * as testingLibraries from '../src/testing/thread/testing-libraries.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
@@ -170,6 +173,15 @@ describe('source tree', () => {
 
   it('allows no import cycle between folders', () => {
     expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
+  });
+
+  it('gives test brokers all that the broker imports from their lazy libraries', () => {
+    const imports = /^import \{([^}]+)\} from '(?:pako|prom-client|re2js)'/gm;
+    const names = files
+      .filter((file) => !isTest(file) && !file.path.startsWith('src/schemas/'))
+      .flatMap(({ text }) => [...text.matchAll(imports)].flatMap(([, list]) => list!.match(/\w+/g)!));
+    const lazy = createRequire(import.meta.url)('../src/testing/thread/lazy-libraries.cjs');
+    for (const offered of [lazy, testingLibraries]) expect(new Set(Object.keys(offered))).toEqual(new Set(names));
   });
 
   it('has no import cycle between files, even for types', () => {

@@ -25,8 +25,7 @@ beforeEach(() => {
       report: { pass: 0, rows: [] },
       scrubNow: async () => ({ pass: 1, rows: [] }),
     }),
-    metrics: () => Promise.resolve('flotilla_x 1\n'),
-    metricsContentType: 'text/plain; version=0.0.4',
+    metrics: async () => ({ contentType: 'text/plain; version=0.0.4', body: 'flotilla_x 1\n' }),
     openListeners: [],
   });
 });
