@@ -9,7 +9,8 @@ import { childrenOf, cpuSecondsOf } from './machine.ts';
 export const BUILT_BROKER = builtFile('flotilla-broker.cjs');
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-interface BenchClusterOptions extends Pick<ProcessClusterOptions, 'port' | 'brokersPerHost' | 'properties'> {
+interface BenchClusterOptions
+  extends Pick<ProcessClusterOptions, 'directory' | 'port' | 'brokersPerHost' | 'properties'> {
   /** The broker's main file. */
   readonly main: string;
   readonly nodeArguments?: readonly string[];

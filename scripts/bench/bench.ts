@@ -2,18 +2,24 @@
  * `npm run bench`: runs named workloads against Flotilla, alone or in turns with another system, on temporary clusters.
  * docs/internals/benchmarking.md explains the method and the output.
  */
+
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { Command, Option } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
 import { build } from '../../test/support/build.ts';
 import { speakTls } from '../../test/support/clients/raw-client.ts';
+import { comparison } from './comparison/comparison.ts';
+import { flotillaWithTls } from './comparison/flotilla-with-tls.ts';
+import { comparedRows, drawComparison, renderComparison } from './comparison/report.ts';
+import { writeKeystore } from './comparison/tls.ts';
 import { CpuGroup } from './cpu-group.ts';
-import { FlotillaKind } from './flotilla-system.ts';
+import { FlotillaKind, type FlotillaOptions } from './flotilla-system.ts';
 import { GivenKind } from './given-system.ts';
 import { describeEnvironment, takeSnapshot, usageBetween } from './machine.ts';
-import { PeerKind, runPeerTool } from './peer-system.ts';
+import { PeerKind, peerHome, runPeerTool } from './peer-system.ts';
 import { drawPictures } from './pictures.ts';
 import { mergeCells, type Results } from './results.ts';
 import { Runner } from './runner.ts';
@@ -26,6 +32,9 @@ const FSYNC_PORT_OFFSET = 200;
 const EARLIER_PORT_OFFSET = 50;
 /** The length of each warm-up run on a new cluster. */
 const HEAT_SECONDS = 5;
+const KAFKA_SCRIPT = fileURLToPath(new URL('comparison/kafka.sh', import.meta.url));
+/** Waiting for more members would only lengthen the runs. */
+const PROMPT_GROUPS = 'group.initial.rebalance.delay.ms=0';
 const AGAIN_MAX = 10;
 const MARK_BEGIN = '<!-- bench: begin -->';
 const MARK_END = '<!-- bench: end -->';
@@ -41,6 +50,7 @@ interface Options {
   readonly again?: number;
   readonly minutes?: number;
   readonly earlier?: string;
+  readonly kafka?: true;
   readonly peerScript?: string;
   readonly peer: 'default' | 'fsync' | 'both' | 'none';
   readonly fsyncProperty: string;
@@ -73,14 +83,19 @@ const options = new Command()
     words,
   )
   .option('--short', 'fewer cells, shorter runs: below 3 minutes without --workload')
-  .option('--rounds <N>', 'rounds; medians are printed (default: 3, with --short 1)', wholeNumber(1))
+  .option('--rounds <N>', 'rounds; medians are printed (default: 3, for compare 5, with --short 1)', wholeNumber(1))
   .option('--seconds <N>', 'duration of each measurement (default: 8, with --short 4)', positiveNumber)
   .option('--warmup-seconds <N>', 'warm-up before each measurement (default: 2, with --short 1)', positiveNumber)
   .option('--heat-seconds <N>', 'minimum warm-up of each new cluster', positiveNumber)
-  .option('--again <N>', 'how many noisy runs to repeat (default: 10, with --short 0)', wholeNumber(0))
+  .option('--again <N>', 'how many noisy runs to repeat (default: 10, for compare or with --short 0)', wholeNumber(0))
   .option('--minutes <N>', 'start no run after this time; the remaining runs count as failed', positiveNumber)
   .option('--earlier <DIRECTORY>', 'work tree of an earlier version of Flotilla to compare with')
-  .option('--peer-script <PATH>', 'script of the system to compare with; without it only Flotilla is measured')
+  .addOption(
+    new Option('--kafka', 'download and start Apache Kafka, and compare everyday work; needs Java and Maven').conflicts(
+      ['peerScript', 'bootstrap'],
+    ),
+  )
+  .option('--peer-script <PATH>', 'script of another system to compare with')
   .addOption(
     new Option('--peer <VARIANT>', 'default settings, an fsync before each acknowledgement, both, or only its tools')
       .choices(['default', 'fsync', 'both', 'none'])
@@ -110,7 +125,7 @@ else if (options.render !== undefined) {
 } else await measure();
 
 function listWorkloads(): void {
-  for (const { name, about, everyday, cells } of WORKLOADS) {
+  for (const { name, about, everyday, cells } of [comparison, ...WORKLOADS]) {
     console.log(`${name}${everyday ? ' (everyday)' : ''}: ${about}`);
     console.log(
       `    ${cells(scale)
@@ -122,12 +137,15 @@ function listWorkloads(): void {
 
 async function measure(): Promise<void> {
   const selection = select();
+  const isComparison = selection.some(({ workload }) => workload === comparison);
+  if (isComparison && (options.kafka !== true || selection.length > 1))
+    throw new Error('The workload compare needs --kafka, and runs without other workloads');
   if (options.ca !== undefined) speakTls(readFileSync(options.ca, 'utf8'));
   const group = CpuGroup.enter();
   const directory =
     options.directory === undefined ? mkdtempSync(join(tmpdir(), 'flotilla-bench-')) : resolve(options.directory);
-  const peerScript = options.peerScript === undefined ? undefined : resolve(options.peerScript);
-  const kinds = await kindsOf(directory, peerScript);
+  const peerScript = options.kafka ? KAFKA_SCRIPT : options.peerScript && resolve(options.peerScript);
+  const kinds = await kindsOf(directory, peerScript, isComparison);
   const results: Results = {
     environment: describeEnvironment(group.description),
     command: `npm run bench -- ${process.argv.slice(2).join(' ')}`,
@@ -143,11 +161,11 @@ async function measure(): Promise<void> {
     kinds,
     scale,
     seconds,
-    rounds: options.rounds ?? (scale === 'short' ? 1 : 3),
+    rounds: options.rounds ?? (scale === 'short' ? 1 : isComparison ? 5 : 3),
     warmupSeconds: options.warmupSeconds ?? (scale === 'short' ? 1 : 2),
     heatSeconds: scale === 'short' ? seconds : HEAT_SECONDS,
     heatSecondsMin: options.heatSeconds ?? 0,
-    againMax: options.again ?? (scale === 'short' ? 0 : AGAIN_MAX),
+    againMax: options.again ?? (scale === 'short' || isComparison ? 0 : AGAIN_MAX),
     limitMinutes: options.minutes ?? Number.POSITIVE_INFINITY,
     replicationFactor: options.replicationFactor,
     directory: join(directory, 'files'),
@@ -192,9 +210,16 @@ function publish(all: readonly Results[]): void {
   console.log(tables);
   if (options.tables !== undefined) writeFileSync(options.tables, tables);
   const pictures = options.pictures === undefined ? [] : drawPictures(cells, options.pictures);
+  const compared = comparedRows(cells.filter(({ workload }) => workload === comparison.name));
+  const table = compared.length === 0 ? undefined : renderComparison(compared);
+  if (table !== undefined) console.log(table);
+  if (table !== undefined && options.pictures !== undefined) {
+    pictures.push(join(options.pictures, 'comparison.svg'));
+    writeFileSync(pictures.at(-1)!, drawComparison(compared));
+  }
   for (const file of pictures) console.error(`Wrote ${file}`);
   if (options.markdown === undefined) return;
-  const summary = withWarnings(renderSummary(cells, environments));
+  const summary = withWarnings(renderSummary(cells, environments, table));
   writeMarkdown(options.markdown, `${summary}${linksTo(pictures, options.markdown)}`);
 }
 
@@ -215,7 +240,7 @@ function writeMarkdown(file: string, text: string): void {
 }
 
 function select(): { workload: Workload; cells: readonly Cell[] }[] {
-  const wanted = options.workload;
+  const wanted = options.workload ?? (options.kafka && [comparison.name]);
   if (wanted === undefined) {
     return WORKLOADS.filter(({ everyday }) => scale === 'full' || everyday).map((workload) => ({
       workload,
@@ -234,7 +259,7 @@ function select(): { workload: Workload; cells: readonly Cell[] }[] {
 }
 
 function find(name: string): { workload: Workload; cells: readonly Cell[] } {
-  for (const workload of WORKLOADS) {
+  for (const workload of [comparison, ...WORKLOADS]) {
     if (workload.name === name) return { workload, cells: workload.cells(scale) };
     // A single cell may be one that only the full variant has.
     const cell = [...workload.cells(scale), ...workload.cells('full')].find(({ id }) => id === name);
@@ -243,7 +268,11 @@ function find(name: string): { workload: Workload; cells: readonly Cell[] } {
   throw new Error(`There is no workload or cell "${name}"; --list shows them`);
 }
 
-async function kindsOf(directory: string, peerScript: string | undefined): Promise<SystemKind[]> {
+async function kindsOf(
+  directory: string,
+  peerScript: string | undefined,
+  isComparison: boolean,
+): Promise<SystemKind[]> {
   if (options.bootstrap !== undefined) {
     return options.bootstrap.map((text, i) => {
       const pids = (options.pids?.[i] ?? '').split(',').filter((pid) => pid !== '');
@@ -252,24 +281,28 @@ async function kindsOf(directory: string, peerScript: string | undefined): Promi
   }
   console.error('Building');
   build();
-  const kinds: SystemKind[] = [
-    new FlotillaKind({ name: 'Flotilla', directory, port: options.port, properties: options.property }),
-  ];
+  const common = isComparison ? [...writeKeystore(directory), PROMPT_GROUPS] : [];
+  const flotilla = (own: Pick<FlotillaOptions, 'name' | 'port' | 'repository'>): SystemKind => {
+    const all = { ...own, directory, properties: [...common, ...options.property] };
+    return isComparison ? flotillaWithTls(all) : new FlotillaKind(all);
+  };
+  const kinds = [flotilla({ name: 'Flotilla', port: options.port })];
   if (options.earlier !== undefined) {
     const repository = resolve(options.earlier);
     build(repository);
     const port = options.port + EARLIER_PORT_OFFSET;
-    kinds.push(new FlotillaKind({ name: 'Earlier', directory, port, properties: options.property, repository }));
+    kinds.push(flotilla({ name: 'Earlier', port, repository }));
   }
   if (peerScript === undefined) return kinds;
+  console.error(`Installing the peer into ${peerHome()}`);
   await runPeerTool(peerScript, ['install']);
   const peer = { script: peerScript, directory };
   if (options.peer === 'default' || options.peer === 'both') {
-    kinds.push(new PeerKind({ ...peer, name: 'Kafka', port: options.peerPort, properties: [] }));
+    kinds.push(new PeerKind({ ...peer, name: 'Kafka', port: options.peerPort, properties: common }));
   }
   if (options.peer === 'fsync' || options.peer === 'both') {
     const port = options.peerPort + FSYNC_PORT_OFFSET;
-    kinds.push(new PeerKind({ ...peer, name: 'Kafka-fsync', port, properties: [options.fsyncProperty] }));
+    kinds.push(new PeerKind({ ...peer, name: 'Kafka-fsync', port, properties: [...common, options.fsyncProperty] }));
   }
   return kinds;
 }

@@ -8,7 +8,7 @@ import type { System, SystemKind } from './system.ts';
 
 const PORTS_PER_SLOT = 10;
 
-interface FlotillaOptions {
+export interface FlotillaOptions {
   readonly name: string;
   readonly directory: string;
   readonly port: number;

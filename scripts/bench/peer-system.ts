@@ -1,5 +1,5 @@
 /**
- * Another system to compare with, driven by a script that the user supplies:
+ * Another system to compare with, driven by a script such as comparison/kafka.sh:
  *
  *     SCRIPT install | start [KEY=VALUE ...] | restart N | stop | wipe | produce ARGS | consume ARGS | run CLASS ARGS
  *
@@ -8,7 +8,7 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -47,7 +47,7 @@ export interface PeerOptions {
 
 /** Where the script keeps what it installed. */
 export function peerHome(): string {
-  return process.env.KAFKA_PEER_HOME ?? join(tmpdir(), 'kafka-peer');
+  return process.env.KAFKA_PEER_HOME ?? join(homedir(), '.cache/flotilla-bench/kafka');
 }
 
 /** Runs the script's tools; resolves with their output. */
@@ -55,7 +55,8 @@ export async function runPeerTool(script: string, args: readonly string[]): Prom
   const { stdout } = await run(script, [...args], {
     env: { ...process.env, KAFKA_PEER_HOME: peerHome() },
     maxBuffer: OUTPUT_BYTES_MAX,
-    timeout: SCRIPT_TIMEOUT_MS,
+    // A download takes as long as the network needs.
+    timeout: args[0] === 'install' ? 0 : SCRIPT_TIMEOUT_MS,
     killSignal: 'SIGKILL',
   });
   return stdout;

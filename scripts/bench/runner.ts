@@ -22,6 +22,7 @@ const SLOT_OWN = 1;
 /** Keeps the previous run's deletions and elections out of the next run. */
 const SETTLE_MS = 1_000;
 const CELL_LIMIT_SECONDS = 240;
+const HEAT_LIMIT_SECONDS = 600;
 const START_LIMIT_SECONDS = 180;
 const WIPE_LIMIT_SECONDS = 60;
 /** The machine counts as idle if a busy loop gets this fraction of a core. */
@@ -82,11 +83,13 @@ export class Runner {
         cellResults.set(cell, { ...result, ...(x === undefined ? {} : { x }) });
       }
       results.cells.push(...cellResults.values());
-      for (let round = 0; round < rounds; round++) {
+      const warmUpRounds = this.#options.scale === 'full' ? (workload.warmUpRounds ?? 0) : 0;
+      for (let round = -warmUpRounds; round < rounds; round++) {
         const order = round % 2 === 0 ? kinds : [...kinds].reverse();
         for (const { cell, kind } of turnsOf(workload, cells, order)) {
           if (round >= (cell.roundsMax ?? rounds)) continue;
-          this.#progress = `${at + 1}/${selection.length} ${cell.id}, round ${round + 1}/${rounds}, ${kind.name}`;
+          const step = round < 0 ? 'warm-up' : `round ${round + 1}/${rounds}`;
+          this.#progress = `${at + 1}/${selection.length} ${cell.id}, ${step}, ${kind.name}`;
           if (performance.now() > limitMs) {
             cellResults.get(cell)!.failures?.push({ system: kind.name, round, error: 'Not run: the time was up' });
             continue;
@@ -104,6 +107,7 @@ export class Runner {
     try {
       const result = await this.#runCell(workload, cell, kind, round);
       this.#report(result);
+      if (round < 0) return;
       into.runs.push(result);
       if (!isNoisy(result) || this.#againLeft === 0) return;
       this.#againLeft -= 1;
@@ -198,7 +202,7 @@ export class Runner {
     if (known !== undefined) return known;
     const { heatSeconds, heatSecondsMin } = this.#options;
     const heat = (context: Context) => heatThroughput(context, heatSecondsMin);
-    const system = await this.#startCluster(kind, SLOT_SHARED, heatSeconds, heat);
+    const system = await this.#startCluster(kind, SLOT_SHARED, heatSeconds, workload.heat ?? heat);
     this.#shared.set(kind, system);
     return system;
   }
@@ -221,7 +225,7 @@ export class Runner {
     this.#say('starting the cluster');
     const tookMs = await limited(system.start(), START_LIMIT_SECONDS, 'Starting the cluster');
     this.#say(`started in ${number(tookMs / 1000)} s; warming up`);
-    await this.#within(CELL_LIMIT_SECONDS + this.#options.heatSecondsMin, system, heatSeconds, heat);
+    await this.#within(HEAT_LIMIT_SECONDS + this.#options.heatSecondsMin, system, heatSeconds, heat);
     return system;
   }
 

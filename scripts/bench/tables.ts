@@ -18,8 +18,12 @@ export function renderReport(cells: readonly CellResult[], environments: readonl
   return `${parts.join('\n\n')}\n`;
 }
 
-/** The goals, with the machines and commits on which they were measured. */
-export function renderSummary(cells: readonly CellResult[], environments: readonly Environment[]): string {
+/** A table, with the machines and commits on which it was measured. */
+export function renderSummary(
+  cells: readonly CellResult[],
+  environments: readonly Environment[],
+  table: string = renderGoals(cells) ?? '',
+): string {
   const machines = environments.map(({ cores, cpu, memoryGb, node, java }) =>
     [`${cores} × ${cpu}`, `${memoryGb} GB`, `Node ${node}`, ...(java === undefined ? [] : [java])].join(', '),
   );
@@ -27,7 +31,7 @@ export function renderSummary(cells: readonly CellResult[], environments: readon
   const commits = new Set(environments.map(({ commit }) => commit));
   const period = days[0] === days.at(-1) ? days[0] : `${days[0]} to ${days.at(-1)}`;
   const about = `${[...new Set(machines)].join('; ')}. ${period}, commit ${[...commits].join(', ')}.`;
-  return `${about}\n\n${renderGoals(cells) ?? ''}\n`;
+  return `${about}\n\n${table}\n`;
 }
 
 export function renderEnvironment(environment: Environment): string {

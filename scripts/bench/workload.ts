@@ -56,6 +56,10 @@ export interface Workload {
    * that even an idle neighbor would disturb.
    */
   readonly heatAlone?: (context: Context) => Promise<void>;
+  /** Replaces the usual warm-up of the shared clusters. */
+  readonly heat?: (context: Context) => Promise<void>;
+  /** Rounds before the first, which do not count. A short run has none. */
+  readonly warmUpRounds?: number;
   /** Pictures: one panel for each figure named, over `x`. */
   readonly curve?: { readonly xLabel: string; readonly figures: readonly string[]; readonly title: string };
 }
@@ -120,12 +124,18 @@ export class Context {
     {
       ready = 'serving',
       configs = {},
-    }: { readonly ready?: 'serving' | 'empty' | 'led'; readonly configs?: Readonly<Record<string, string>> } = {},
+      isKept = false,
+    }: {
+      readonly ready?: 'serving' | 'empty' | 'led';
+      readonly configs?: Readonly<Record<string, string>>;
+      /** The topic outlives the cell. */
+      readonly isKept?: boolean;
+    } = {},
   ): Promise<TopicLeaders & { readonly topic: string }> {
     const topic = `bench-${process.pid}-${topicsMade++}`;
     const { endpoints } = this.system;
     const [bootstrap] = endpoints;
-    this.#topics.push(topic);
+    if (!isKept) this.#topics.push(topic);
     const { replicationFactor } = this;
     const created = await createTopic(bootstrap!, { name: topic, partitions, replicationFactor, configs });
     if (ready === 'led') return { ...created, topic };

@@ -5,7 +5,7 @@ import type { Cell, Context, Figure, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, megabytesPerSecond, milliseconds, recordsPerSecond } from './figures.ts';
 import { heatLatency } from './latency.ts';
 
-export const NO_TOOLS = "This workload needs the peer's tools: set --peer-script";
+export const NO_TOOLS = "This workload needs the peer's tools: set --kafka or --peer-script";
 const RECORD_BYTES = 1024;
 /** The tool's JVM starts cold and competes with the brokers, so its first seconds do not count. */
 const TOOL_HEAT_SECONDS = { short: 5, full: 10 };
@@ -52,7 +52,7 @@ async function consumeAll(context: Context, script: string, topic: string, recor
 }
 
 /** `produced` covers whole report intervals after the warm-up. `total` counts all acknowledged records. */
-async function produceForAWhile(
+export async function produceForAWhile(
   context: Context,
   script: string,
   topic: string,

@@ -1,0 +1,86 @@
+/** The workloads of the table in docs/performance.md. */
+import { randomUUID } from 'node:crypto';
+import { type CpuUsage, usageBetween } from '../machine.ts';
+import { runPeerTool } from '../peer-system.ts';
+import { type Cell, type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
+import { recordsPerSecond, residentMemory } from '../workloads/figures.ts';
+import { columnOf, produceForAWhile } from '../workloads/tools.ts';
+import { readBacklog, sendAndDeliver, sendKeyed } from './kafkajs-loads.ts';
+import { BACKLOG_RECORDS, createTopics, PARTITIONS, RECORD_BYTES, topicsOf } from './topics.ts';
+
+const PRODUCED_RECORDS = 150_000;
+/** The JVM compiles a method fully after about 15,000 calls. */
+const WARM_UP_SENDS = { short: 500, full: 20_000 };
+
+function cell(id: string, label: string, run: Cell['run']): Cell {
+  return { id: `compare-${id}`, label, run };
+}
+
+export const comparison: Workload = {
+  name: 'compare',
+  about: 'everyday work with kafkajs and the Java clients',
+  everyday: false,
+  warmUpRounds: 1,
+  async heat(context) {
+    await createTopics(context);
+    await sendAndDeliver(context, WARM_UP_SENDS[context.scale], 0);
+  },
+  cells: () => [
+    cell('keyed', 'kafkajs, 100 keyed records a send', (context) => sendKeyed(context, 'plaintext')),
+    cell('keyed-tls', 'kafkajs, 100 keyed records a send, TLS', (context) => sendKeyed(context, 'TLS')),
+    cell('backlog', 'kafkajs, reading a backlog', (context) => readBacklog(context, 'plaintext')),
+    cell('backlog-tls', 'kafkajs, reading a backlog, TLS', (context) => readBacklog(context, 'TLS')),
+    cell('delivery', 'kafkajs, send to delivery', (context) => sendAndDeliver(context, 400, 10)),
+    cell('idle', 'Idle', idle),
+    cell('java-consumer', 'Java consumer', consume),
+    cell('java-producer', 'Java producer, defaults', produceWithDefaults),
+    cell('batches-12', 'Java producer, 64 KB batches', (context) => produceBatches(context, PARTITIONS)),
+    cell('batches-100', 'Java producer, 64 KB batches, 100 partitions', (context) => produceBatches(context, 100)),
+  ],
+};
+
+async function idle(context: Context): Promise<Outcome> {
+  const before = context.takeSnapshot();
+  await sleep(context.seconds * 1000);
+  const usage = usageBetween(before, context.takeSnapshot());
+  const value = (usage.brokersSeconds * 100_000) / usage.elapsedMs;
+  return { usage, figures: [{ name: 'CPU', unit: '% of a core', better: 'lower', value }] };
+}
+
+async function consume(context: Context): Promise<Outcome> {
+  const args = ['--topic', topicsOf(context).backlog, '--group', randomUUID(), '--num-records', `${BACKLOG_RECORDS}`];
+  const { output, usage } = await runTool(context, 'consume', args);
+  if (!(columnOf(output, 'data.consumed.in.nMsg') >= BACKLOG_RECORDS)) throw new Error(`The tool gave up: ${output}`);
+  return { usage, figures: [recordsPerSecond(columnOf(output, 'fetch.nMsg.sec')), cpuFor(BACKLOG_RECORDS, usage)] };
+}
+
+async function produceWithDefaults(context: Context): Promise<Outcome> {
+  const { topic } = await context.createTopic(PARTITIONS);
+  const load = ['--num-records', `${PRODUCED_RECORDS}`, '--record-size', `${RECORD_BYTES}`, '--throughput', '-1'];
+  const { output, usage } = await runTool(context, 'produce', ['--topic', topic, ...load]);
+  const rate = new RegExp(`^${PRODUCED_RECORDS} records sent, ([\\d.]+)`, 'm').exec(output)?.[1];
+  if (rate === undefined) throw new Error(`The tool did not send all records: ${output}`);
+  const memory = residentMemory(context).map((figure) => ({ ...figure, name: 'memory' }));
+  return { usage, figures: [recordsPerSecond(Number(rate)), ...memory] };
+}
+
+async function produceBatches(context: Context, partitions: number): Promise<Outcome> {
+  const { topic } = await context.createTopic(partitions);
+  const { records, before, after } = (await produceForAWhile(context, context.toolScript!, topic)).produced;
+  const usage = usageBetween(before, after);
+  return { usage, figures: [recordsPerSecond((records * 1000) / usage.elapsedMs), cpuFor(records, usage)] };
+}
+
+async function runTool(
+  context: Context,
+  tool: string,
+  args: readonly string[],
+): Promise<{ output: string; usage: CpuUsage }> {
+  const before = context.takeSnapshot();
+  const output = await runPeerTool(context.toolScript!, [tool, '--bootstrap-server', context.bootstrap, ...args]);
+  return { output, usage: usageBetween(before, context.takeSnapshot()) };
+}
+
+function cpuFor(records: number, { brokersSeconds }: CpuUsage): Figure {
+  return { name: 'CPU', unit: 's/GB', better: 'lower', value: (brokersSeconds * 1e9) / (records * RECORD_BYTES) };
+}

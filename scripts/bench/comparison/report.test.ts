@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { milliseconds, recordsPerSecond } from '../workloads/figures.ts';
+import { comparedRows, drawComparison, renderComparison } from './report.ts';
+
+const run = (system: string, round: number, rate: number, p50: number) => ({
+  system,
+  round,
+  load: 0,
+  figures: [recordsPerSecond(rate), milliseconds('p50', p50)],
+});
+const cellOf = (...runs: ReturnType<typeof run>[]) => ({
+  workload: 'compare',
+  cell: 'compare-a',
+  label: 'A & B',
+  runs,
+});
+
+test('a higher rate counts for Flotilla, and a higher latency against it', () => {
+  const rows = comparedRows([
+    cellOf(run('Flotilla', 0, 300, 4), run('Kafka', 0, 100, 2), run('Kafka', 1, 100, 2), run('Flotilla', 1, 100, 4)),
+  ]);
+  expect(renderComparison(rows).split('\n').slice(2, 4)).toEqual([
+    '| A & B | records/s | 200 | 100 | 2.00x (1.00–3.00) |',
+    '| A & B: p50 | ms | 4 | 2 | 0.50x (0.50–0.50) |',
+  ]);
+  expect(drawComparison(rows)).toMatch(/A &amp; B<.*>2.00x<.*p50<.*>0.50x</s);
+});
+
+test('work that failed on one system has no row', () => {
+  expect(comparedRows([cellOf(run('Flotilla', 0, 300, 4)), cellOf()])).toEqual([]);
+});
