@@ -9,7 +9,7 @@
 import type { BrokerId } from '../std/brands.ts';
 
 /**
- * control: liveness, votes, acknowledgements, small requests, the metadata log. append: entries of partitions.
+ * control: liveness, votes, small requests, the metadata log. append: partitions' entries and acknowledgements.
  * bulk: catch-up.
  * forward: client requests that a gateway passes to partition leaders (see {@link LinkInfo.canForward}).
  */

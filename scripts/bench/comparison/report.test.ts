@@ -6,6 +6,7 @@ const run = (system: string, round: number, rate: number, p50: number) => ({
   system,
   round,
   load: 0,
+  stealShare: 0,
   figures: [recordsPerSecond(rate), milliseconds('p50', p50)],
 });
 const cellOf = (...runs: ReturnType<typeof run>[]) => ({
@@ -15,9 +16,12 @@ const cellOf = (...runs: ReturnType<typeof run>[]) => ({
   runs,
 });
 
-test('a higher rate counts for Flotilla, and a higher latency against it', () => {
+test('a higher rate counts for Flotilla, and a higher latency against it, in noisy runs too', () => {
   const rows = comparedRows([
-    cellOf(run('Flotilla', 0, 300, 4), run('Kafka', 0, 100, 2), run('Kafka', 1, 100, 2), run('Flotilla', 1, 100, 4)),
+    cellOf(run('Flotilla', 0, 300, 4), run('Kafka', 0, 100, 2), run('Kafka', 1, 100, 2), {
+      ...run('Flotilla', 1, 100, 4),
+      stealShare: 0.5,
+    }),
   ]);
   expect(renderComparison(rows).split('\n').slice(2, 4)).toEqual([
     '| A & B | records/s | 200 | 100 | 2.00x (1.00–3.00) |',

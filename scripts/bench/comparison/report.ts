@@ -17,7 +17,7 @@ export interface ComparedRow {
 
 /** Leaves out a figure that one of the systems lacks. */
 export function comparedRows(cells: readonly CellResult[]): ComparedRow[] {
-  return cells.flatMap((cell) =>
+  return cells.map(withAllRuns).flatMap((cell) =>
     (cell.runs[0]?.figures ?? []).flatMap(({ name, unit, better }) => {
       const [ours, theirs] = [OURS, THEIRS].map((system) => summarize(cell, system, name)?.median);
       const ratio = better === 'lower' ? ratioOf(cell, THEIRS, OURS, name) : ratioOf(cell, OURS, THEIRS, name);
@@ -25,6 +25,11 @@ export function comparedRows(cells: readonly CellResult[]): ComparedRow[] {
       return { label: name === 'throughput' ? cell.label : `${cell.label}: ${name}`, unit, ours, theirs, ratio };
     }),
   );
+}
+
+/** Noisy runs count too. A system's own writes make the hypervisor busy, so leaving them out would favour it. */
+function withAllRuns(cell: CellResult): CellResult {
+  return { ...cell, runs: cell.runs.map(({ othersShare, stealShare, restingShare, ...run }) => run) };
 }
 
 export function renderComparison(rows: readonly ComparedRow[]): string {
