@@ -16,7 +16,7 @@ const READ_RECORDS = 150_000;
 /** The first deliveries wait for connections and metadata. */
 const UNCOUNTED_DELIVERIES = 50;
 
-/** One producer awaits each record, and sends the next after `gapMs` at the earliest. The consumer commits each batch. */
+/** The producer awaits each record, and sends at most one in `gapMs`. The consumer commits each batch. */
 export async function sendAndDeliver(context: Context, records: number, gapMs: number): Promise<Outcome> {
   const topic = topicsOf(context).delivery;
   const delaysMs: number[] = [];
