@@ -4,11 +4,13 @@
  *
  * A leaderless partition is omitted from the response: NOT_LEADER_OR_FOLLOWER would make kafkajs rejoin its group.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
+import { responseLimit } from '../handlers/fetch/response-limit.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import { closeClient, type GatewayParts, RETRY_MS } from './gateway-parts.ts';
@@ -129,9 +131,7 @@ export class ForwardedFetch {
 
   /** Splits the response's size limit among leaders in proportion to their partitions. */
   #bytesMaxFor(share: readonly Item[]): number {
-    const { config, responseMemory } = this.#parts;
-    const limits = [this.#request.maxBytes, config['fetch.max.bytes'], this.#context.fetchBytesMax];
-    const bytesMax = Math.max(0, Math.min(...limits, responseMemory.availableBytes));
+    const bytesMax = Math.max(0, responseLimit(this.#parts, this.#context, this.#request.maxBytes));
     return Math.floor((bytesMax * share.length) / this.#items.length);
   }
 
