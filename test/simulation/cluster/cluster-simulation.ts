@@ -103,7 +103,6 @@ const QUIET_MS = 4_000;
 const STEP_MS = 50;
 /** The slowdown during a calm period. */
 const CALM_SCALE = 200;
-const DRAIN_MS_PER_RECORD_MAX = 100;
 /** A silent channel or broker times out after 30 s, in which clients could write a gigabyte. So they slow down. */
 const LONG_WAIT = { afterMs: 2_000, scale: 20 };
 const CALM_STEP_MS = 250;
@@ -591,14 +590,8 @@ export class ClusterSimulation {
     queues.drain();
     // The members also need time for the records of the calm period.
     const limitMs = CONVERGE_MS + this.plan.calmMs;
-    const sinceMs = this.#time.now;
-    let accepted = queues.accepted;
-    while (!(await this.#runUntil(this.#time.now + limitMs, () => queues.backlog() === undefined))) {
-      // With little response memory, a fetch gets only a few records, and a large backlog takes longer.
-      if (queues.accepted - accepted < limitMs / DRAIN_MS_PER_RECORD_MAX)
-        throw new Violation(`${Math.round(this.#time.now - sinceMs)} ms after everything healed, ${queues.backlog()}`);
-      accepted = queues.accepted;
-    }
+    if (!(await this.#runUntil(this.#time.now + limitMs, () => queues.backlog() === undefined)))
+      throw new Violation(`${limitMs} ms after everything healed, ${queues.backlog()}`);
     await this.#settle(queues.stop(), CONVERGE_MS, 'Closing the share consumers');
   }
 

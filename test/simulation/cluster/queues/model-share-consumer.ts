@@ -45,7 +45,7 @@ export interface ShareConsumerOptions {
 }
 
 export class ModelShareConsumer {
-  /** While draining, it accepts everything. */
+  /** While draining, it accepts everything, and empties each partition without a pause. */
   phase: 'erratic' | 'draining' | 'stopped' = 'erratic';
   readonly #options: ShareConsumerOptions;
   readonly #session: SessionOptions;
@@ -120,7 +120,9 @@ export class ModelShareConsumer {
     const unexpected = errors.find((code) => code !== ErrorCode.INVALID_RECORD_STATE && !MOVED.includes(code));
     if (unexpected !== undefined)
       throw new Violation(`A share consumer of ${nameOf(source)} gets ${errorName(unexpected)}`);
-    return !errors.some((code) => MOVED.includes(code)) && !this.#errs(0.02);
+    if (errors.some((code) => MOVED.includes(code)) || this.#errs(0.02)) return false;
+    // With little response memory, a fetch gets only a few records.
+    return this.phase === 'draining' && jobs.length > 0 ? this.#visit(port, source) : true;
   }
 
   async #fetch(session: MemberSession, source: Source, decisions: readonly Decision[]): Promise<Reply> {

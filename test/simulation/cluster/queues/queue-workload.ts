@@ -45,10 +45,6 @@ export class QueueWorkload {
     this.#random = new SeededRandom(options.seed);
   }
 
-  get accepted(): number {
-    return this.oracle.coverage['queues.accepted']!;
-  }
-
   start(): void {
     this.#ended = this.#run().catch(this.#options.client.broken);
   }
