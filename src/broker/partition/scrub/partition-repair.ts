@@ -51,6 +51,8 @@ export interface RepairOptions {
   readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'catchUpFreeBytesMin'>;
   readonly log: Log;
   readonly isStopped: () => boolean;
+  /** The size of a walk's reads. */
+  readonly windowBytes: number;
 }
 
 export interface Walk {
@@ -114,8 +116,9 @@ export class PartitionRepair {
     start?: BatchStart,
     toOffset?: number,
   ): Promise<Walk> {
-    const { resources, isStopped } = this.#options;
-    const scan = new SegmentScan(resources.disk, segment, () => target.log.epochs, start, toOffset);
+    const { resources, isStopped, windowBytes } = this.#options;
+    const { disk } = resources;
+    const scan = new SegmentScan({ disk, windowBytes }, segment, () => target.log.epochs, start, toOffset);
     let found = 0;
     let place = { position: -1, times: 0 };
     /** The end of the last repair. Corruption that continues there is not counted again. */

@@ -4,14 +4,22 @@ import { Pace } from '../../../std/pace.ts';
 
 /** A shorter wait costs more than it is worth. */
 const WAIT_MS_MIN = 20;
+const READS_PER_SECOND = 8;
+/** At the lowest rate, the wait after a read must end before a digest request times out. */
+const WINDOW_BYTES_MIN = 64 * 1024;
+const WINDOW_BYTES_MAX = 1024 * 1024;
 
 export class ScrubPace {
+  /** How much to read at once. Waking up for a small read costs more than checking it. */
+  readonly windowBytes: number;
   readonly #timers: Timers;
   readonly #pace: Pace;
   readonly #waiting = new Map<TimerHandle, () => void>();
   #isStopped = false;
 
   constructor(clock: Clock, timers: Timers, bytesPerSecond: number) {
+    const shareBytes = Math.floor(bytesPerSecond / READS_PER_SECOND);
+    this.windowBytes = Math.max(WINDOW_BYTES_MIN, Math.min(WINDOW_BYTES_MAX, shareBytes));
     this.#timers = timers;
     this.#pace = new Pace({ clock, timers }, bytesPerSecond);
   }

@@ -11,13 +11,13 @@ import { Scrubber, type ScrubberOptions } from './scrubber.ts';
 type Handler = (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>;
 
 /** `count` replicas with the same 200 batches on separate disks. Broker 1 leads, and the last ones are learners. */
-async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 0) {
-  const first = new PartitionFixture({ replicaId: 1, settings: { segmentBytes: 8_000 } });
+async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 0, scale = 1) {
+  const first = new PartitionFixture({ replicaId: 1, settings: { segmentBytes: 8_000 * scale } });
   const { time } = first;
   const fixtures = [first];
   for (let id = 2; id <= count; id++) {
     // Use different segment boundaries.
-    fixtures.push(new PartitionFixture({ replicaId: id, time, settings: { segmentBytes: 5_000 * id } }));
+    fixtures.push(new PartitionFixture({ replicaId: id, time, settings: { segmentBytes: 5_000 * id * scale } }));
   }
   const handlers = new Map<string, Handler>();
   const members = fixtures.map(({ options }): Member => {
@@ -32,7 +32,8 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
   const targets: ScrubTarget[] = [];
   for (const [at, fixture] of fixtures.entries()) {
     await fixture.start();
-    for (let i = 0; i < 200; i++) fixture.apply(batchesCommand([testBatch({ records: 1 + (i % 3), valueBytes: 150 })]));
+    for (let i = 0; i < 200; i++)
+      fixture.apply(batchesCommand([testBatch({ records: 1 + (i % 3), valueBytes: 150 * scale })]));
     const checkpoint = await fixture.checkpoint();
     fixture.stateMachine.checkpointDurable(checkpoint.index);
     const id = brokerId(at + 1);
@@ -47,9 +48,12 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
     const raft: ScrubberOptions['raft'] = {
       isBrokerLive: (broker) => !dead.has(broker),
       serve: (service, handler) => handlers.set(`${id} ${service}`, handler),
-      request: async (to, service, payload) => {
+      request: async (to, service, payload, timeoutMs) => {
         if (dead.has(to)) throw new Error('It is dead');
-        return handlers.get(`${to} ${service}`)!(id, payload);
+        const sinceMs = time.now;
+        const response = await handlers.get(`${to} ${service}`)!(id, payload);
+        if (time.now - sinceMs > timeoutMs) throw new Error('It timed out');
+        return response;
       },
     };
     const { resources } = fixture;
@@ -95,6 +99,19 @@ describe('The scrubber', () => {
       contents(0).length === 0 ? [] : Array(3).fill(contents(0).length),
     );
     expect(contents(1).equals(contents(0)) && contents(2).equals(contents(0))).toBe(true);
+  });
+
+  it.each([1024, 2 ** 23])('compares segments that take several reads, at %d bytes a second', async (rate) => {
+    const { time, fixtures, scrubbers, logPaths } = await replicas(2, rate, 0, 200);
+    const other = testBatch({ records: 1, valueBytes: 150 * 200, timestampMs: 77 });
+    stampStoredBatch(other, 0, 0, 1);
+    fixtures[1]!.platter.damage(logPaths(1)[0]!, 0, other);
+    const leader = scrubbers[0]!;
+    leader.start();
+    await time.runUntilTrue(() => leader.metrics.bytes > 4_000_000, 10_000_000);
+    leader.stop();
+    expect(leader.metrics).toMatchObject({ mismatches: 1, damageFound: 0 });
+    expect(leader.metrics.rangesVerified).toBeGreaterThan(0);
   });
 
   it('ignores corruption in records that peers may have released', async () => {

@@ -115,7 +115,8 @@ export class Scrubber {
     this.#pace = new ScrubPace(clock, timers, options.bytesPerSecond);
     this.#peers = new ScrubPeers(raft);
     const isStopped = (): boolean => this.#pace.isStopped;
-    this.#repair = new PartitionRepair({ brokerId, raft, peers: this.#peers, resources, log, isStopped });
+    const { windowBytes } = this.#pace;
+    this.#repair = new PartitionRepair({ brokerId, raft, peers: this.#peers, resources, log, isStopped, windowBytes });
     READ.serve(raft, ({ group, offset, maxBytes }) => this.#read(group, offset, maxBytes));
     READ_COMPACTED.serve(raft, ({ group, ...place }) => this.#readCompacted(group, place));
     DIGEST.serve(raft, ({ group, range, isFullSpeed }) => this.#digest(group, range, isFullSpeed));

@@ -11,7 +11,6 @@ import type { LogSegment } from '../log/log-segment.ts';
 import { type BatchStart, batchFlaw } from '../log/segment-reader.ts';
 import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 
-const WINDOW_BYTES = 256 * 1024;
 /** Direct reads are aligned to this. */
 const BLOCK_BYTES = 4096;
 const FILE_MISSING = 'the file is missing';
@@ -34,6 +33,7 @@ export type ScanStep =
 
 export class SegmentScan {
   readonly #disk: Disk;
+  readonly #windowBytes: number;
   readonly #segment: LogSegment;
   readonly #epochs: () => EpochTable;
   readonly #limitBytes: number;
@@ -46,13 +46,14 @@ export class SegmentScan {
 
   /** Scans from `start` to `toOffset` or the current end of the file. */
   constructor(
-    disk: Disk,
+    { disk, windowBytes }: { readonly disk: Disk; readonly windowBytes: number },
     segment: LogSegment,
     epochs: () => EpochTable,
     start: BatchStart = { position: 0, baseOffset: segment.baseOffset },
     toOffset = Number.POSITIVE_INFINITY,
   ) {
     this.#disk = disk;
+    this.#windowBytes = windowBytes;
     this.#segment = segment;
     this.#epochs = epochs;
     this.#limitBytes = segment.writtenBytes;
@@ -74,7 +75,7 @@ export class SegmentScan {
   /** After a flaw, the next call rereads the same position. Rejects on disk errors other than corruption. */
   async next(): Promise<ScanStep> {
     if (this.#position >= this.#limitBytes || this.#offset >= this.#toOffset) return { kind: 'end' };
-    let wanted = WINDOW_BYTES;
+    let wanted = this.#windowBytes;
     for (;;) {
       const bytes = await this.#read(wanted);
       if (this.#segment.isDropped) return { kind: 'end' };
