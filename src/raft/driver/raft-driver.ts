@@ -411,13 +411,13 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#armTimer();
   }
 
-  /** Flushes and sends this pass's output. */
+  /** Sends before it flushes, because a commit waits longer for a follower's flush than for the leader's. */
   #release(): void {
-    if (this.storage.appendedLsn > this.storage.flushedLsn) this.storage.flush();
     for (const peer of this.peers.values()) {
       this.#appendSender.flush(peer);
       this.#controlSender.flush(peer);
     }
+    if (this.storage.appendedLsn > this.storage.flushedLsn) this.storage.flush();
     this.forwarding.flush();
   }
 
