@@ -19,13 +19,18 @@ const STALE_BATCHES_MAX = 1024;
 
 const EVICTED: Entry = { index: 0 as LogIndex, term: 0 as Term, kind: ENTRY_KIND.noop, payload: [], checksum: 0 };
 
+/** Eviction clears it, because an array's outgrown memory keeps its elements alive until the whole heap is marked. */
+interface Slot {
+  entry: Entry;
+  /** Of the entry's frame. */
+  readonly lsn: number;
+}
+
 interface Tail {
   /** Index of the first entry held. */
   first: number;
   /** The slots before `skip` are evicted. They are removed in bulk when that is cheap. */
-  entries: Entry[];
-  /** LSN of each entry's frame. */
-  lsns: number[];
+  slots: Slot[];
   skip: number;
 }
 
@@ -65,15 +70,14 @@ export class EntryCache {
   append(replicaId: number, entries: readonly Entry[], lsn: number): void {
     const first = entries[0]!.index;
     let tail = this.#tails.get(replicaId);
-    if (tail === undefined || tail.first + tail.entries.length - tail.skip !== first) {
-      if (tail !== undefined) this.#dropFront(tail, tail.entries.length);
-      tail = { first, entries: [], lsns: [], skip: 0 };
+    if (tail === undefined || tail.first + tail.slots.length - tail.skip !== first) {
+      if (tail !== undefined) this.#dropFront(tail, tail.slots.length);
+      tail = { first, slots: [], skip: 0 };
       this.#tails.set(replicaId, tail);
     }
     for (const entry of entries) {
       const kept = this.#unpinned(entry);
-      tail.entries.push(kept);
-      tail.lsns.push(lsn);
+      tail.slots.push({ entry: kept, lsn });
       this.#account(kept);
     }
     this.#batches.push({ tail, lastIndex: entries[entries.length - 1]!.index, lsn });
@@ -86,8 +90,8 @@ export class EntryCache {
     const start = tail.skip + from - tail.first;
     const result: Entry[] = [];
     let bytes = 0;
-    for (let i = start; i < tail.entries.length && i <= start + to - from; i++) {
-      const entry = tail.entries[i]!;
+    for (let i = start; i < tail.slots.length && i <= start + to - from; i++) {
+      const { entry } = tail.slots[i]!;
       bytes += payloadBytes(entry);
       if (bytes > maxBytes && result.length > 0) break;
       result.push(entry);
@@ -98,23 +102,22 @@ export class EntryCache {
   /** The first entry held of a replica; undefined if none is. */
   firstIndex(replicaId: number): number | undefined {
     const tail = this.#tails.get(replicaId);
-    return tail === undefined || tail.entries.length === tail.skip ? undefined : tail.first;
+    return tail === undefined || tail.slots.length === tail.skip ? undefined : tail.first;
   }
 
   /** Forgets entries from `index` on. */
   truncate(replicaId: number, index: number): void {
     const tail = this.#tails.get(replicaId);
     if (tail === undefined) return;
-    while (tail.entries.length > tail.skip && tail.first + tail.entries.length - tail.skip > index) {
-      this.#release(tail.entries.pop()!);
-      tail.lsns.pop();
+    while (tail.slots.length > tail.skip && tail.first + tail.slots.length - tail.skip > index) {
+      this.#release(tail.slots.pop()!);
     }
   }
 
   forget(replicaId: number): void {
     const tail = this.#tails.get(replicaId);
     if (tail === undefined) return;
-    this.#dropFront(tail, tail.entries.length - tail.skip);
+    this.#dropFront(tail, tail.slots.length - tail.skip);
     this.#tails.delete(replicaId);
   }
 
@@ -141,17 +144,14 @@ export class EntryCache {
   /** Stops at an unflushed entry: after a truncation, new entries reuse the indexes of flushed ones. */
   #dropFront(tail: Tail, count: number, flushedLsn = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < count; i++) {
-      const entry = tail.entries[tail.skip];
-      if (entry === undefined || tail.lsns[tail.skip]! > flushedLsn) break;
-      // The slot stays for a while, but must not pin the bytes: there are thousands of tails.
-      tail.entries[tail.skip] = EVICTED;
+      const slot = tail.slots[tail.skip];
+      if (slot === undefined || slot.lsn > flushedLsn) break;
       tail.skip++;
       tail.first++;
-      this.#release(entry);
+      this.#release(slot);
     }
-    if (tail.skip > 32 && tail.skip * 2 > tail.entries.length) {
-      tail.entries = tail.entries.slice(tail.skip);
-      tail.lsns = tail.lsns.slice(tail.skip);
+    if (tail.skip > 32 && tail.skip * 2 > tail.slots.length) {
+      tail.slots = tail.slots.slice(tail.skip);
       tail.skip = 0;
     }
   }
@@ -186,16 +186,17 @@ export class EntryCache {
     }
   }
 
-  #release(entry: Entry): void {
+  #release(slot: Slot): void {
     this.#bytes -= ENTRY_BYTES;
-    for (const { buffer } of entry.payload) {
+    for (const { buffer } of slot.entry.payload) {
       if (--this.#buffers.get(buffer)!.pieces === 0) this.#bytes -= buffer.byteLength;
     }
+    slot.entry = EVICTED;
   }
 }
 
 function mayHoldEntries({ tail, lastIndex }: Batch): boolean {
-  return lastIndex >= tail.first && tail.skip < tail.entries.length;
+  return lastIndex >= tail.first && tail.skip < tail.slots.length;
 }
 
 export function payloadBytes(entry: Entry): number {

@@ -14,5 +14,5 @@ test('dead buffers are freed long before V8 would do it', () => {
     }
     process.stdout.write(String(Math.max(...used) - used[0]));`;
   const grownMib = Number(execFileSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program]));
-  expect(grownMib).toBeLessThan(24);
+  expect(grownMib).toBeLessThan(40);
 });

@@ -5,8 +5,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** A buffer that outlives two scavenges waits for a full mark, so this must exceed the usual bytes in flight. */
-const SCAVENGE_BYTES = 16 * 2 ** 20;
+/**
+ * A buffer that outlives two scavenges waits for a full mark, so this must cover the bytes in flight. It is the
+ * `buffer.memory` of Java's producer.
+ */
+const SCAVENGE_BYTES = 32 * 2 ** 20;
 
 type Collect = (options: { readonly type: 'minor' }) => void;
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { SimulatedBroker } from '../../../test/simulation/simulated-broker.ts';
 import { smallCluster } from '../../../test/simulation/small-cluster.ts';
 import { groupId } from '../../std/brands.ts';
+import type { Wal } from '../../wal/wal.ts';
 
 const GROUP = groupId(1);
 
@@ -45,6 +46,17 @@ describe('AppendSender', () => {
       expect(followers.map(({ metrics }) => metrics.appendMessagesSent)).toEqual([messages, messages]);
     },
   );
+
+  it('keeps an applied entry in memory only until the slowest follower has it', async () => {
+    const { time, brokers } = await smallCluster(1, 1);
+    const leader = brokers[1]!;
+    const { entryCache } = leader.driver!.storage as Wal;
+    brokers[0]!.slowDiskMs = 100;
+    expect(await time.settle(propose(leader, 1, 1))).toBe('applied');
+    expect(entryCache.bytes).toBeGreaterThan(0);
+    await time.runFor(500);
+    expect(entryCache.bytes).toBe(0);
+  });
 
   it("sends a commit index with another group's entries", async () => {
     const { time, brokers } = await smallCluster(1, 4);

@@ -149,10 +149,10 @@ export class ApplyLoop {
     }
     this.#context.metrics.entriesApplied += entries.length;
     this.#context.metrics.bytesApplied += bytes;
-    const { core, replicaId, appliedIndex } = replica;
+    const { core, appliedIndex } = replica;
     if (core !== undefined) {
       this.#context.step(replica, { kind: 'applied', index: appliedIndex });
-      this.#context.storage.evictEntries(replicaId, logIndex(Math.min(appliedIndex, core.replicatedIndex)));
+      replica.evictEntries();
     }
     this.#applied(replica);
     return bytes;

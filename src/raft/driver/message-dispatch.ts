@@ -133,6 +133,7 @@ export class MessageDispatch {
     this.#context.step(replica, { kind: 'message', nowMs: this.#context.nowMs, message });
     if (message.kind === 'appendEntriesResponse') {
       replica.acknowledged(message.from, message.accepted, message.matchIndex);
+      replica.evictEntries();
     }
     return true;
   }
