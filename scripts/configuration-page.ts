@@ -110,6 +110,9 @@ ${Object.entries(ALLOCATOR_ENVIRONMENT)
   .map(([name, value]) => row([code(name), code(value)]))
   .join('\n')}
 
+From Node 24, these commands add \`--max-semi-space-size=16\` in the same way, unless \`NODE_OPTIONS\` has that option.
+Without it, a busy broker uses up to 96 MB more.
+
 \`flotilla local\` also sets \`FLOTILLA_NEW_CLUSTER=1\` when none of its brokers has data yet. Do not set it yourself: it
 makes an empty voter skip the wait in which brokers of an existing cluster can stop it from forming a second one.
 `;

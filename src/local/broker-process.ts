@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'dot-properties';
 import { builtProgram } from '../node/built-program.ts';
 import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
-import { ALLOCATOR_ENVIRONMENT } from '../node/tuning/allocator-environment.ts';
+import { ALLOCATOR_ENVIRONMENT, missingNodeOptions } from '../node/tuning/allocator-environment.ts';
 import { META_FILE } from '../raft/identity/store.ts';
 import { ClusterError } from './cluster-error.ts';
 import type { ClusterFiles } from './cluster-files.ts';
@@ -100,7 +100,7 @@ export class BrokerProcess {
   spawn({ isClusterNew }: { isClusterNew: boolean }): void {
     const [pidFile, logFile] = [this.#files.pidFile(this.id), this.#files.logFile(this.id)];
     this.#logOffset = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
-    const child = spawnDetached([COMMAND, this.#files.propertiesFile(this.id)], {
+    const child = spawnDetached([...missingNodeOptions(), COMMAND, this.#files.propertiesFile(this.id)], {
       pidFile,
       logFile,
       cwd: this.#files.brokerDirectory(this.id),

@@ -6,7 +6,7 @@ import { ALLOCATOR_ENVIRONMENT, applyAllocatorEnvironment, type ReplaceableProce
 function replacementsOf(facts: Partial<ReplaceableProcess>): unknown[] {
   const execve = vi.fn();
   const command = { execPath: '/node', execArgv: ['--flag'], argv: ['/node', 'a link', 'a b', '$HOME', ''] };
-  applyAllocatorEnvironment({ platform: 'linux', env: {}, execve, ...command, ...facts });
+  applyAllocatorEnvironment({ platform: 'linux', version: 'v22.15.0', env: {}, execve, ...command, ...facts });
   return execve.mock.calls;
 }
 
@@ -17,10 +17,18 @@ it('a broker is started again with its arguments, and keeps preset variables', (
   ]);
 });
 
+it('a broker on Node 24 is started again with a smaller young generation, but only once', () => {
+  const facts = { version: 'v24.0.0', env: ALLOCATOR_ENVIRONMENT, argv: ['/node', 'broker'] };
+  const execArgv = ['--max-semi-space-size=16', '--flag'];
+  expect(replacementsOf(facts)).toEqual([['/node', ['/node', ...execArgv, 'broker'], ALLOCATOR_ENVIRONMENT]]);
+  expect(replacementsOf({ ...facts, execArgv })).toEqual([]);
+});
+
 it.each<Partial<ReplaceableProcess>>([
   { env: ALLOCATOR_ENVIRONMENT },
-  { platform: 'darwin' },
-  { platform: 'win32' },
+  { version: 'v24.0.0', env: { ...ALLOCATOR_ENVIRONMENT, NODE_OPTIONS: '--max_semi_space_size=64' } },
+  { platform: 'darwin', version: 'v24.0.0' },
+  { platform: 'win32', version: 'v24.0.0' },
   { channel: {} },
 ])('a broker is not started again with %j', (facts) => expect(replacementsOf(facts)).toEqual([]));
 

@@ -12,7 +12,7 @@ export const ALLOCATOR_ENVIRONMENT: Readonly<Record<string, string>> = {
 };
 
 export interface ReplaceableProcess
-  extends Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv'> {
+  extends Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv' | 'version'> {
   readonly channel?: unknown;
   /** From Node 22.15. */
   execve?(file: string, args: string[], environment: NodeJS.ProcessEnv): void;
@@ -22,14 +22,22 @@ export function missingAllocatorSettings({ platform, env }: ReplaceableProcess =
   return platform === 'linux' ? Object.entries(ALLOCATOR_ENVIRONMENT).filter(([name]) => !env[name]) : [];
 }
 
+/** From Node 24, V8's young generation grows to 128 MB, although little in it survives. This is the earlier limit. */
+export function missingNodeOptions({ platform, version, execArgv, env }: ReplaceableProcess = process): string[] {
+  const isSet = /max[-_]semi[-_]space[-_]size/.test([...execArgv, env.NODE_OPTIONS].join());
+  const isNeeded = platform === 'linux' && Number.parseInt(version.slice(1), 10) >= 24;
+  return isNeeded && !isSet ? ['--max-semi-space-size=16'] : [];
+}
+
 /**
  * Replaces this process with one that has the missing settings, if Node can. It keeps its pid, so a service manager
  * still signals the broker itself. A child process would not do: it would survive a SIGKILL to its parent.
  */
 export function applyAllocatorEnvironment(own: ReplaceableProcess = process): void {
   const missing = missingAllocatorSettings(own);
+  const options = missingNodeOptions(own);
   // execve would close the IPC channel to a supervisor such as pm2.
-  if (missing.length === 0 || own.channel !== undefined) return;
-  const args = [own.execPath, ...own.execArgv, ...own.argv.slice(1)];
+  if (missing.length + options.length === 0 || own.channel !== undefined) return;
+  const args = [own.execPath, ...options, ...own.execArgv, ...own.argv.slice(1)];
   own.execve?.(own.execPath, args, { ...own.env, ...Object.fromEntries(missing) });
 }
