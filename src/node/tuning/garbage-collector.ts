@@ -12,9 +12,18 @@ const FLAGS = [
   '--no-concurrent-array-buffer-sweeping',
   // Little survives a scavenge, and on a busy machine it would wait for helper threads to be scheduled.
   '--no-parallel-scavenge',
+  // A lull shrinks the young generation to 1 MB. Until it has grown back, most buffers outlive two scavenges.
+  '--semi-space-growth-factor=16',
 ];
+
+/**
+ * The collection in a lull would drop the hidden classes of requests, and with them the optimized code of the whole
+ * record path. Only the V8 of Node 24 has this flag.
+ */
+const KEEP_CODE = '--no-memory-reducer-favors-memory';
 
 /** To be called once, before there is load. */
 export function tuneGarbageCollector(): void {
   for (const flag of FLAGS) setFlagsFromString(flag);
+  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString(KEEP_CODE);
 }
