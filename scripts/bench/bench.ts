@@ -35,7 +35,11 @@ const HEAT_SECONDS = 5;
 const KAFKA_SCRIPT = fileURLToPath(new URL('comparison/kafka.sh', import.meta.url));
 /** Waiting for more members would only lengthen the runs. */
 const PROMPT_GROUPS = 'group.initial.rebalance.delay.ms=0';
-const AGAIN_MAX = 10;
+const DEFAULTS = {
+  short: { rounds: 1, seconds: 4, warmupSeconds: 1, again: 0 },
+  full: { rounds: 3, seconds: 8, warmupSeconds: 2, again: 10 },
+  comparison: { rounds: 5, seconds: 8, warmupSeconds: 2, again: 0 },
+};
 const MARK_BEGIN = '<!-- bench: begin -->';
 const MARK_END = '<!-- bench: end -->';
 
@@ -156,16 +160,17 @@ async function measure(): Promise<void> {
     results.environment.loadAtEnd = loadavg()[0]!;
     if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(results, null, 1)}\n`);
   };
-  const seconds = options.seconds ?? (scale === 'short' ? 4 : 8);
+  const defaults = DEFAULTS[isComparison && scale === 'full' ? 'comparison' : scale];
+  const { rounds, seconds, warmupSeconds, again } = { ...defaults, ...options };
   const runner = new Runner({
     kinds,
     scale,
     seconds,
-    rounds: options.rounds ?? (scale === 'short' ? 1 : isComparison ? 5 : 3),
-    warmupSeconds: options.warmupSeconds ?? (scale === 'short' ? 1 : 2),
+    rounds,
+    warmupSeconds,
     heatSeconds: scale === 'short' ? seconds : HEAT_SECONDS,
     heatSecondsMin: options.heatSeconds ?? 0,
-    againMax: options.again ?? (scale === 'short' || isComparison ? 0 : AGAIN_MAX),
+    againMax: again,
     limitMinutes: options.minutes ?? Number.POSITIVE_INFINITY,
     replicationFactor: options.replicationFactor,
     directory: join(directory, 'files'),

@@ -201,8 +201,8 @@ export class Runner {
     const known = this.#shared.get(kind);
     if (known !== undefined) return known;
     const { heatSeconds, heatSecondsMin } = this.#options;
-    const heat = (context: Context) => heatThroughput(context, heatSecondsMin);
-    const system = await this.#startCluster(kind, SLOT_SHARED, heatSeconds, workload.heat ?? heat);
+    const heat = (context: Context) => (workload.heat ?? heatThroughput)(context, heatSecondsMin);
+    const system = await this.#startCluster(kind, SLOT_SHARED, heatSeconds, heat);
     this.#shared.set(kind, system);
     return system;
   }

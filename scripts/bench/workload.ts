@@ -56,8 +56,8 @@ export interface Workload {
    * that even an idle neighbor would disturb.
    */
   readonly heatAlone?: (context: Context) => Promise<void>;
-  /** Replaces the usual warm-up of the shared clusters. */
-  readonly heat?: (context: Context) => Promise<void>;
+  /** Replaces the usual warm-up of the shared clusters. It must last for at least `secondsMin`. */
+  readonly heat?: (context: Context, secondsMin: number) => Promise<void>;
   /** Rounds before the first, which do not count. A short run has none. */
   readonly warmUpRounds?: number;
   /** Pictures: one panel for each figure named, over `x`. */

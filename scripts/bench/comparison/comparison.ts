@@ -1,16 +1,16 @@
 /** The workloads of the table in docs/performance.md. */
 import { randomUUID } from 'node:crypto';
-import { type CpuUsage, usageBetween } from '../machine.ts';
-import { runPeerTool } from '../peer-system.ts';
-import { type Cell, type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
-import { recordsPerSecond, residentMemory } from '../workloads/figures.ts';
-import { columnOf, produceForAWhile } from '../workloads/tools.ts';
+import { usageBetween } from '../machine.ts';
+import { type Cell, type Context, type Outcome, sleep, type Workload } from '../workload.ts';
+import { brokersCpu, recordsPerSecond, residentMemory } from '../workloads/figures.ts';
+import { columnOf, measureTool, produceForAWhile } from '../workloads/tools.ts';
 import { readBacklog, sendAndDeliver, sendKeyed } from './kafkajs-loads.ts';
 import { BACKLOG_RECORDS, createTopics, PARTITIONS, RECORD_BYTES, topicsOf } from './topics.ts';
 
 const PRODUCED_RECORDS = 150_000;
 /** The JVM compiles a method fully after about 15,000 calls. */
 const WARM_UP_SENDS = { short: 500, full: 20_000 };
+const WARM_UP_KEYED_RUNS = { short: 0, full: 10 };
 
 function cell(id: string, label: string, run: Cell['run']): Cell {
   return { id: `compare-${id}`, label, run };
@@ -21,9 +21,12 @@ export const comparison: Workload = {
   about: 'everyday work with kafkajs and the Java clients',
   everyday: false,
   warmUpRounds: 1,
-  async heat(context) {
+  async heat(context, secondsMin) {
+    const endMs = performance.now() + secondsMin * 1000;
     await createTopics(context);
     await sendAndDeliver(context, WARM_UP_SENDS[context.scale], 0);
+    for (let run = 0; run < WARM_UP_KEYED_RUNS[context.scale] || performance.now() < endMs; run++)
+      await sendKeyed(context, run % 2 === 0 ? 'plaintext' : 'TLS');
   },
   cells: () => [
     cell('keyed', 'kafkajs, 100 keyed records a send', (context) => sendKeyed(context, 'plaintext')),
@@ -49,15 +52,21 @@ async function idle(context: Context): Promise<Outcome> {
 
 async function consume(context: Context): Promise<Outcome> {
   const args = ['--topic', topicsOf(context).backlog, '--group', randomUUID(), '--num-records', `${BACKLOG_RECORDS}`];
-  const { output, usage } = await runTool(context, 'consume', args);
+  const { output, usage } = await measureTool(context, ['consume', ...args]);
   if (!(columnOf(output, 'data.consumed.in.nMsg') >= BACKLOG_RECORDS)) throw new Error(`The tool gave up: ${output}`);
-  return { usage, figures: [recordsPerSecond(columnOf(output, 'fetch.nMsg.sec')), cpuFor(BACKLOG_RECORDS, usage)] };
+  return {
+    usage,
+    figures: [
+      recordsPerSecond(columnOf(output, 'fetch.nMsg.sec')),
+      brokersCpu(usage, BACKLOG_RECORDS * RECORD_BYTES, 'CPU'),
+    ],
+  };
 }
 
 async function produceWithDefaults(context: Context): Promise<Outcome> {
   const { topic } = await context.createTopic(PARTITIONS);
   const load = ['--num-records', `${PRODUCED_RECORDS}`, '--record-size', `${RECORD_BYTES}`, '--throughput', '-1'];
-  const { output, usage } = await runTool(context, 'produce', ['--topic', topic, ...load]);
+  const { output, usage } = await measureTool(context, ['produce', '--topic', topic, ...load]);
   const rate = new RegExp(`^${PRODUCED_RECORDS} records sent, ([\\d.]+)`, 'm').exec(output)?.[1];
   if (rate === undefined) throw new Error(`The tool did not send all records: ${output}`);
   const memory = residentMemory(context).map((figure) => ({ ...figure, name: 'memory' }));
@@ -66,21 +75,10 @@ async function produceWithDefaults(context: Context): Promise<Outcome> {
 
 async function produceBatches(context: Context, partitions: number): Promise<Outcome> {
   const { topic } = await context.createTopic(partitions);
-  const { records, before, after } = (await produceForAWhile(context, context.toolScript!, topic)).produced;
+  const { records, before, after } = (await produceForAWhile(context, topic)).produced;
   const usage = usageBetween(before, after);
-  return { usage, figures: [recordsPerSecond((records * 1000) / usage.elapsedMs), cpuFor(records, usage)] };
-}
-
-async function runTool(
-  context: Context,
-  tool: string,
-  args: readonly string[],
-): Promise<{ output: string; usage: CpuUsage }> {
-  const before = context.takeSnapshot();
-  const output = await runPeerTool(context.toolScript!, [tool, '--bootstrap-server', context.bootstrap, ...args]);
-  return { output, usage: usageBetween(before, context.takeSnapshot()) };
-}
-
-function cpuFor(records: number, { brokersSeconds }: CpuUsage): Figure {
-  return { name: 'CPU', unit: 's/GB', better: 'lower', value: (brokersSeconds * 1e9) / (records * RECORD_BYTES) };
+  return {
+    usage,
+    figures: [recordsPerSecond((records * 1000) / usage.elapsedMs), brokersCpu(usage, records * RECORD_BYTES, 'CPU')],
+  };
 }

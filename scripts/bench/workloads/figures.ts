@@ -32,8 +32,11 @@ export function cpuPerGigabyte(context: Context, usage: CpuUsage, bytes: number)
     value: (usage.clientSeconds * 1e9) / bytes,
   };
   if (context.pids.length === 0) return [client];
-  const value = (usage.brokersSeconds * 1e9) / bytes;
-  return [{ name: 'CPU of all brokers', unit: 's/GB', better: 'lower', value }, client];
+  return [brokersCpu(usage, bytes), client];
+}
+
+export function brokersCpu({ brokersSeconds }: CpuUsage, bytes: number, name = 'CPU of all brokers'): Figure {
+  return { name, unit: 's/GB', better: 'lower', value: (brokersSeconds * 1e9) / bytes };
 }
 
 export function residentMemory(context: Context): Figure[] {

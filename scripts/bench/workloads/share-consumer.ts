@@ -3,31 +3,25 @@ import { expectNone } from '../../../src/client/request-error.ts';
 import { alterShareGroupOffsetsApi } from '../../../src/kafka-protocol/messages/share-group-offsets.ts';
 import { fill } from '../../../test/support/clients/fill.ts';
 import { ShareAdmin } from '../../../test/support/clients/share-member.ts';
-import { usageBetween } from '../machine.ts';
-import { runPeerTool } from '../peer-system.ts';
 import type { Context, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, recordsPerSecond } from './figures.ts';
-import { columnOf, NO_TOOLS } from './tools.ts';
+import { columnOf, measureTool } from './tools.ts';
 
 const RECORD_BYTES = 200;
 const RECORDS = { short: 1_000_000, full: 3_000_000 };
 
 async function run(context: Context, threads: number): Promise<Outcome> {
-  const script = context.toolScript;
-  if (script === undefined) throw new Error(NO_TOOLS);
   const target = await context.createTopic(1);
   const { topic } = target;
   const records = RECORDS[context.scale];
   await startGroup(context, topic);
   await fill(target, records * RECORD_BYTES, RECORD_BYTES);
-  const before = context.takeSnapshot();
-  const output = await runPeerTool(script, [
-    ...['run', 'org.apache.kafka.tools.ShareConsumerPerformance', '--bootstrap-server', context.bootstrap],
+  const { output, usage } = await measureTool(context, [
+    ...['run', 'org.apache.kafka.tools.ShareConsumerPerformance'],
     ...['--topic', topic, '--group', topic, '--num-records', `${records}`, '--threads', `${threads}`],
     // The tool applies this to its whole run.
     ...['--timeout', '120000'],
   ]);
-  const usage = usageBetween(before, context.takeSnapshot());
   if (!(columnOf(output, 'data.consumed.in.nMsg') >= records)) throw new Error(`The tool gave up: ${output}`);
   return {
     usage,

@@ -1,11 +1,10 @@
 /** Cross-checks both systems with the peer's own performance tools. */
-import { type CpuSnapshot, usageBetween } from '../machine.ts';
+import { type CpuSnapshot, type CpuUsage, usageBetween } from '../machine.ts';
 import { runPeerTool, watchPeerTool } from '../peer-system.ts';
 import type { Cell, Context, Figure, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, megabytesPerSecond, milliseconds, recordsPerSecond } from './figures.ts';
 import { heatLatency } from './latency.ts';
 
-export const NO_TOOLS = "This workload needs the peer's tools: set --kafka or --peer-script";
 const RECORD_BYTES = 1024;
 /** The tool's JVM starts cold and competes with the brokers, so its first seconds do not count. */
 const TOOL_HEAT_SECONDS = { short: 5, full: 10 };
@@ -22,39 +21,43 @@ interface Produced {
   readonly after: CpuSnapshot;
 }
 
+function scriptOf({ toolScript }: Context): string {
+  if (toolScript === undefined) throw new Error("This workload needs the peer's tools: set --kafka or --peer-script");
+  return toolScript;
+}
+
+/** Runs one of the peer's tools against the cluster. */
+export async function measureTool(
+  context: Context,
+  args: readonly string[],
+): Promise<{ output: string; usage: CpuUsage }> {
+  const before = context.takeSnapshot();
+  const output = await runPeerTool(scriptOf(context), [...args, '--bootstrap-server', context.bootstrap]);
+  return { output, usage: usageBetween(before, context.takeSnapshot()) };
+}
+
 async function runTools(context: Context, partitions: number, { consumes }: { consumes: boolean }): Promise<Outcome> {
-  const script = context.toolScript;
-  if (script === undefined) throw new Error(NO_TOOLS);
   const { topic } = await context.createTopic(partitions);
-  const { produced, total } = await produceForAWhile(context, script, topic);
+  const { produced, total } = await produceForAWhile(context, topic);
   const usage = usageBetween(produced.before, produced.after);
   const figures = [
     recordsPerSecond((produced.records * 1000) / usage.elapsedMs),
     milliseconds('mean, with the wait in the client', produced.meanMs),
     ...cpuPerGigabyte(context, usage, produced.records * RECORD_BYTES).map(named('producing')),
   ];
-  if (consumes) figures.push(...(await consumeAll(context, script, topic, total)));
+  if (consumes) figures.push(...(await consumeAll(context, topic, total)));
   return { usage, figures };
 }
 
-async function consumeAll(context: Context, script: string, topic: string, records: number): Promise<Figure[]> {
-  const before = context.takeSnapshot();
-  const consumed = await runPeerTool(script, [
-    'consume',
-    ...['--bootstrap-server', context.bootstrap, '--topic', topic, '--num-records', `${records}`],
-    ...['--timeout', '60000'],
-  ]);
-  const usage = usageBetween(before, context.takeSnapshot());
-  return [
-    ...parseConsumed(consumed),
-    ...cpuPerGigabyte(context, usage, records * RECORD_BYTES).map(named('consuming')),
-  ];
+async function consumeAll(context: Context, topic: string, records: number): Promise<Figure[]> {
+  const args = ['consume', '--topic', topic, '--num-records', `${records}`, '--timeout', '60000'];
+  const { output, usage } = await measureTool(context, args);
+  return [...parseConsumed(output), ...cpuPerGigabyte(context, usage, records * RECORD_BYTES).map(named('consuming'))];
 }
 
 /** `produced` covers whole report intervals after the warm-up. `total` counts all acknowledged records. */
 export async function produceForAWhile(
   context: Context,
-  script: string,
   topic: string,
 ): Promise<{ produced: Produced; total: number }> {
   const properties = [`bootstrap.servers=${context.bootstrap}`, 'acks=all', 'linger.ms=5', 'batch.size=65536'];
@@ -68,7 +71,7 @@ export async function produceForAWhile(
   let before: CpuSnapshot | undefined;
   let after: CpuSnapshot | undefined;
   const startedMs = performance.now();
-  await watchPeerTool(script, args, {
+  await watchPeerTool(scriptOf(context), args, {
     timeoutMs: (heatSeconds + measuredSeconds + 2 * REPORT_SECONDS_MAX) * 1000,
     onLine: (line) => {
       const report = parseReport(line);
@@ -100,17 +103,13 @@ export function parseReport(line: string): { records: number; meanMs: number } |
 
 /** Small records at a fixed rate, without linger. */
 async function runRate(context: Context, rate: number): Promise<Outcome> {
-  const script = context.toolScript;
-  if (script === undefined) throw new Error(NO_TOOLS);
   const { topic } = await context.createTopic(1);
   const heat = rate * TOOL_HEAT_SECONDS[context.scale];
   const count = heat + rate * MEASURED_SECONDS[context.scale];
-  const properties = [`bootstrap.servers=${context.bootstrap}`, 'acks=all', 'linger.ms=0'];
+  const properties = ['acks=all', 'linger.ms=0'];
   const load = ['--num-records', `${count}`, '--record-size', '100', '--throughput', `${rate}`];
   const args = ['--topic', topic, ...load, '--warmup-records', `${heat}`, '--producer-props', ...properties];
-  const before = context.takeSnapshot();
-  const output = await runPeerTool(script, ['produce', ...args]);
-  const usage = usageBetween(before, context.takeSnapshot());
+  const { output, usage } = await measureTool(context, ['produce', ...args]);
   const { p50Ms, p99Ms } = parseSteadyState(output);
   return { usage, figures: [milliseconds('p50', p50Ms), milliseconds('p99', p99Ms)] };
 }
