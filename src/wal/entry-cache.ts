@@ -22,7 +22,7 @@ const EVICTED: Entry = { index: 0 as LogIndex, term: 0 as Term, kind: ENTRY_KIND
 /** Eviction clears it, because an array's outgrown memory keeps its elements alive until the whole heap is marked. */
 interface Slot {
   entry: Entry;
-  /** Of the entry's frame. */
+  /** The LSN of the entry's frame. */
   readonly lsn: number;
 }
 
