@@ -193,7 +193,7 @@ export class ClientListener {
     if (this.#sweepsWithoutMemory >= SWEEPS_WITHOUT_MEMORY_MAX) this.#closeLargestUnfinished();
   }
 
-  /** Breaks the deadlock in which incomplete requests hold all the memory that they need to complete. */
+  /** Frees the memory of clients that stopped sending in the middle of a request. */
   #closeLargestUnfinished(): void {
     let largest: ClientConnection | undefined;
     for (const connection of this.#connections.keys()) {

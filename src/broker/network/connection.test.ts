@@ -238,6 +238,23 @@ describe('ClientConnection', () => {
     expect(it.handed.length).toBe(2);
   });
 
+  test('completes one request at a time when incomplete requests hold all the memory', async () => {
+    const { connect, handed, environment } = setUp({}, 100);
+    const sockets = [1, 2, 3].map(() => connect().socket);
+    const reading = () => sockets.map(({ isPaused }) => !isPaused);
+    const frame = produceFrame(1, 1_000);
+    for (const { handlers } of sockets) handlers.data(frame.subarray(0, 500));
+    expect(reading()).toEqual([true, false, false]);
+    sockets[0]!.handlers.data(Buffer.concat([frame.subarray(500), frame.subarray(0, 10)]));
+    expect(reading()).toEqual([false, false, false]);
+    handed[0]!.answer(PRODUCED);
+    await settle();
+    expect(reading()).toEqual([false, true, false]);
+    sockets[1]!.handlers.closed();
+    expect([reading()[0], reading()[2]]).toEqual([false, true]);
+    expect(environment.requestMemory.usedBytes).toBe(510);
+  });
+
   test('does not serve a client that does not read its responses', async () => {
     it.socket.reads = false;
     for (let id = 1; id <= 8; id++) {

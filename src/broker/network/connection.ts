@@ -427,6 +427,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #release(requestBytes: number): void {
     this.#inFlightBytes -= requestBytes;
     this.#environment.requestMemory.release(requestBytes);
+    this.#environment.requestMemory.repay(this.#memoryFreed);
   }
 
   #write(pieces: readonly Uint8Array[]): void {
@@ -459,11 +460,14 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   }
 
   #updateReading(): void {
-    if (this.#isClosed) return;
     const { requestMemory } = this.#environment;
+    const holdsMemory = this.#unservedBytes + this.#inFlightBytes > 0;
+    if (!holdsMemory) requestMemory.repay(this.#memoryFreed);
+    if (this.#isClosed) return;
     // A connection that holds no memory may read one chunk, so that large requests cannot starve small ones.
-    const noMemory = requestMemory.isExhausted && this.#unservedBytes + this.#inFlightBytes > 0;
-    const pause = this.#isStopping || this.#isMuted || noMemory || this.#backlogHead < this.#backlog.length;
+    const noMemory = requestMemory.isExhausted && holdsMemory;
+    const isBlocked = this.#isStopping || this.#isMuted || this.#backlogHead < this.#backlog.length;
+    const pause = isBlocked || (noMemory && (this.#inFlightBytes > 0 || !requestMemory.borrow(this.#memoryFreed)));
     if (noMemory) requestMemory.wait(this.#memoryFreed);
     if (pause === this.#isPaused) return;
     this.#isPaused = pause;

@@ -5,6 +5,7 @@ export class MemoryBudget {
   readonly limitBytes: number;
   #usedBytes = 0;
   readonly #waiting = new Set<() => void>();
+  #borrower: (() => void) | undefined;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
@@ -30,6 +31,7 @@ export class MemoryBudget {
   release(bytes: number): void {
     this.#usedBytes -= bytes;
     assert(this.#usedBytes >= 0, 'More bytes were released to a memory budget than were taken');
+    if (!this.isExhausted) this.#borrower = undefined;
     for (const waiter of this.#waiting) {
       if (this.isExhausted) return;
       this.#waiting.delete(waiter);
@@ -37,9 +39,29 @@ export class MemoryBudget {
     }
   }
 
-  /** Calls `waiter` once when there is room. Adding it again has no effect. */
+  /** Calls `waiter` when there is room or it can borrow. Adding it again has no effect. */
   wait(waiter: () => void): void {
     this.#waiting.add(waiter);
+  }
+
+  /**
+   * Lets one waiter at a time exceed the limit, until it calls {@link repay} or there is room. Otherwise incomplete
+   * requests could hold all the memory that they need to complete.
+   */
+  borrow(waiter: () => void): boolean {
+    this.#borrower ??= waiter;
+    return this.#borrower === waiter;
+  }
+
+  /** Calls the other waiters in order, until one of them borrows. */
+  repay(waiter: () => void): void {
+    if (this.#borrower !== waiter) return;
+    this.#borrower = undefined;
+    this.#waiting.delete(waiter);
+    for (const next of this.#waiting) {
+      next();
+      if (this.#borrower !== undefined) return;
+    }
   }
 
   cancel(waiter: () => void): void {
