@@ -48,8 +48,8 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
   const message = Math.max(config.appendMessageBytes, entryBytesMax);
   const walBytesMax = WAL_GROWTH * stats.bytesLimit + SEGMENTS_UNDER_WAY * 4 * entryBytesMax;
   const beyond: Record<MemoryPoolName, number> = {
-    // A connection that holds nothing may always read one chunk.
-    requests: connectionsPeak * chunkBytesPeak,
+    // A connection that holds nothing may always read one chunk, and one connection may finish its request.
+    requests: connectionsPeak * chunkBytesPeak + entryBytesMax,
     responses: connectionsPeak * (bufferedResponseBytesMax + message),
     // One more call of a gateway is accepted below the limit.
     forwarded: Math.max(4 * 2 ** 20, entryBytesMax),
