@@ -329,7 +329,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   /** Frees the entries that are applied and on every follower. One that stayed would pin its whole request. */
   evictEntries(): void {
     const index = Math.min(this.appliedIndex, this.#core?.replicatedIndex ?? 0);
-    this.#context.storage.evictEntries(this.replicaId, index as LogIndex);
+    this.#context.storage.evictEntries(this.replicaId, logIndex(index));
   }
 
   brokerOf(replicaId: ReplicaId): BrokerId | undefined {
