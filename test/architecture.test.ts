@@ -61,6 +61,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   findings: ['cluster', 'config', 'metrics', 'partition'],
   '.': ['cluster', 'config', 'coordinator', 'handlers', 'http', 'network', 'replicas', 'security'],
   http: ['cluster', 'config', 'security'],
+  bandwidth: ['calls', 'findings', 'metrics'],
 };
 /** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */
 const TOUCHES_THE_MACHINE = [

@@ -20,4 +20,6 @@ export interface ForwardChannel {
   send(to: BrokerId, pieces: readonly Uint8Array[]): boolean;
   /** Bytes that wait because the peer does not take them. */
   backlogBytes(to: BrokerId): number;
+  /** How much more a congested link takes without making later messages wait for long. Otherwise Infinity. */
+  roomBytes(to: BrokerId): number;
 }

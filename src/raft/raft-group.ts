@@ -186,7 +186,15 @@ export interface RaftGroups {
 }
 
 /** Why a broker is much slower than its peers. */
-export type DegradedBy = 'disk' | 'cpu';
+export type DegradedBy = 'disk' | 'cpu' | 'network';
+
+/** What the link to a peer delivered while it was kept full. */
+export interface LinkRate {
+  readonly to: BrokerId;
+  readonly bytesPerSecond: number;
+  /** Its ordinary traffic had been filling it. */
+  readonly wasFull: boolean;
+}
 
 /** A flush that takes longer is reported as slow. */
 export const SLOW_FLUSH_MS = 128;

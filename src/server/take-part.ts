@@ -1,5 +1,7 @@
 /** The third phase of the start: recovers the replicas, connects to the peers and starts the background work. */
 
+import { NetworkComparison } from '../broker/bandwidth/network-comparison.ts';
+import { networkFindings } from '../broker/bandwidth/network-findings.ts';
 import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
 import type { ModuleParts } from '../broker/module.ts';
@@ -15,7 +17,7 @@ const LINKS_EXPECTED_MS = 2_000;
 
 /** Returns the parts of the running modules, after those of the core. */
 export async function takePart(context: StartContext, assembly: Assembly): Promise<ModuleParts[]> {
-  const { config, machine, shutdown, fail } = context;
+  const { config, machine, front, shutdown, fail } = context;
   const { id, membership, formed, driver, partitions, stateMachine, services, modules, coordinatorOf } = assembly;
   const { copier, salvaged, refresh } = assembly;
   const { voters, introduce } = membership;
@@ -77,7 +79,16 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
     fail,
   });
   recovery.task.start();
+  const networks = new NetworkComparison({
+    raft: driver,
+    clientBytes: () => ({ received: front.requestMemory.takenBytes, sent: front.requests.responseBytes }),
+    clock,
+    timers,
+    fail,
+  });
+  networks.task.start();
   const parts = [
+    { findings: () => networkFindings(id, networks), stop: () => networks.task.stop() },
     { commands: [...services.mover.commands(), ...recovery.commands()], stop: () => recovery.task.stop() },
     ...modules.map((module) => module.start()),
   ];

@@ -4,6 +4,7 @@
  */
 
 import { expect, test } from 'vitest';
+import { MEASURE_NETWORK } from '../../src/broker/bandwidth/network-comparison.ts';
 import type { Codec, PeerService } from '../../src/broker/calls/peer-service.ts';
 import { CHANGE, READ_INDEX } from '../../src/broker/cluster/controller/change-client.ts';
 import { AWAIT_APPLIED } from '../../src/broker/cluster/controller/cluster-controller.ts';
@@ -67,6 +68,18 @@ const membership = { voters: [{ replicaId, brokerId, storeId: 's' }], votersOutg
 const MEMBERS = '{"voters":[{"replicaId":3,"brokerId":2,"storeId":"s"}],"votersOutgoing":[],"learners":[]}';
 const batches = hex('abcd');
 const EMPTY = [{}, '{}'] as const;
+
+golden(MEASURE_NETWORK, EMPTY, [
+  {
+    report: {
+      broker: brokerId,
+      links: [{ to: brokerId, wasFull: true, bytesPerSecond: 5 }],
+      clientBytesInPerSecond: 6,
+      clientBytesOutPerSecond: 7,
+    },
+  },
+  '{"report":{"broker":2,"links":[{"to":2,"wasFull":true,"bytesPerSecond":5}],"clientBytesInPerSecond":6,"clientBytesOutPerSecond":7}}',
+]);
 
 golden(
   CHANGE,

@@ -336,7 +336,8 @@ export class RandomCluster {
   #reset(): void {
     const leader = this.#someLeader();
     const replica = this.#cluster.get(this.#random.pick(this.#ids)).core.replicaId;
-    if (leader) this.#cluster.step(leader, { kind: 'peerReset', nowMs: this.#cluster.nowMs, replica });
+    const kind = this.#random.pick(['peerReset', 'peerReturned'] as const);
+    if (leader) this.#cluster.step(leader, { kind, nowMs: this.#cluster.nowMs, replica });
   }
 
   /** A follower's driver has no memory for the next append. */

@@ -65,7 +65,8 @@ function formatEvent(event: RaftEvent): string {
     case 'quorumCheck':
       return `quorumCheck active ${[...event.active].join(',')}`;
     case 'peerReset':
-      return `peerReset ${event.replica}`;
+    case 'peerReturned':
+      return `${event.kind} ${event.replica}`;
     case 'read':
       return `read ${event.requestId} round ${event.round}`;
     case 'readConfirmed':

@@ -21,7 +21,8 @@ const LINKS_BROKEN_MIN = 5;
 const PRODUCE_ERRORS_MIN = 5;
 
 const MINUTE_MS = 60_000;
-const HANDED_OVER = 'Until it recovers, it leaves its leaderships and kafkajs clients to faster brokers where it can';
+export const HANDED_OVER =
+  'Until it recovers, it leaves its leaderships and kafkajs clients to faster brokers where it can';
 
 const PRODUCE_REMEDIES: Readonly<Record<string, Advice>> = {
   MESSAGE_TOO_LARGE: advise('Send smaller records, or', 'flotilla topics alter TOPIC max.message.bytes=BYTES'),
@@ -61,9 +62,10 @@ function* degradedPeers(cluster: Sources['cluster']): Generator<Finding> {
       severity: 'notice',
       broker: id,
       problem: `Broker ${id} is much slower than the other brokers`,
-      cause: 'It is starved of CPU or has a slow disk. The event broker-degraded in its log says which',
+      cause: 'It is starved of CPU, or has a slow disk or network. The event broker-degraded in its log says which',
       consequence: HANDED_OVER,
-      remedy: 'Check its CPU and memory (vmstat 1), the limits of its container, and its disk (iostat -x 1)',
+      remedy:
+        'Check its CPU and memory (vmstat 1), the limits of its container, its disk (iostat -x 1) and its network',
     };
   }
 }

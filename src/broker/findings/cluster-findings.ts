@@ -209,6 +209,9 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     return `Their replicas on broker${brokers.size === 1 ? '' : 's'} ${[...brokers].sort((a, b) => a - b).join(', ')} are offline or lagging`;
   };
   const names = (logs: readonly PartitionLog[]): string[] => logs.map(nameOf).sort();
+  const areAllLive = ({ group: { membership }, inSyncMin }: PartitionLog): boolean =>
+    membership.voters.length >= inSyncMin &&
+    membership.voters.every(({ brokerId }) => cluster.liveBrokers().includes(brokerId));
   const refusing = led.filter((log) => inSync(log) < log.inSyncMin);
   if (refusing.length > 0) {
     yield {
@@ -221,7 +224,9 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
       ),
       cause: `${missing(refusing)}, so the ISR is smaller than min.insync.replicas`,
       consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough replicas are back',
-      remedy: 'Start these brokers, or temporarily lower min.insync.replicas of the topics',
+      remedy: refusing.every(areAllLive)
+        ? `These brokers are running. Check their disks, and their network and that of broker ${cluster.brokerId}`
+        : 'Start these brokers, or temporarily lower min.insync.replicas of the topics',
     };
   }
   const short = led.filter((log) => inSync(log) >= log.inSyncMin && inSync(log) < log.group.membership.voters.length);

@@ -32,7 +32,8 @@ const OFFLINE = failedProduce(ErrorCode.LEADER_NOT_AVAILABLE);
 export interface ProduceContext {
   pipelineOf(groupId: GroupId): PartitionPipeline;
   mayPredatePause(arrivedMs: number): boolean;
-  hasRoomAt(leader: BrokerId): boolean;
+  /** `plannedBytes` are about to be sent there, and not counted yet. */
+  hasRoomAt(leader: BrokerId, plannedBytes: number): boolean;
   /** `bytes` is positive when a call is sent and negative when it ends. */
   countInFlight(leader: BrokerId, bytes: number): void;
   /** Sends the connection's waiting batches, in order of arrival. */
@@ -159,7 +160,7 @@ export class ForwardedProduce implements ProduceRoute {
       }
       lacksLeader ||= target === undefined;
       const isDue = target !== undefined && (target.term > batch.term || nowMs >= batch.retryAtMs);
-      if (!isDue || !this.#produceContext.hasRoomAt(target.leader) || !batch.pipeline.admit(batch, target.term, pass)) {
+      if (!isDue || !this.#hasRoomAt(target.leader, calls) || !batch.pipeline.admit(batch, target.term, pass)) {
         batch.pipeline.holdBack(pass);
         continue;
       }
@@ -201,6 +202,11 @@ export class ForwardedProduce implements ProduceRoute {
     const isDeleted = this.#parts.cluster.image.topicById(batch.topicId) === undefined;
     if (isDeleted) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     return this.#isOffline(batch) ? OFFLINE : undefined;
+  }
+
+  #hasRoomAt(leader: BrokerId, planned: readonly Call[]): boolean {
+    const plannedBytes = planned.reduce((sum, call) => sum + (call.leader === leader ? call.sizeBytes : 0), 0);
+    return this.#produceContext.hasRoomAt(leader, plannedBytes);
   }
 
   #isOffline({ placement }: Batch): boolean {

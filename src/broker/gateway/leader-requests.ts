@@ -102,7 +102,8 @@ export function leaderService(
         rights: EVERY_RIGHT,
         isAllowed: () => true,
         get fetchBytesMax() {
-          return Math.max(0, BACKLOG_BYTES_MAX - options.channel.backlogBytes(from));
+          const { channel } = options;
+          return Math.min(channel.roomBytes(from), Math.max(0, BACKLOG_BYTES_MAX - channel.backlogBytes(from)));
         },
       },
       options.timers,

@@ -14,6 +14,8 @@ import type { PauseWatch } from './pause-watch.ts';
 const STUCK_MS = 2_000;
 /** The share of the request memory that may be in flight to one leader. Further batches wait at the gateway. */
 const LEADER_SHARE = 1 / 8;
+/** A producer that waits for no more than this passes those that fill a link, within twice that share. */
+const LIGHT_BYTES_MAX = 64 * 1024;
 /** Above this, a connection's pipelines are cleared. Only pipelines of deleted topics can add up to so many. */
 const PIPELINES_MAX = 100_000;
 
@@ -23,6 +25,7 @@ interface Producer {
   requests: ForwardedProduce[];
   readonly produceContext: ProduceContext;
   isScheduled: boolean;
+  forwardedInPass: number;
 }
 
 export class ProduceForwarder {
@@ -53,13 +56,17 @@ export class ProduceForwarder {
 
   /** Call when leaders change or one has room again. */
   wake(): void {
-    for (const producer of this.#busy) this.#sendWaitingSoon(producer);
+    for (const producer of this.#longestWaitingFirst()) this.#sendWaitingSoon(producer);
   }
 
   /** Call after client connections are closed. */
   stop(): void {
     this.#sweepTimer?.cancel();
     for (const { requests } of this.#busy) for (const request of requests) request.giveUp();
+  }
+
+  #longestWaitingFirst(): Producer[] {
+    return [...this.#busy].sort((some, other) => some.forwardedInPass - other.forwardedInPass);
   }
 
   #producerOf(connection: ConnectionFacts): Producer {
@@ -71,12 +78,16 @@ export class ProduceForwarder {
       pipelines,
       requests: [],
       isScheduled: false,
+      forwardedInPass: 0,
       produceContext: {
         pipelineOf: (groupId) =>
           pipelines.get(groupId) ?? pipelines.set(groupId, new PartitionPipeline()).get(groupId)!,
         mayPredatePause: (arrivedMs) => this.#pauses.mayPredatePause(openedMs, arrivedMs),
-        hasRoomAt: (leader) => this.#hasRoomAt(leader),
-        countInFlight: (leader, bytes) => this.#countInFlight(leader, bytes),
+        hasRoomAt: (leader, plannedBytes) => this.#hasRoomAt(leader, producer, plannedBytes),
+        countInFlight: (leader, bytes) => {
+          if (bytes > 0) producer.forwardedInPass = this.#pass;
+          this.#countInFlight(leader, bytes);
+        },
         sendWaiting: () => this.#sendWaiting(producer),
         sendWaitingSoon: () => this.#sendWaitingSoon(producer),
       },
@@ -102,10 +113,14 @@ export class ProduceForwarder {
     });
   }
 
-  #hasRoomAt(leader: BrokerId): boolean {
+  #hasRoomAt(leader: BrokerId, producer: Producer, plannedBytes: number): boolean {
     const { channel, config } = this.#parts;
-    const bytes = Math.max(this.#inFlightBytes.get(leader) ?? 0, channel.backlogBytes(leader));
-    if (bytes < config['queued.max.request.bytes'] * LEADER_SHARE) return true;
+    const inFlightBytes = this.#inFlightBytes.get(leader) ?? 0;
+    const bytes = Math.max(inFlightBytes, channel.backlogBytes(leader));
+    const bytesMax = config['queued.max.request.bytes'] * LEADER_SHARE;
+    // Fetch responses share the link, and must not keep all batches out of it.
+    const fitsLink = plannedBytes < channel.roomBytes(leader) || inFlightBytes + plannedBytes < LIGHT_BYTES_MAX;
+    if ((bytes < bytesMax && fitsLink) || (bytes < 2 * bytesMax && isLight(producer))) return true;
     this.#lacksRoom = true;
     return false;
   }
@@ -123,7 +138,7 @@ export class ProduceForwarder {
     const { clock, timers, config } = this.#parts;
     const nowMs = clock.monotonicMs();
     let stuckBytes = 0;
-    for (const producer of this.#busy) {
+    for (const producer of this.#longestWaitingFirst()) {
       this.#sendWaiting(producer);
       for (const request of producer.requests) {
         const isStuck = nowMs - request.arrivedMs > STUCK_MS;
@@ -135,6 +150,15 @@ export class ProduceForwarder {
     }
     this.#sweepTimer = this.#busy.size === 0 ? undefined : timers.after(RETRY_MS, () => this.#sweep());
   }
+}
+
+function isLight({ requests }: Producer): boolean {
+  let bytes = 0;
+  for (const { sizeBytes } of requests) {
+    bytes += sizeBytes;
+    if (bytes > LIGHT_BYTES_MAX) return false;
+  }
+  return true;
 }
 
 /** Replaces the array, because a loop over it may be running. */

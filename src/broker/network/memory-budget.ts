@@ -3,6 +3,8 @@ import { assert } from '../../std/assert.ts';
 
 export class MemoryBudget {
   readonly limitBytes: number;
+  /** The total of all bytes ever taken. */
+  takenBytes = 0;
   #usedBytes = 0;
   readonly #waiting = new Set<() => void>();
   #borrower: (() => void) | undefined;
@@ -25,6 +27,7 @@ export class MemoryBudget {
 
   /** May exceed the limit, since the caller already holds the bytes. Check {@link isExhausted} before reading more. */
   take(bytes: number): void {
+    this.takenBytes += bytes;
     this.#usedBytes += bytes;
   }
 

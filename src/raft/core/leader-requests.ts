@@ -2,7 +2,7 @@
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type ReplicaId } from '../../std/brands.ts';
 import { ENTRY_KIND } from '../../wal/replica-storage.ts';
-import { appendConfiguration, continueTransfer } from './leader.ts';
+import { appendConfiguration, continueTransfer, poll } from './leader.ts';
 import { changeProblem, isVoter } from './membership.ts';
 import type { Replica } from './replica.ts';
 import type { LeaderState } from './roles.ts';
@@ -66,6 +66,14 @@ export function peerReset(replica: Replica, peer: ReplicaId): void {
   progress.resetRetries();
   // Only `snapshotSent` ends a catch-up, whatever happens to the link.
   if (progress.state !== 'snapshot') progress.probeAgain();
+}
+
+/** The peer may have ignored messages, but those in flight will still arrive. */
+export function peerReturned(replica: Replica, peer: ReplicaId): void {
+  const progress = replica.role.kind === 'leader' ? replica.role.progress.get(peer) : undefined;
+  if (progress === undefined || progress.state === 'snapshot') return;
+  progress.resetRetries();
+  poll(replica, progress);
 }
 
 /** A catch-up ended at checkpoint `index`. Undefined means that it failed, and it is retried after a pause. */

@@ -83,6 +83,7 @@ export function advanceCommit(replica: Replica, role: LeaderState): void {
   if (index <= replica.commitIndex || replica.log.termAt(index) !== replica.currentTerm) return;
   const before = replica.commitIndex;
   replica.commitTo(index);
+  for (const progress of role.progress.values()) progress.committed(before, index, replica.nowMs);
   confirmReads(replica, role);
   const { index: configurationIndex, membership } = replica.configurations.current;
   if (configurationIndex > replica.commitIndex) return;
@@ -141,7 +142,19 @@ function replicateTo(replica: Replica, progress: Progress): void {
 }
 
 function sendRange(replica: Replica, progress: Progress, lastIndex: LogIndex, probe: boolean): void {
-  const prevIndex = logIndex(progress.nextIndex - 1);
+  send(replica, progress, logIndex(progress.nextIndex - 1), lastIndex, probe);
+  progress.sent(lastIndex, replica.commitIndex, replica.nowMs);
+}
+
+/** Asks whether the messages in flight have arrived, without sending their entries again. */
+export function poll(replica: Replica, progress: Progress): void {
+  const { sentIndex, appendsInFlight } = progress;
+  if (appendsInFlight === 0 || replica.log.termAt(sentIndex) === undefined) return progress.probeAgain();
+  send(replica, progress, sentIndex, sentIndex, true);
+  progress.polled(replica.nowMs);
+}
+
+function send(replica: Replica, progress: Progress, prevIndex: LogIndex, lastIndex: LogIndex, probe: boolean): void {
   const prevTerm = replica.log.termAt(prevIndex);
   assert(prevTerm !== undefined, 'AppendEntries must carry the term of the preceding entry');
   replica.outbox.send({
@@ -155,7 +168,6 @@ function sendRange(replica: Replica, progress: Progress, lastIndex: LogIndex, pr
     commitIndex: replica.commitIndex,
     probe,
   });
-  progress.sent(lastIndex, replica.commitIndex, replica.nowMs);
 }
 
 /** Handles a response of the current term. Responses from former members are ignored. */
@@ -195,10 +207,10 @@ export function continueTransfer(replica: Replica, role: LeaderState): void {
   sendTimeoutNow(replica, role.transferee);
 }
 
-/** Probes silent peers again, and abandons an overdue transfer. */
+/** Polls silent peers, and abandons an overdue transfer. */
 export function leaderTimePassed(replica: Replica, role: LeaderState): void {
   if (replica.nowMs >= role.transferDeadlineMs) endTransfer(role);
-  for (const progress of role.progress.values()) progress.takeTimeout(replica.nowMs);
+  for (const progress of role.progress.values()) if (progress.isOverdue(replica.nowMs)) poll(replica, progress);
 }
 
 export function endTransfer(role: LeaderState): void {

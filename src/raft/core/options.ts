@@ -10,7 +10,7 @@ export const REPLICATION_LIMITS: ReplicationLimits = {
   snapshotRetryMs: 1000,
 };
 
-/** Caps the probe interval, as a multiple of `appendRetryMs`. A returning peer causes a `peerReset` anyway. */
+/** Caps the interval of polls, as a multiple of `appendRetryMs`. A returning peer is asked at once anyway. */
 export const RETRY_BACKOFF_MAX = 64;
 
 /** One response per peer and kind may wait for a flush. Beyond this limit they are dropped, as a network may do. */

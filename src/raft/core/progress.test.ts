@@ -76,18 +76,18 @@ test('keeps the probe position when the link reconnects before any acknowledgeme
   expect([confirmed.state, confirmed.nextIndex]).toEqual(['probe', 11]);
 });
 
-test('probes a silent peer with backoff, and sets no deadline for an idle one', () => {
+test('polls a silent peer with backoff, and sets no deadline for an idle one', () => {
   const progress = replicating(10);
   expect(progress.deadlineMs).toBe(Number.POSITIVE_INFINITY);
   progress.sent(at(11), at(0), 50);
   expect(progress.deadlineMs).toBe(150);
-  expect(progress.takeTimeout(149)).toBe(false);
-  expect(progress.takeTimeout(150)).toBe(true);
-  expect([progress.state, progress.nextIndex]).toEqual(['probe', 11]);
-  progress.sent(at(11), at(0), 150);
+  expect(progress.isOverdue(149)).toBe(false);
+  expect(progress.isOverdue(150)).toBe(true);
+  progress.polled(150);
+  expect([progress.state, progress.nextIndex]).toEqual(['replicate', 12]);
   expect(progress.deadlineMs).toBe(350);
-  expect(progress.takeTimeout(350)).toBe(true);
-  progress.sent(at(11), at(0), 350);
+  expect(progress.isOverdue(350)).toBe(true);
+  progress.polled(350);
   expect(progress.deadlineMs).toBe(750);
   progress.accepted(at(11), at(11), 400);
   expect(progress.deadlineMs).toBe(Number.POSITIVE_INFINITY);
@@ -153,7 +153,7 @@ test('keeps the match index below the next index, and respects the window, for a
         else if (next.kind === 'reset') progress.becomeProbe();
         else {
           nowMs += next.value;
-          progress.takeTimeout(nowMs);
+          if (progress.isOverdue(nowMs)) progress.polled(nowMs);
         }
         expect(progress.nextIndex).toBeGreaterThan(progress.matchIndex);
         expect(progress.nextIndex).toBeLessThanOrEqual(lastIndex + 1);

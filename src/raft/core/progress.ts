@@ -5,8 +5,11 @@
  * - `replicate`: messages are pipelined up to a window. nextIndex advances on sending.
  * - `snapshot`: the needed entries have left the WAL. Nothing is sent until the driver's catch-up ends.
  *
- * probe → replicate: an acceptance. replicate → probe: a rejection, a link reset or a timeout.
+ * probe → replicate: an acceptance. replicate → probe: a rejection or a link reset.
  * probe, replicate → snapshot: the next entry is compacted. snapshot → probe: the catch-up ended or failed.
+ *
+ * Silence is no loss, because entries may be waiting in a slow link. A timeout only sends a *poll*: an empty message
+ * after the last one sent, which the replica rejects if anything is missing.
  *
  * matchIndex describes the other replica's disk. It only grows, except that a probed replica may deny entries that it
  * acknowledged and then lost to corruption. Lowering it is always safe.
@@ -30,9 +33,11 @@ export class Progress {
   #probeLastIndex: LogIndex = logIndex(0);
   /** Applies only in state probe. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** When an unanswered message counts as lost; Infinity while none is in flight. */
+  /** When a silent replica is polled; Infinity while none is in flight. */
   #retryAtMs = Number.POSITIVE_INFINITY;
   #retries = 0;
+  /** A poll follows the probe. */
+  #isPolled = false;
   /** The commit index in the last message since the last reset. A higher one still has to be sent. */
   #commitSent: LogIndex = logIndex(0);
   /** The highest ReadIndex round in which the replica confirmed this leader. */
@@ -41,6 +46,10 @@ export class Progress {
   #markIndex: LogIndex;
   #markMs: number;
   #caughtUpMs = Number.NEGATIVE_INFINITY;
+  /** The same for the commit index. */
+  #commitMarkIndex: LogIndex = logIndex(0);
+  #commitMarkMs = Number.NEGATIVE_INFINITY;
+  #hadCommittedMs = Number.NEGATIVE_INFINITY;
 
   constructor(replicaId: ReplicaId, lastIndex: LogIndex, nowMs: number, limits: ReplicationLimits) {
     this.replicaId = replicaId;
@@ -68,6 +77,11 @@ export class Progress {
 
   get appendsInFlight(): number {
     return this.#state === 'probe' ? Number(this.#probeSent) : this.#inFlight.length;
+  }
+
+  /** The end of the last message in flight. */
+  get sentIndex(): LogIndex {
+    return this.#probeSent ? this.#probeLastIndex : logIndex(this.#nextIndex - 1);
   }
 
   canSend(nowMs: number): boolean {
@@ -136,8 +150,9 @@ export class Progress {
       this.becomeProbe(logIndex(this.#matchIndex + 1));
       return true;
     }
-    if (rejectedIndex !== this.#nextIndex - 1) return false;
-    const agreed = Math.max(Math.min(hintIndex, rejectedIndex - 1), 0);
+    const isOfPoll = this.#isPolled && rejectedIndex === this.#probeLastIndex;
+    if (rejectedIndex !== this.#nextIndex - 1 && !isOfPoll) return false;
+    const agreed = Math.max(Math.min(hintIndex, rejectedIndex - 1, this.#nextIndex - 1), 0);
     this.becomeProbe(logIndex(agreed + 1));
     if (this.#matchIndex > agreed) this.#matchIndex = logIndex(agreed);
     return true;
@@ -149,6 +164,7 @@ export class Progress {
     this.#nextIndex = nextIndex;
     this.#inFlight.length = 0;
     this.#probeSent = false;
+    this.#isPolled = false;
     this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
     this.#retryAtMs = Number.POSITIVE_INFINITY;
     this.#commitSent = logIndex(0);
@@ -177,12 +193,15 @@ export class Progress {
     this.#state = 'snapshot';
   }
 
-  /** True if a response is overdue. The peer is then probed again, with backoff. */
-  takeTimeout(nowMs: number): boolean {
-    if (nowMs < this.#retryAtMs) return false;
-    this.probeAgain();
+  isOverdue(nowMs: number): boolean {
+    return nowMs >= this.#retryAtMs;
+  }
+
+  /** Records a poll. The next one follows with backoff. */
+  polled(nowMs: number): void {
+    this.#isPolled = true;
     this.#retries++;
-    return true;
+    this.#retryAtMs = nowMs + this.#retryDelayMs();
   }
 
   /** When the next pause or retry timeout ends. */
@@ -194,6 +213,20 @@ export class Progress {
 
   caughtUpMs(lastIndex: LogIndex, nowMs: number): number {
     return this.#matchIndex >= lastIndex ? nowMs : this.#caughtUpMs;
+  }
+
+  /** The commit index has advanced from `before`. */
+  committed(before: LogIndex, commitIndex: LogIndex, nowMs: number): void {
+    if (this.#matchIndex < this.#commitMarkIndex) return;
+    this.#hadCommittedMs = this.#matchIndex >= before ? nowMs : this.#commitMarkMs;
+    this.#commitMarkIndex = commitIndex;
+    this.#commitMarkMs = nowMs;
+  }
+
+  /** The replica has all entries that were committed at this time. */
+  hadCommittedMs(commitIndex: LogIndex): number {
+    if (this.#matchIndex >= commitIndex) return Number.POSITIVE_INFINITY;
+    return this.#matchIndex >= this.#commitMarkIndex ? this.#commitMarkMs : this.#hadCommittedMs;
   }
 
   #becomeReplicate(): void {

@@ -175,6 +175,13 @@ export class RaftCore {
     return progress.caughtUpMs(log.lastIndex, nowMs) < sinceMs;
   }
 
+  /** Leader only: true if the replica has all entries that were committed at `atMs`. */
+  hasCommittedOf(replicaId: ReplicaId, atMs: number): boolean {
+    const { role, commitIndex } = this.#replica;
+    const progress = role.kind === 'leader' ? role.progress.get(replicaId) : undefined;
+    return progress !== undefined && progress.hadCommittedMs(commitIndex) >= atMs;
+  }
+
   /** Up to here no follower waits for entries of this replica. */
   get replicatedIndex(): LogIndex {
     const { role, log } = this.#replica;
@@ -229,6 +236,8 @@ export class RaftCore {
         return this.#checkQuorum(event.active);
       case 'peerReset':
         return requests.peerReset(replica, event.replica);
+      case 'peerReturned':
+        return requests.peerReturned(replica, event.replica);
       case 'read':
         return handleRead(replica, event.requestId, event.round);
       case 'readConfirmed':

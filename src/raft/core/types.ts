@@ -90,7 +90,7 @@ export interface ReplicationLimits {
   readonly appendEntriesMax: number;
   /** Entries in a probe. They are wasted if its prevIndex is rejected. */
   readonly probeEntriesMax: number;
-  /** A peer that leaves messages unanswered for this long is probed again. */
+  /** A peer that leaves messages unanswered for this long is polled. */
   readonly appendRetryMs: number;
   /** Pause after a rejection for lack of memory lasts 1 … 2 times this. */
   readonly overloadPauseMs: number;
@@ -188,8 +188,10 @@ export type RaftEvent =
   | { readonly kind: 'leaderLost'; readonly nowMs: number; readonly delayMs: number }
   /** CheckQuorum, sent when the set of live followers shrinks. The leader steps down without a quorum. */
   | { readonly kind: 'quorumCheck'; readonly nowMs: number; readonly active: ReadonlySet<ReplicaId> }
-  /** The link was re-established or the replica follows again. Messages in flight are lost, so the leader probes. */
+  /** The link was re-established. Messages in flight are lost, so the leader probes. */
   | { readonly kind: 'peerReset'; readonly nowMs: number; readonly replica: ReplicaId }
+  /** The replica takes entries again, on the same link. The leader polls it. */
+  | { readonly kind: 'peerReturned'; readonly nowMs: number; readonly replica: ReplicaId }
   /** ReadIndex (thesis, section 6.4), leader only. Confirmation round `round` must start after this event. */
   | { readonly kind: 'read'; readonly nowMs: number; readonly requestId: number; readonly round: number }
   /** A replica confirmed this leader in `round` or later. Ignored unless `term` is current. */

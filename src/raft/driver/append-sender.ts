@@ -7,7 +7,8 @@
  * that leaves anyway. Acknowledgements join these messages too.
  *
  * Partitions use the append channel, and the metadata log uses the control channel (control-sender.ts). Bytes in flight
- * are limited per (group, follower) and per (peer, channel). The excess waits as ranges, without its data.
+ * are limited per (group, follower) and per peer (send-window.ts). The excess waits as ranges, without its data. On a
+ * congested link the groups get equal bytes instead of equal turns, so a small write passes a backfill.
  */
 
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
@@ -28,6 +29,10 @@ import type { WireWriter } from './wire.ts';
 const TURN_BYTES = 256 * 1024;
 /** Concurrent disk reads per peer. Together with TURN_BYTES, this bounds their memory. */
 const READS_MAX = 16;
+/** What has been read goes ahead of everything else, so a congested link reads little at a time. */
+const CONGESTED_READS_MAX = 2;
+/** Acknowledgements avoid the append channel if they would wait this long in it. */
+const ACKNOWLEDGEMENT_WAIT_MS_MAX = 50;
 
 /** The streams to one peer whose last offer had only a new commit index. */
 interface News {
@@ -48,7 +53,6 @@ export class AppendSender {
 
   offer(stream: AppendStream, range: AppendRange): void {
     if (stream.peer.link === undefined) return;
-    if (range.probe) stream.forgetInFlight();
     stream.offer(range);
     if (stream.hasOnlyNews && mayWait(stream)) this.#keepNews(stream);
     else stream.wake();
@@ -99,12 +103,14 @@ export class AppendSender {
     const { nowMs, config } = this.#context;
     const news = this.#newsFor(peer);
     if (news.streams.size > 0 && nowMs - news.sinceMs >= config.newsDelayMs / 2) this.#tellNews(news);
+    const window = peer.appendWindow;
     for (let begun = this.#takeAcknowledgements(peer); peer.link !== undefined; begun = undefined) {
-      const whole = queue.backlog.shift() ?? this.#build(queue, begun);
+      if (window.roomBytes === 0) return;
+      const whole = queue.backlog.shift() ?? (window.isCongested ? this.#buildFairly(peer) : this.#build(queue, begun));
       if (whole === undefined) return;
-      const [message, ...parts] = cutMessage(whole, peer.sizes.partBytes) as [readonly Uint8Array[]];
+      const [message, ...parts] = cutMessage(whole, peer.partBytesFor(window)) as [readonly Uint8Array[]];
       if (parts.length > 0) queue.backlog.unshift(...parts);
-      if (!this.#context.transport.send(peer.brokerId, CHANNEL.append, message)) {
+      if (!window.send(message)) {
         queue.backlog.unshift(message);
         return;
       }
@@ -114,10 +120,15 @@ export class AppendSender {
 
   /** Begins a message with them. If it would wait behind a backlog, they take the costlier control channel. */
   #takeAcknowledgements(peer: Peer): WireWriter | undefined {
-    const { acknowledgements, partitionQueue, brokerId } = peer;
+    const { acknowledgements, partitionQueue, appendWindow: window, brokerId } = peer;
     if (acknowledgements.length === 0) return undefined;
     peer.acknowledgements = [];
-    if (partitionQueue.backlog.length > 0 || this.#context.transport.queuedBytes(brokerId, CHANNEL.append) > 0) {
+    const isSlow = window.roomBytes === 0 || window.isCongested || window.waitMs > ACKNOWLEDGEMENT_WAIT_MS_MAX;
+    if (
+      isSlow ||
+      partitionQueue.backlog.length > 0 ||
+      this.#context.transport.queuedBytes(brokerId, CHANNEL.append) > 0
+    ) {
       for (const message of acknowledgements) this.#control.add(peer, { kind: 'raft', message });
       return undefined;
     }
@@ -145,6 +156,27 @@ export class AppendSender {
     return writer?.seal();
   }
 
+  /** Self-clocked fair queuing: the stream whose turn would end first goes first. */
+  #buildFairly(peer: Peer): readonly Uint8Array[] | undefined {
+    const { partitionQueue: queue, appendWindow } = peer;
+    const bytesMax = Math.min(appendWindow.stepBytes, this.#context.config.appendMessageBytes);
+    const turns = Array.from(queue.streams, (stream) => ({
+      stream,
+      dueAtBytes: stream.queuedAtBytes + turnBytesOf(stream),
+    }));
+    let writer: WireWriter | undefined;
+    for (const { stream, dueAtBytes } of turns.sort((some, other) => some.dueAtBytes - other.dueAtBytes)) {
+      const before = writer?.sizeBytes ?? 0;
+      // A message is read only when it is complete, so small turns must not share one with a large turn.
+      const isTooLarge = before > 0 && before + turnBytesOf(stream) > bytesMax;
+      if (isTooLarge || peer.appendReads >= CONGESTED_READS_MAX) break;
+      queue.streams.delete(stream);
+      queue.servedBytes = Math.max(queue.servedBytes, dueAtBytes);
+      writer = this.#write(stream, writer, Math.min(TURN_BYTES, bytesMax - before));
+    }
+    return writer?.seal();
+  }
+
   #write(stream: AppendStream, writer: WireWriter | undefined, bytesMax: number): WireWriter | undefined {
     const range = stream.range;
     if (range === undefined || stream.reading) return writer;
@@ -153,7 +185,10 @@ export class AppendSender {
       return writer;
     }
     if (range.lastIndex === range.prevIndex) return this.#writeEntries(stream, writer, []);
-    if (stream.inFlightBytes >= this.#context.config.groupInFlightBytesMax) return writer;
+    if (stream.inFlightBytes >= this.#context.config.groupInFlightBytesMax) {
+      // If the follower ignored those bytes, only its response to a poll will free them.
+      return range.probe ? this.#writeEntries(stream, writer, []) : writer;
+    }
     const { storage } = this.#context;
     const { replica } = stream;
     if (stream.peer.appendReads >= READS_MAX) {
@@ -220,6 +255,11 @@ export class AppendSender {
       replica.step({ kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
     });
   }
+}
+
+/** The size of a stream's next turn. It is a guess, because the entries are not read yet. */
+function turnBytesOf({ hasOnlyNews, lastTurnBytes, replica }: AppendStream): number {
+  return hasOnlyNews ? 0 : Math.max(lastTurnBytes, Math.min(replica.uncommittedBytes, TURN_BYTES));
 }
 
 /** A removed member gets no more entries, and campaigns until it learns of the commit. */

@@ -19,6 +19,8 @@ export interface AppendQueue {
   readonly streams: Set<AppendStream>;
   /** Messages that are built and not sent yet. */
   readonly backlog: (readonly Uint8Array[])[];
+  /** The virtual time of fair queuing: what a stream that always had entries would have sent so far. */
+  servedBytes: number;
 }
 
 /** The part of a peer that its streams share. */
@@ -41,6 +43,9 @@ export class AppendStream {
   reading = false;
   readonly #inFlight = new Fifo<{ readonly lastIndex: LogIndex; readonly bytes: number }>();
   inFlightBytes = 0;
+  /** The queue's `servedBytes` when this stream joined it. */
+  queuedAtBytes = 0;
+  lastTurnBytes = 0;
 
   constructor(replica: ReplicaView, follower: ReplicaId, peer: AppendTarget) {
     this.replica = replica;
@@ -51,6 +56,7 @@ export class AppendStream {
 
   /** Asks for a turn at the end of the pass. */
   wake(): void {
+    if (!this.queue.streams.has(this)) this.queuedAtBytes = this.queue.servedBytes;
     this.queue.streams.add(this);
   }
 
@@ -65,6 +71,7 @@ export class AppendStream {
   }
 
   offer(range: AppendRange): void {
+    if (range.prevIndex < (this.#inFlight.last()?.lastIndex ?? 0)) this.forgetInFlight();
     const waiting = this.#range;
     if (waiting !== undefined && waiting.term === range.term && waiting.lastIndex === range.prevIndex) {
       this.#range = {
@@ -79,20 +86,22 @@ export class AppendStream {
     this.#range = range;
   }
 
-  /** Builds the message for `entries` and removes them from the range. Without entries, consumes the empty range. */
+  /** Builds the message for `entries` and removes them from the range. Without entries, it is a poll or the news. */
   take(entries: readonly Entry[]): AppendEntries {
     const range = this.#range;
     assert(range !== undefined, 'No range is waiting to be sent');
     const last = entries[entries.length - 1];
     assert(last === undefined || entries[0]!.index === range.prevIndex + 1, 'Entries must continue what was sent');
     const { from, to, term, prevIndex, prevTerm, commitIndex, probe } = range;
-    if (last === undefined || last.index >= range.lastIndex) this.#range = undefined;
-    else this.#range = { ...range, prevIndex: last.index, prevTerm: last.term };
+    if ((last?.index ?? prevIndex) >= range.lastIndex) this.#range = undefined;
+    else
+      this.#range = { ...range, prevIndex: last?.index ?? prevIndex, prevTerm: last?.term ?? prevTerm, probe: false };
     if (last !== undefined) {
       let bytes = 0;
       for (const entry of entries) bytes += payloadBytes(entry);
       this.#inFlight.push({ lastIndex: last.index, bytes });
       this.inFlightBytes += bytes;
+      this.lastTurnBytes = bytes;
     }
     return { kind: 'appendEntries', from, to, term, prevIndex, prevTerm, entries, commitIndex, probe };
   }
@@ -105,7 +114,7 @@ export class AppendStream {
     }
   }
 
-  /** Called after a rejection and before a probe. */
+  /** Called after a rejection and when the core has rewound. */
   forgetInFlight(): void {
     this.#inFlight.clear();
     this.inFlightBytes = 0;

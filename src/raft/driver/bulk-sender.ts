@@ -3,7 +3,6 @@
  * heartbeats. The receiver does not care which channel a request used.
  */
 
-import { CHANNEL } from '../transport.ts';
 import type { DriverContext } from './driver-context.ts';
 import { cutMessage, sizeOf } from './message-parts.ts';
 import type { Peer } from './peer.ts';
@@ -34,7 +33,7 @@ export class BulkSender {
 
   writable(peer: Peer): void {
     for (let next = peer.bulkBacklog.peek(); next !== undefined; next = peer.bulkBacklog.peek()) {
-      if (!this.#context.transport.send(peer.brokerId, CHANNEL.bulk, next)) return;
+      if (!peer.bulkWindow.send(next)) return;
       peer.bulkBacklog.shift();
       peer.bulkBacklogBytes -= sizeOf(next);
     }

@@ -13,7 +13,6 @@ import type { Membership } from '../core/types.ts';
 import type { CatchUpStream, StateCheckpoint } from '../state-machine.ts';
 import { CHANNEL } from '../transport.ts';
 import type { Checkpointer } from './checkpointer.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
@@ -22,6 +21,7 @@ import { isSpare } from './is-spare.ts';
 import { decodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
+import { StallTimer } from './stall-timer.ts';
 
 /** Limits the small messages that wait for the bulk channel. A leader that misses them times out. */
 const UNSENT_MAX = 64;
@@ -40,6 +40,7 @@ export class CatchUpReceiver {
 
   received(peer: Peer, item: CatchUpItem): void {
     if (item.kind === 'catchUpStart') return this.#start(peer, item);
+    if (item.kind === 'catchUpPiece') peer.pieceMovedMs = this.#context.nowMs;
     for (const receiving of this.#receiving.values()) if (receiving.is(peer, item.id)) return receiving.received(item);
   }
 
@@ -138,7 +139,7 @@ class Receiving {
   readonly #id: number;
   readonly leaderTerm: Term;
   readonly #replica: GroupReplica;
-  readonly #stall: DeadlineTimer;
+  readonly #stall: StallTimer;
   readonly #finished: () => void;
   /** Resolves when the state machine is no longer in use. */
   readonly over: Promise<void>;
@@ -166,11 +167,11 @@ class Receiving {
     this.leaderTerm = term;
     this.#replica = replica;
     this.#finished = finished;
-    this.#stall = new DeadlineTimer(() => this.fail('The transfer made no progress'));
+    this.#stall = new StallTimer(context, peer, () => this.fail('The transfer made no progress'));
     this.over = new Promise((resolve) => {
       this.#resolveOver = resolve;
     });
-    this.#progressed();
+    this.#stall.progressed();
   }
 
   is(peer: Peer, id: number): boolean {
@@ -188,7 +189,7 @@ class Receiving {
 
   received(item: CatchUpItem): void {
     if (this.#failure !== undefined) return;
-    this.#progressed();
+    this.#stall.progressed();
     switch (item.kind) {
       case 'catchUpOpen':
         if (this.#stage === 'begun') this.#open(item);
@@ -296,10 +297,6 @@ class Receiving {
     }
   }
 
-  #progressed(): void {
-    this.#context.deadlines.schedule(this.#stall, this.#context.nowMs + this.#context.config.catchUpStallMs);
-  }
-
   /** Aborts the catch-up. The replica stays frozen until the state machine has stopped reading. */
   fail(reason: string): void {
     if (this.#failure !== undefined || this.#stage === 'flushing' || this.#stage === 'over') return;
@@ -312,7 +309,7 @@ class Receiving {
   #end(): void {
     if (this.#stage === 'over') return;
     this.#stage = 'over';
-    this.#context.deadlines.cancel(this.#stall);
+    this.#stall.cancel();
     this.#finished();
     this.#resolveOver();
   }

@@ -12,7 +12,6 @@ import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/br
 import { StateDamageError } from '../state-damage-error.ts';
 import type { CatchUpSource } from '../state-machine.ts';
 import { CHANNEL } from '../transport.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
@@ -20,7 +19,8 @@ import { isCountedOn } from './in-sync.ts';
 import { isSpare } from './is-spare.ts';
 import { encodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
-import type { CatchUpItem } from './peer-codec.ts';
+import { type CatchUpItem, encodePeerItem } from './peer-codec.ts';
+import { StallTimer } from './stall-timer.ts';
 
 interface Hold {
   readonly replica: GroupReplica;
@@ -133,12 +133,15 @@ export class CatchUpSender {
   }
 
   received(peer: Peer, item: CatchUpItem): void {
+    if (item.kind === 'catchUpCredit') peer.pieceMovedMs = this.#context.nowMs;
     const sending = this.#running.get(item.id);
     if (sending?.isTo(peer)) sending.received(item);
   }
 
+  /** The transfer that has waited longest goes first. */
   writable(peer: Peer): void {
-    for (const sending of this.#running.values()) if (sending.isTo(peer)) sending.writable();
+    const transfers = [...this.#running.values()].filter((sending) => sending.isTo(peer));
+    for (const sending of transfers.sort((some, other) => some.pieceSentMs - other.pieceSentMs)) sending.writable();
   }
 
   linkDown(peer: Peer): void {
@@ -209,6 +212,7 @@ function holdKey(replica: GroupReplica, follower: ReplicaId): string {
 
 /** One catch-up: position asked → source opened → pieces within the follower's credit → end → installed. */
 class Sending {
+  pieceSentMs = 0;
   readonly #context: DriverContext;
   readonly #id: number;
   readonly #replica: GroupReplica;
@@ -216,7 +220,7 @@ class Sending {
   readonly #peer: Peer;
   readonly #term: Term;
   readonly #ended: (index: LogIndex | undefined, reason: string) => void;
-  readonly #stall: DeadlineTimer;
+  readonly #stall: StallTimer;
   #opened: (fromIndex: LogIndex) => void = () => undefined;
   #source: CatchUpSource | undefined;
   #credit: number;
@@ -245,7 +249,7 @@ class Sending {
     this.#term = replica.currentTerm;
     this.#ended = ended;
     this.#credit = context.config.catchUpWindowBytes;
-    this.#stall = new DeadlineTimer(() => this.abort('The transfer made no progress', true));
+    this.#stall = new StallTimer(context, peer, () => this.abort('The transfer made no progress', true));
   }
 
   get replica(): GroupReplica {
@@ -318,7 +322,10 @@ class Sending {
         // A piece larger than the whole window is sent when nothing else is in flight.
         const { length } = this.#piece;
         if (this.#credit < Math.min(length, this.#context.config.catchUpWindowBytes)) return;
-        if (!this.#send({ kind: 'catchUpPiece', id: this.#id, piece: this.#piece })) return;
+        const window = this.#peer.bulkWindow;
+        if (window.roomBytes === 0) return;
+        if (!window.send(encodePeerItem({ kind: 'catchUpPiece', id: this.#id, piece: this.#piece }))) return;
+        this.pieceSentMs = this.#context.nowMs;
         this.#credit -= length;
         this.#sentBytes += length;
         this.#context.metrics.catchUpBytesSent += length;
@@ -369,7 +376,7 @@ class Sending {
 
   #progressed(): void {
     if (this.#over) return;
-    this.#context.deadlines.schedule(this.#stall, this.#context.nowMs + this.#context.config.catchUpStallMs);
+    this.#stall.progressed();
   }
 
   abort(reason: string, tell: boolean): void {
@@ -381,7 +388,7 @@ class Sending {
   #end(index: LogIndex | undefined, reason: string): void {
     if (this.#over) return;
     this.#over = true;
-    this.#context.deadlines.cancel(this.#stall);
+    this.#stall.cancel();
     if (!this.#reading) this.#close(this.#source);
     this.#ended(index, reason);
   }

@@ -1,6 +1,7 @@
 /**
  * Compares this broker's delay with that of its peers. A broker that is much slower declares itself degraded, and hands
  * over each group that has a faster quorum. Slowness that all share changes nothing, because nobody could do better.
+ * The broker compares the networks, and sets `fasterNetworks`.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
@@ -17,6 +18,7 @@ const HOLD_MS_MAX = 960_000;
 const RELAPSE_WITHIN_MS = 300_000;
 /** A broker is busy with its WAL after a start. That harms nobody while it leads nothing. */
 const WARM_UP_MS = 10_000;
+const BACKLOG_BYTES_MIN = 16 * 1024;
 const PROBE_AFTER_IDLE_MS = 400;
 /** A disk that is slower than this is logged, whatever the other disks do. */
 const LOGGED_MS_MIN = 250;
@@ -57,15 +59,26 @@ export class Degradation {
     if (!this.#meter.observe(realMs, lateMs)) return;
     this.#context.metrics.slowDiskMs = this.#meter.slowDiskMs;
     const live = [...this.#context.peers.values()].filter((peer) => peer.live && peer.link !== undefined);
-    const faster = live.filter((peer) => !peer.diskFull && isMuchSlower(this.#meter.sustainedMs, peer.delayMs));
+    const faster = live.filter((peer) => !peer.diskFull && this.#isOutpacedBy(peer));
     const outpaced = this.#groupsWithQuorumAmong(faster);
     const isOutpaced = outpaced.length > 0 || 2 * faster.length > live.length;
-    if (isOutpaced && !(isWarmingUp && this.#meter.isStarved)) this.#degrade(realMs);
+    if (isOutpaced && !(isWarmingUp && this.#meter.isStarved)) this.#degrade(realMs, faster);
     else if (this.#cause !== undefined && realMs >= this.#untilMs) this.#recover();
     for (const peer of live) this.#report(peer);
     for (const replica of outpaced) this.#handOver(replica, faster);
     this.#probe(live);
     this.#logSlowDisk(realMs);
+  }
+
+  #isOutpacedBy(peer: Peer): boolean {
+    if (isMuchSlower(this.#meter.sustainedMs, peer.delayMs)) return true;
+    // A peer with a slow disk would hand the leadership back.
+    return this.#context.fasterNetworks.includes(peer.brokerId) && !isMuchSlower(peer.delayMs, this.delayMs);
+  }
+
+  #causeAgainst(faster: readonly Peer[]): DegradedBy {
+    if (this.#meter.isStarved) return 'cpu';
+    return faster.some(({ delayMs }) => isMuchSlower(this.#meter.sustainedMs, delayMs)) ? 'disk' : 'network';
   }
 
   #groupsWithQuorumAmong(peers: readonly Peer[]): ReplicaView[] {
@@ -82,20 +95,22 @@ export class Degradation {
     const { nowMs, config } = this.#context;
     const successors = faster.filter(({ brokerId }) => replica.isKeepingUp(brokerId));
     const successor = successors[replica.groupId % successors.length];
+    // Clients send a backlog to the next leader sooner than a slow network would.
+    const hasBacklog = this.#cause === 'network' && replica.uncommittedBytes > BACKLOG_BYTES_MIN;
     // A transfer takes several turns of the event loop, and may need entries from the disk.
-    if (this.#meter.isStarved || this.#meter.sustainedMs > config.flushWaitMaxMs)
+    if (this.#meter.isStarved || this.#meter.sustainedMs > config.flushWaitMaxMs || hasBacklog)
       replica.step({ kind: 'resign', nowMs });
     else if (successor !== undefined) LeadershipTransfer.start(this.#context, replica, successor.brokerId, () => {});
   }
 
-  #degrade(realMs: number): void {
+  #degrade(realMs: number, faster: readonly Peer[]): void {
     if (this.#cause === undefined) {
       const { brokerId, metrics, log } = this.#context;
       const isRelapse = realMs < this.#untilMs + RELAPSE_WITHIN_MS;
       this.#holdMs = isRelapse ? Math.min(2 * this.#holdMs, HOLD_MS_MAX) : HOLD_MS_MIN;
-      this.#cause = this.#meter.isStarved ? 'cpu' : 'disk';
+      this.#cause = this.#causeAgainst(faster);
       metrics.degradations++;
-      const problem = this.#cause === 'cpu' ? 'is starved of CPU' : 'has a much slower disk than its peers';
+      const problem = this.#cause === 'cpu' ? 'is starved of CPU' : `has a much slower ${this.#cause} than its peers`;
       log.warn(
         { event: 'broker-degraded', cause: this.#cause, delayMs: Math.round(this.delayMs) },
         `Broker ${brokerId} ${problem}, and hands over its leaderships and clients where others can do better`,

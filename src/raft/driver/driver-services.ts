@@ -29,6 +29,8 @@ export interface DriverServices {
   readonly diskFull: boolean;
   /** How long this broker has made writes wait lately. */
   readonly delayMs: number;
+  /** The peers with a much faster network, while that of this broker holds writes up. */
+  readonly fasterNetworks: readonly BrokerId[];
   /** Undefined unless this broker is degraded. */
   readonly degradedBy: DegradedBy | undefined;
   /** Bytes proposed here and not yet applied, over all groups. */

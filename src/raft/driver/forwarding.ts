@@ -1,6 +1,5 @@
 import type { BrokerId } from '../../std/brands.ts';
 import type { ForwardChannel, ForwardListener } from '../forward-channel.ts';
-import { CHANNEL } from '../transport.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import { cutMessage, sizeOf } from './message-parts.ts';
@@ -54,6 +53,12 @@ export class Forwarding implements ForwardChannel {
     return outbox === undefined ? 0 : outbox.backlogBytes + (outbox.writer?.sizeBytes ?? 0);
   }
 
+  roomBytes(to: BrokerId): number {
+    const window = this.#outboxes.get(to)?.peer.forwardWindow;
+    if (window?.isCongested !== true) return Number.POSITIVE_INFINITY;
+    return Math.max(0, window.roomBytes - this.backlogBytes(to));
+  }
+
   received(peer: Peer, bytes: Uint8Array): void {
     this.#listener?.message(peer.brokerId, bytes);
   }
@@ -72,7 +77,7 @@ export class Forwarding implements ForwardChannel {
       const { peer, backlog } = outbox;
       this.#seal(outbox);
       for (let next = backlog.peek(); next !== undefined; next = backlog.peek()) {
-        if (!this.#context.transport.send(peer.brokerId, CHANNEL.forward, next)) break;
+        if (!peer.forwardWindow.send(next)) break;
         backlog.shift();
         outbox.backlogBytes -= sizeOf(next);
       }
@@ -81,7 +86,8 @@ export class Forwarding implements ForwardChannel {
 
   #seal(outbox: Outbox): void {
     if (outbox.writer === undefined) return;
-    for (const part of cutMessage(outbox.writer.finish(), outbox.peer.sizes.partBytes)) {
+    const { peer } = outbox;
+    for (const part of cutMessage(outbox.writer.finish(), peer.partBytesFor(peer.forwardWindow))) {
       outbox.backlog.push(part);
       outbox.backlogBytes += sizeOf(part);
     }

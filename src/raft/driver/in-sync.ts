@@ -1,6 +1,8 @@
 /** Decides which followers a leader counts for CheckQuorum and for the ISR. */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
+import type { RaftCore } from '../core/raft-core.ts';
+import type { Member } from '../core/types.ts';
 import type { DriverServices } from './driver-services.ts';
 import { quorumDelayMs } from './flush-patience.ts';
 import type { Peer } from './peer.ts';
@@ -54,13 +56,21 @@ export function inSyncBrokers(context: DriverServices, replica: ReplicaView): re
   for (const member of replica.membership.voters) {
     if (member.replicaId === replica.replicaId) inSync.push(member.brokerId);
     else if (
-      !core.isBehindSince(member.replicaId, since) &&
+      (!core.isBehindSince(member.replicaId, since) || waitsForLink(context, core, member, since)) &&
       !replica.withholding.isFrom(member.brokerId) &&
       isFollowing(context, replica, member.brokerId)
     )
       inSync.push(member.brokerId);
   }
   return inSync;
+}
+
+/** A backlog that waits for a full link is not the follower's lag, as long as it keeps up with the commits. */
+function waitsForLink({ peers }: DriverServices, core: RaftCore, member: Member, sinceMs: number): boolean {
+  const window = peers.get(member.brokerId)?.appendWindow;
+  return (
+    window?.isCongested === true && window.deliveredMs >= sinceMs && core.hasCommittedOf(member.replicaId, sinceMs)
+  );
 }
 
 export function isKeepingUp(context: DriverServices, replica: ReplicaView, broker: BrokerId): boolean {

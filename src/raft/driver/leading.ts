@@ -118,7 +118,7 @@ export class Leading {
       const follower = replica?.members.get(peer.brokerId);
       if (replica === undefined || follower === undefined) continue;
       this.#due.add(replica);
-      this.#context.step(replica, { kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
+      this.#context.step(replica, { kind: 'peerReturned', nowMs: this.#context.nowMs, replica: follower });
     }
     for (const groupId of ack.exceptionsAdded) {
       const since = this.#since.get(groupId);

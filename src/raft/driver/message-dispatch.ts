@@ -95,6 +95,15 @@ export class MessageDispatch {
       case 'health':
         peer.health = item;
         return true;
+      case 'receiptRequest':
+        this.#context.sendControl(peer, { kind: 'receipt', window: item.window });
+        return true;
+      case 'receipt':
+        peer.windows[item.window]!.receiptArrived();
+        this.#parts.catchUpSender.writable(peer);
+        return true;
+      case 'padding':
+        return true;
       case 'walPosition':
         if (peer.link !== undefined) this.#parts.onPeerFlushed?.(peer.link, item.flushedLsn);
         return true;

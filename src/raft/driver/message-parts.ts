@@ -44,10 +44,10 @@ export function wholeEntryBytesMax({ transport, config }: SizeLimits): number {
   return Math.min(config.releasedEntryBytesMax, frameBytesMax - config.appendMessageBytes - MESSAGE_OVERHEAD_BYTES_MAX);
 }
 
-/** Splits a message only if it exceeds twice `partBytes`, so a part is never split again. */
+/** Splits a message only if it exceeds twice `partBytes`. A part is never split again. */
 export function cutMessage(message: readonly Uint8Array[], partBytes: number): (readonly Uint8Array[])[] {
   const totalBytes = sizeOf(message);
-  if (totalBytes <= 2 * partBytes) return [message];
+  if (totalBytes <= 2 * partBytes || isPart(message[0]!)) return [message];
   const parts: (readonly Uint8Array[])[] = [];
   let piece = 0;
   let from = 0;

@@ -104,6 +104,10 @@ export type PeerItem =
   | { readonly kind: 'walPosition'; readonly flushedLsn: number }
   /** From now on, the sender's heartbeats come this much further apart than usual. */
   | { readonly kind: 'heartbeatDelay'; readonly delayMs: number }
+  /** The receiver responds with a `receipt` for the same window (send-window.ts). */
+  | { readonly kind: 'receiptRequest' | 'receipt'; readonly window: number }
+  /** Fills a link that is being measured (link-meter.ts). */
+  | { readonly kind: 'padding'; readonly bytes: Uint8Array }
   | CatchUpItem
   | RequestItem
   /** Opaque to the driver. Written from pieces, read as one. */
@@ -134,8 +138,11 @@ const ITEM = {
   catchUpAbort: 27,
 } as const;
 
-/** {@link Health} is encoded as a response with an id that no request has, which older brokers ignore. */
+/** {@link Health} and padding are encoded as responses with ids that no request has, which older brokers ignore. */
 const HEALTH_ID = 0;
+const PADDING_ID = 2 ** 48;
+/** Receipts are requested like an unknown service, by window. So an older broker's rejection serves as its receipt. */
+const RECEIPT_IDS: readonly number[] = [PADDING_ID + 1, PADDING_ID + 2, PADDING_ID + 3];
 
 /** Minimum encoded sizes, which bound the counts that a message can claim. */
 const ENTRY_BYTES_MIN = 7;
@@ -143,6 +150,13 @@ const ANNOUNCEMENT_BYTES_MIN = 6;
 
 export function startPeerMessage(): WireWriter {
   return new WireWriter().byte(PEER_MESSAGE_VERSION);
+}
+
+/** A message with one item. */
+export function encodePeerItem(item: PeerItem): Uint8Array[] {
+  const writer = startPeerMessage();
+  writePeerItem(writer, item);
+  return writer.finish();
 }
 
 export function writePeerItem(writer: WireWriter, item: PeerItem): void {
@@ -174,6 +188,15 @@ export function writePeerItem(writer: WireWriter, item: PeerItem): void {
     case 'health':
       writer.byte(ITEM.response).number(HEALTH_ID).flag(item.isDegraded);
       writer.bytes(new WireWriter().number(item.delayMs).finish());
+      return;
+    case 'padding':
+      writer.byte(ITEM.response).number(PADDING_ID).flag(true).bytes([item.bytes]);
+      return;
+    case 'receiptRequest':
+      writer.byte(ITEM.request).number(RECEIPT_IDS[item.window]!).text('').bytes([]);
+      return;
+    case 'receipt':
+      writer.byte(ITEM.response).number(RECEIPT_IDS[item.window]!).flag(true).bytes([]);
       return;
     case 'request':
       writer.byte(ITEM.request).number(item.id).text(item.service).bytes([item.payload]);
@@ -276,7 +299,7 @@ function readItem(reader: WireReader): PeerItem {
     case ITEM.heartbeatDelay:
       return { kind: 'heartbeatDelay', delayMs: reader.number() };
     case ITEM.request:
-      return { kind: 'request', id: reader.number(), service: reader.text(), payload: reader.bytes() };
+      return readRequest(reader);
     case ITEM.response:
       return readResponse(reader);
     case ITEM.forwarded:
@@ -315,8 +338,16 @@ function readItem(reader: WireReader): PeerItem {
   }
 }
 
+function readRequest(reader: WireReader): PeerItem {
+  const [id, service, payload] = [reader.number(), reader.text(), reader.bytes()];
+  if (RECEIPT_IDS.includes(id)) return { kind: 'receiptRequest', window: RECEIPT_IDS.indexOf(id) };
+  return { kind: 'request', id, service, payload };
+}
+
 function readResponse(reader: WireReader): PeerItem {
   const [id, flag, payload] = [reader.number(), reader.flag(), reader.bytes()];
+  if (RECEIPT_IDS.includes(id)) return { kind: 'receipt', window: RECEIPT_IDS.indexOf(id) };
+  if (id === PADDING_ID) return { kind: 'padding', bytes: payload };
   if (id !== HEALTH_ID) return { kind: 'response', id, ok: flag, payload };
   return { kind: 'health', delayMs: new WireReader(payload).number(), isDegraded: flag };
 }

@@ -7,17 +7,23 @@
 
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { AppendEntriesResponse } from '../core/types.ts';
-import type { LinkInfo } from '../transport.ts';
+import { CHANNEL, type Channel, type LinkInfo, type MessagePieces, type Transport } from '../transport.ts';
 import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import { Fifo } from './fifo.ts';
 import { type MessageSizes, PartialMessage } from './message-parts.ts';
 import type { Announcement, Health } from './peer-codec.ts';
-import { startPeerMessage } from './peer-codec.ts';
+import { encodePeerItem, startPeerMessage } from './peer-codec.ts';
+import { SendWindow } from './send-window.ts';
 import { StartHistory } from './start-history.ts';
 import type { WireWriter } from './wire.ts';
 
 /** What both ends of a new link assume. */
 const HEALTHY: Health = { kind: 'health', delayMs: 0, isDegraded: false };
+
+interface Sender {
+  readonly transport: Transport;
+  readonly nowMs: number;
+}
 
 export class Peer implements AppendTarget {
   readonly brokerId: BrokerId;
@@ -72,7 +78,15 @@ export class Peer implements AppendTarget {
   readonly #sentExceptions = new Set<GroupId>();
   readonly #touchedExceptions = new Set<GroupId>();
 
+  /** When a piece of any snapshot transfer last arrived from it, or was taken by it. */
+  pieceMovedMs = Number.NEGATIVE_INFINITY;
+
   // Outbound.
+  readonly appendWindow: SendWindow;
+  readonly bulkWindow: SendWindow;
+  readonly forwardWindow: SendWindow;
+  /** A receipt names its window by the position here. */
+  readonly windows: SendWindow[] = [];
   #control: WireWriter | undefined;
   /** Control messages that the transport had no room for. */
   readonly controlBacklog: (readonly Uint8Array[])[] = [];
@@ -81,8 +95,8 @@ export class Peer implements AppendTarget {
   readonly metadataParts: (readonly Uint8Array[])[] = [];
   /** This pass's acknowledgements of partitions' entries. */
   acknowledgements: AppendEntriesResponse[] = [];
-  readonly partitionQueue: AppendQueue = { streams: new Set(), backlog: [] };
-  readonly metadataQueue: AppendQueue = { streams: new Set(), backlog: [] };
+  readonly partitionQueue: AppendQueue = { streams: new Set(), backlog: [], servedBytes: 0 };
+  readonly metadataQueue: AppendQueue = { streams: new Set(), backlog: [], servedBytes: 0 };
   /** Streams that wait for a disk read slot. */
   readonly appendWaiting = new Set<AppendStream>();
   appendReads = 0;
@@ -96,8 +110,23 @@ export class Peer implements AppendTarget {
     new PartialMessage(),
   ] as const;
 
-  constructor(brokerId: BrokerId) {
+  constructor(brokerId: BrokerId, driver: Sender) {
     this.brokerId = brokerId;
+    this.appendWindow = this.#addWindow(driver, CHANNEL.append);
+    this.bulkWindow = this.#addWindow(driver, CHANNEL.bulk);
+    this.forwardWindow = this.#addWindow(driver, CHANNEL.forward);
+  }
+
+  #addWindow(driver: Sender, channel: Channel): SendWindow {
+    const request = { kind: 'receiptRequest', window: this.windows.length } as const;
+    const send = (message: MessagePieces): boolean => driver.transport.send(this.brokerId, channel, message);
+    const window = new SendWindow({
+      nowMs: () => driver.nowMs,
+      send,
+      requestReceipt: () => send(encodePeerItem(request)),
+    });
+    this.windows.push(window);
+    return window;
   }
 
   /** Alive, and able to make something durable. */
@@ -108,6 +137,12 @@ export class Peer implements AppendTarget {
   /** How long it makes a write wait. Older brokers report only their flush wait. */
   get delayMs(): number {
     return Math.max(this.health.delayMs, this.flushWaitMs);
+  }
+
+  /** Small parts keep the receipts of a congested channel coming, however large its messages are. */
+  partBytesFor(window: SendWindow): number {
+    const { partBytes } = this.sizes;
+    return window.isCongested && Number.isFinite(partBytes) ? Math.min(partBytes, window.stepBytes) : partBytes;
   }
 
   get control(): WireWriter {
@@ -151,6 +186,7 @@ export class Peer implements AppendTarget {
     }
     for (const stream of this.appendWaiting) stream.reset();
     this.appendWaiting.clear();
+    for (const window of this.windows) window.reset();
     this.bulkBacklog.clear();
     this.bulkBacklogBytes = 0;
     for (const partial of this.partialMessages) partial.clear();

@@ -64,11 +64,12 @@ import { type LaggingFollower, laggingFollowers } from './lagging-followers.ts';
 import { LeaderTable } from './leader-table.ts';
 import { LeadershipList } from './leadership-list.ts';
 import { Leading } from './leading.ts';
+import { LinkMeter } from './link-meter.ts';
 import { Liveness } from './liveness.ts';
 import { type InboundMessage, MessageDispatch } from './message-dispatch.ts';
 import { wholeEntryBytesMax } from './message-parts.ts';
 import { Peer } from './peer.ts';
-import { type PeerItem, startPeerMessage, writePeerItem } from './peer-codec.ts';
+import { encodePeerItem, type PeerItem } from './peer-codec.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { RAFT_DRIVER_DEFAULTS, type RaftDriverConfig } from './raft-driver-config.ts';
 import { RaftDriverMetrics } from './raft-driver-metrics.ts';
@@ -147,6 +148,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly transport: Transport;
   readonly metrics = new RaftDriverMetrics();
   readonly forwarding: Forwarding = new Forwarding(this);
+  readonly links: LinkMeter = new LinkMeter(this);
   readonly log: Log;
   readonly deadlines = new DeadlineHeap();
   readonly peers = new Map<BrokerId, Peer>();
@@ -154,6 +156,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly replicasById = new Map<ReplicaId, GroupReplica>();
   /** Set when the disk is nearly full. The broker then hands over leaderships, and is skipped if a quorum has space. */
   diskFull = false;
+  fasterNetworks: readonly BrokerId[] = [];
   proposedBytes = 0;
   receivedBytes = 0;
 
@@ -393,6 +396,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       this.#leading.flush();
       this.#liveness.write();
       this.#release();
+      this.links.tick(this.#time.lateMs);
       this.#table.flush();
       this.forwarding.flush();
       if (this.#applyLoop.hasWork) {
@@ -416,6 +420,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     for (const peer of this.peers.values()) {
       this.#appendSender.flush(peer);
       this.#controlSender.flush(peer);
+      for (const window of peer.windows) window.flush();
     }
     if (this.storage.appendedLsn > this.storage.flushedLsn) this.storage.flush();
     this.forwarding.flush();
@@ -663,9 +668,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   sendItem(peer: Peer, channel: Channel, item: PeerItem): boolean {
     if (peer.link === undefined) return false;
-    const writer = startPeerMessage();
-    writePeerItem(writer, item);
-    return this.transport.send(peer.brokerId, channel, writer.finish());
+    return this.transport.send(peer.brokerId, channel, encodePeerItem(item));
   }
 
   resetLink(peer: Peer, reason: string): void {
@@ -714,7 +717,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     // The metadata may still change, and brokers may introduce themselves, after the links are closed.
     if (this.#state === 'closing' || this.#state === 'stopped') return;
     for (const { brokerId } of addresses) {
-      if (!this.peers.has(brokerId)) this.peers.set(brokerId, new Peer(brokerId));
+      if (!this.peers.has(brokerId)) this.peers.set(brokerId, new Peer(brokerId, this));
     }
     const wanted = new Set(addresses.map(({ brokerId }) => brokerId));
     const gone = [...this.peers.values()].filter(({ brokerId }) => !wanted.has(brokerId));

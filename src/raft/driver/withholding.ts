@@ -80,7 +80,7 @@ export class Withholding {
   }
 
   #resume(follower: ReplicaId): void {
-    this.#replica.step({ kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
+    this.#replica.step({ kind: 'peerReturned', nowMs: this.#context.nowMs, replica: follower });
   }
 }
 
