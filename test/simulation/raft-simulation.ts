@@ -15,6 +15,7 @@ import { RaftWorkload } from './raft-workload.ts';
 import { type MachineKind, SimulatedBroker } from './simulated-broker.ts';
 import { SimulatedTime } from './simulated-clock.ts';
 import { type SimulatedGroup, SimulatedGroups } from './simulated-groups.ts';
+import { ResendCheck } from './resend-check.ts';
 import { SimulatedNetwork } from './simulated-network.ts';
 
 export interface SimulationResult {
@@ -62,6 +63,7 @@ export class RaftSimulation {
       latencyMs: (source) => latencyScale * (0.2 + source.next() * 0.6),
       budgetBytes: random.pick([32 * 1024, 2 * 2 ** 20]),
     });
+    this.#network.watchLink = () => new ResendCheck();
     this.#network.onSend = (from, _to, channel, bytes) => this.#guard(() => this.#faults.sent(from, channel, bytes));
     const faults = RAFT_FAULTS.filter(() => random.chance(0.45));
     const faultEveryMs = random.pick([150, 400, 1_000]);

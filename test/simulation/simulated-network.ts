@@ -1,7 +1,7 @@
 /**
- * The virtual network: a {@link Transport} for each simulated process. Links have latency, and can break, stall in one
- * direction, or be partitioned. As transport.ts requires, one connection (a `Life`) delivers each channel's messages in
- * order and exactly once, and both sides see it end before the next one begins.
+ * The virtual network: a {@link Transport} for each simulated process. Links have latency and bandwidth, and can break,
+ * stall in one direction, or be partitioned. As transport.ts requires, one connection (a `Life`) delivers each channel's
+ * messages in order and exactly once, and both sides see it end before the next one begins.
  *
  * A dead process refuses connections, and a partitioned one does not respond. A paused one receives everything when it
  * resumes.
@@ -23,6 +23,7 @@ import type { BrokerId } from '../../src/std/brands.ts';
 import { LEVEL } from '../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { EventHash } from './event-hash.ts';
+import { BURST_BYTES, SimulatedBandwidth } from './simulated-bandwidth.ts';
 import type { SimulatedMachineTime, SimulatedTime } from './simulated-clock.ts';
 
 const CHANNELS = 4;
@@ -30,7 +31,14 @@ const REDIAL_MAX_MS = 50;
 
 interface Message {
   readonly bytes: Uint8Array;
-  readonly readyMs: number;
+  readyMs: number;
+  /** What has not passed a limited link yet. */
+  waitingBytes: number;
+}
+
+/** Sees the messages of one connection when they are sent. */
+export interface LinkWatcher {
+  sent(from: BrokerId, channel: Channel, bytes: Uint8Array): void;
 }
 
 /** One direction of a connection. */
@@ -58,6 +66,7 @@ interface Life {
   readonly processes: readonly [SimulatedTransport, SimulatedTransport];
   readonly lanes: readonly [Lane, Lane];
   readonly canForward: boolean;
+  readonly watcher: LinkWatcher | undefined;
 }
 
 /** A pair of brokers. */
@@ -107,6 +116,8 @@ export class SimulatedNetwork {
   #lives = 0;
   messages = 0;
   readonly #hash = new EventHash();
+  readonly bandwidth = new SimulatedBandwidth();
+  watchLink: () => LinkWatcher | undefined = () => undefined;
   /** Sees every message when it is sent. */
   onSend: (from: BrokerId, to: BrokerId, channel: Channel, bytes: Uint8Array) => void = () => undefined;
 
@@ -188,6 +199,7 @@ export class SimulatedNetwork {
   }
 
   heal(): void {
+    this.bandwidth.lift();
     for (const key of [...this.#blocked]) {
       const [from, to] = key.split('>').map(Number) as [BrokerId, BrokerId];
       this.unblock(from, to);
@@ -302,6 +314,7 @@ export class SimulatedNetwork {
       processes: [low, high],
       lanes: [new Lane(pair.low, pair.high), new Lane(pair.high, pair.low)],
       canForward: low.info.canForward !== false && high.info.canForward !== false,
+      watcher: this.watchLink(),
     };
     pair.life = life;
     pair.attempts = 0;
@@ -356,10 +369,11 @@ export class SimulatedNetwork {
     const knowsParts = (this.#processes.get(to)?.info.featureLevel ?? LEVEL.largeEntries) >= LEVEL.largeEntries;
     assert(knowsParts || !isPart(bytes), 'A broker of the first release takes no parts');
     this.onSend(from, to, channel, bytes);
+    found.life.watcher?.sent(from, channel, bytes);
     this.onWire(from, to, channel, bytes);
     const readyMs = Math.max(lane.lastReadyMs[channel]!, this.time.now + this.latencyMs(this.random));
     lane.lastReadyMs[channel] = readyMs;
-    lane.queues[channel]!.push({ bytes, readyMs });
+    lane.queues[channel]!.push({ bytes, readyMs, waitingBytes: bytes.length });
     lane.queuedBytes[channel]! += bytes.length;
     this.#pump(pair, found.life, lane, channel);
     return true;
@@ -378,6 +392,12 @@ export class SimulatedNetwork {
     this.time.after(Math.max(0, next.readyMs - this.time.now), () => {
       lane.pumping[channel] = false;
       if (pair.life !== life || this.isBlocked(lane.from, lane.to)) return;
+      if (next.waitingBytes > 0 && this.bandwidth.isLimited(lane.from, lane.to)) {
+        const burstBytes = takeBurst(lane.queues[channel]!, this.time.now);
+        next.readyMs = this.bandwidth.carry(lane.from, lane.to, burstBytes, this.time.now);
+        this.#pump(pair, life, lane, channel);
+        return;
+      }
       const message = lane.queues[channel]!.shift();
       if (message === undefined) return;
       lane.queuedBytes[channel]! -= message.bytes.length;
@@ -404,6 +424,18 @@ export class SimulatedNetwork {
   #note(what: string): void {
     this.#hash.text(what).number(this.time.now);
   }
+}
+
+/** Small messages share a burst, as they share packets. Returns its size. */
+function takeBurst(queue: readonly Message[], nowMs: number): number {
+  let burstBytes = 0;
+  for (const message of queue) {
+    if (burstBytes === BURST_BYTES || (burstBytes > 0 && message.readyMs > nowMs)) break;
+    const bytes = Math.min(message.waitingBytes, BURST_BYTES - burstBytes);
+    message.waitingBytes -= bytes;
+    burstBytes += bytes;
+  }
+  return burstBytes;
 }
 
 /** One process's end. */

@@ -527,6 +527,13 @@ export class ClusterFaults {
         return false;
       case 'muteChannel':
         return node !== other && network.muteChannel(some, another, random.pick([CHANNEL.append, CHANNEL.bulk]));
+      case 'narrowLinks': {
+        const bytesPerSecond = random.pick([50_000, 200_000, 1_000_000]);
+        for (const { brokerId } of random.chance(0.5) ? [node] : this.#options.nodes)
+          network.bandwidth.limit(brokerId, bytesPerSecond);
+        this.#later(20_000, () => network.bandwidth.lift());
+        return true;
+      }
       case 'longSlowDisk':
         node.slowDiskMs = random.pick([20, 100]);
         this.#later(20_000, () => {

@@ -58,6 +58,8 @@ const FAULTS = {
   deleteRecords: 0.3,
   loseFiles: 0.3,
   muteChannel: 0.3,
+  /** One broker, or every broker, has little bandwidth to its peers. */
+  narrowLinks: 0.3,
   upgrade: 0.3,
   daysPass: 0.3,
   copyNodeId: 0.3,

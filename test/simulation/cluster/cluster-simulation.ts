@@ -17,6 +17,7 @@ import { fleetOptionsOf } from '../consumers/fleet-plan.ts';
 import { freshBufferPool } from '../fresh-buffer-pool.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
+import { ResendCheck } from '../resend-check.ts';
 import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { AppliedBatches } from './applied-batches.ts';
 import { BackupOracle } from './backup-oracle.ts';
@@ -177,6 +178,7 @@ export class ClusterSimulation {
       const history = this.#combined?.historyOf(groupId);
       if (history !== undefined) history.compactedTo = machine.compaction.to;
     };
+    this.#network.watchLink = () => new ResendCheck();
     this.#network.onSend = (_from, _to, channel, bytes) => this.#oracle.sent(channel, bytes);
     const peers = new SimulatedPeerPorts(this.#network);
     this.#nodes = Array.from(

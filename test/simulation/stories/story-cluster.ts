@@ -26,6 +26,7 @@ import type { UsersPlan } from '../cluster/users-plan.ts';
 import { VirtualClient } from '../cluster/virtual-client.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
+import { ResendCheck } from '../resend-check.ts';
 import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { SimulatedBucket } from '../simulated-object-store.ts';
 
@@ -102,6 +103,7 @@ export class StoryCluster {
       wallMs: () => time.wallMs(),
       wallOffsetMs: () => Math.ceil(time.wallMs() - time.now),
     });
+    this.network.watchLink = () => new ResendCheck();
     this.network.onSend = (_from, _to, channel, bytes) => this.oracle.sent(channel, bytes);
     const peers = new SimulatedPeerPorts(this.network);
     const ignore = (): void => undefined;
