@@ -3,17 +3,14 @@
  * of its leader's event loop. The records are JSON, and megabytes count their uncompressed size.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compress } from '../../src/kafka-protocol/compress.ts';
 import { Codec } from '../../src/kafka-protocol/compression.ts';
-import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
+import { jsonBatch, RECORD_BYTES } from './json-batch.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { takeSnapshot } from './machine.ts';
 import { produceThroughput, type ThroughputResult } from './produce-throughput.ts';
 
-const RECORD_BYTES = 200;
 const CASES = 'none:producer,none:snappy,none:lz4,none:zstd,none:gzip,lz4:producer,lz4:zstd,zstd:uncompressed';
 
 const options = clusterCommand('recompression')
@@ -22,19 +19,6 @@ const options = clusterCommand('recompression')
   .option('--seconds <S>', 'for the throughput of each case, and again for its longest turn', Number, 8)
   .parse()
   .opts<{ cases: string; batchBytes: number; seconds: number; port: number; main: string }>();
-
-function batchOf(codec: Codec): Uint8Array {
-  const random = new SeededRandom(1);
-  const records = Array.from({ length: Math.max(1, Math.floor(options.batchBytes / RECORD_BYTES)) }, () => {
-    const items = Array.from({ length: 6 }, () => ({ product: random.below(5000), count: random.between(1, 9) }));
-    const order = { order: random.uint32(), state: random.pick(['new', 'paid', 'sent']), items };
-    return {
-      timestamp: Date.now(),
-      value: Buffer.from(JSON.stringify(order).padEnd(RECORD_BYTES).slice(0, RECORD_BYTES)),
-    };
-  });
-  return encodeRecordBatch(records, { compression: { codec, compress: (bytes) => compress(codec, bytes, 3) } });
-}
 
 async function measure(cluster: BenchCluster): Promise<void> {
   const bootstrap = cluster.endpoints[0]!;
@@ -47,7 +31,7 @@ async function measure(cluster: BenchCluster): Promise<void> {
     const produce = (): Promise<ThroughputResult> =>
       produceThroughput(target, {
         topic,
-        batch: batchOf(Codec[from as keyof typeof Codec]),
+        batch: jsonBatch(Codec[from as keyof typeof Codec], options.batchBytes),
         recordBytes: RECORD_BYTES,
         batchBytes: options.batchBytes,
         inFlight: 32,

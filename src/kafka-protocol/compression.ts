@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import { messageOf } from '../std/message-of.ts';
 import { decompressLz4 } from './lz4.ts';
-import { ProtocolError } from './protocol-error.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { decompressSnappy } from './snappy.ts';
 import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
 
@@ -44,7 +44,7 @@ function decompressZstd(input: Uint8Array, outputBytesMax: number): Uint8Array {
   const decompressFrame = zstd;
   const bound = zstdOutputBytesMax(input);
   if (bound > outputBytesMax)
-    throw new ProtocolError(`Decompression may produce ${bound} bytes, but the limit is ${outputBytesMax}`);
+    throw new ExpansionError(`Decompression may produce ${bound} bytes, but the limit is ${outputBytesMax}`);
   return guarded(() => decompressFrame(input, outputBytesMax));
 }
 
@@ -53,7 +53,9 @@ function guarded(action: () => Uint8Array): Uint8Array {
   try {
     return action();
   } catch (error) {
-    throw new ProtocolError(`Decompression failed: ${messageOf(error)}`);
+    const message = `Decompression failed: ${messageOf(error)}`;
+    const isTooLarge = (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
+    throw isTooLarge ? new ExpansionError(message) : new ProtocolError(message);
   }
 }
 

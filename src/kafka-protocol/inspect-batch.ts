@@ -3,12 +3,11 @@
  * always checked. Uncompressed records are always walked too, at about 50 ns each, to check the count, the offset
  * deltas and all lengths.
  *
- * Unlike in Kafka, compressed batches are normally not decompressed. That would take a third of a core at 100 MB/s, and
- * catch only broken producers: the CRC covers the bytes, and offsets come from the checked header. So an authorized
- * producer can store a batch that consumers cannot read, and code that reads records must validate them (`records.ts`).
+ * Compressed batches are walked on request, because a wrong offset delta makes consumers skip other producers' records.
+ * A log can still hold batches that were never walked, so code that reads records must validate them (`records.ts`).
  *
- * Compressed batches are walked for compacted topics and for recompression. With CreateTime they are also walked if the
- * topic limits timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
+ * They must be walked for compacted topics and for recompression. With CreateTime they must also be walked if the topic
+ * limits timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
  *
  * - sarama sends −1, which is below the base timestamp.
  * - kafkajs sorts timestamps as strings and skips records without one, so its maximum of several records can be wrong
@@ -17,8 +16,8 @@
  */
 import { Codec, canDecompress, decompress } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
-import { ProtocolError } from './protocol-error.ts';
-import { boundedTime, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
+import { boundedTime, claimedCodec, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
 import { RECORD_BYTES_MIN, RecordCursor } from './record-cursor.ts';
 
 const KAFKAJS_PRODUCE_VERSION_MAX = 7;
@@ -42,6 +41,8 @@ export interface InspectionLimits {
   /** The allowed range; omit for no limit. Records without a timestamp always pass. */
   readonly timestampMinMs?: number | undefined;
   readonly timestampMaxMs?: number | undefined;
+  /** Walks every compressed batch that this machine can decompress within `decompressedBytesMax`. */
+  readonly validatesCompressed?: boolean | undefined;
   /** True for compacted topics. */
   readonly needsKeys?: boolean | undefined;
   /** Always walks the records, and returns them as `decompressed`. */
@@ -56,6 +57,8 @@ export type Inspection =
       readonly batch: RecordBatch;
       /** The true maximum, clamped. If the header's differs, it must be restamped. */
       readonly maxTimestamp: number;
+      /** The size of the decompressed records, if they were walked. */
+      readonly walkedBytes?: number;
       readonly decompressed?: Uint8Array;
     }
   | {
@@ -97,13 +100,14 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
   const fault = headerFault(batch, limits);
   if (fault !== undefined) return fault;
 
-  if (!mustWalk(batch, limits)) return { kind: 'accepted', batch, maxTimestamp: boundedTime(batch.maxTimestamp) };
-  const decompressed = decompress(batch.codec, batch.records, limits.decompressedBytesMax);
+  const decompressed = recordsToWalk(batch, limits);
+  if (decompressed === undefined) return { kind: 'accepted', batch, maxTimestamp: boundedTime(batch.maxTimestamp) };
   const { maxTimestamp, badRecords, badCount, isKeyMissing } = walk(batch, decompressed, limits);
   if (badCount === 0) {
+    const walkedBytes = decompressed.length;
     return limits.keepsRecords === true
-      ? { kind: 'accepted', batch, maxTimestamp, decompressed }
-      : { kind: 'accepted', batch, maxTimestamp };
+      ? { kind: 'accepted', batch, maxTimestamp, walkedBytes, decompressed }
+      : { kind: 'accepted', batch, maxTimestamp, walkedBytes };
   }
   const count = `${badCount} of ${batch.recordCount} records`;
   return isKeyMissing
@@ -151,6 +155,33 @@ function headerFault(batch: RecordBatch, limits: InspectionLimits): Inspection |
     return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `Compression codec ${codec} is not available here`);
   }
   return undefined;
+}
+
+/** Whether {@link inspectBatch} may decompress, so that the size of `records` does not bound its work. */
+export function mayDecompress(records: Uint8Array, limits: InspectionLimits): boolean {
+  if ((claimedCodec(records) ?? Codec.none) === Codec.none || records.length > limits.batchBytesMax) return false;
+  try {
+    const batch = RecordBatch.at(records);
+    return batch !== undefined && shouldWalk(batch, limits);
+  } catch (error) {
+    if (error instanceof ProtocolError) return false;
+    throw error;
+  }
+}
+
+function recordsToWalk(batch: RecordBatch, limits: InspectionLimits): Uint8Array | undefined {
+  if (!shouldWalk(batch, limits)) return undefined;
+  try {
+    return decompress(batch.codec, batch.records, limits.decompressedBytesMax);
+  } catch (error) {
+    // Kafka has no such limit, so validation alone must not reject a batch for it.
+    if (error instanceof ExpansionError && !mustWalk(batch, limits)) return undefined;
+    throw error;
+  }
+}
+
+function shouldWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
+  return mustWalk(batch, limits) || (limits.validatesCompressed === true && canDecompress(batch.codec));
 }
 
 function mustWalk(batch: RecordBatch, limits: InspectionLimits): boolean {

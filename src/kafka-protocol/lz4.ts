@@ -7,7 +7,7 @@
  * Memory grows with the actual output, up to the limit. Invalid input throws {@link ProtocolError}. The frame's
  * checksums are not verified, because the enclosing batch has a CRC-32C.
  */
-import { ProtocolError } from './protocol-error.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { copyLiteral, copyWithin } from './snappy.ts';
 
 const MAGIC = 0x184d2204;
@@ -108,7 +108,7 @@ class Lz4Decoder {
     const needed = this.#to + length;
     if (needed <= this.#output.length) return;
     if (needed > this.#outputBytesMax)
-      throw new ProtocolError(`Decompression gives more than ${this.#outputBytesMax} bytes`);
+      throw new ExpansionError(`Decompression gives more than ${this.#outputBytesMax} bytes`);
     const larger = new Uint8Array(Math.min(this.#outputBytesMax, Math.max(needed, this.#output.length * 2)));
     larger.set(this.#output.subarray(0, this.#to));
     this.#output = larger;

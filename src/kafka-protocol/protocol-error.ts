@@ -19,3 +19,6 @@ export class ProtocolError extends Error {
     return new ProtocolError(this.reason, `${segment}${separator}${this.path}`);
   }
 }
+
+/** Compressed data, which may be valid, expands beyond the caller's limit. */
+export class ExpansionError extends ProtocolError {}

@@ -6,7 +6,7 @@
  *
  * It allocates no more than the limit, or than the input could produce. Invalid input throws {@link ProtocolError}.
  */
-import { ProtocolError } from './protocol-error.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
 
 export const FRAMING_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
 export const FRAMING_HEADER_BYTES = 16;
@@ -25,7 +25,7 @@ export function decompressSnappy(input: Uint8Array, outputBytesMax: number): Uin
   let outputBytes = 0;
   for (const block of blocks) outputBytes += block.outputBytes;
   if (outputBytes > outputBytesMax) {
-    throw new ProtocolError(`Decompression produces ${outputBytes} bytes, but the limit is ${outputBytesMax}`);
+    throw new ExpansionError(`Decompression produces ${outputBytes} bytes, but the limit is ${outputBytesMax}`);
   }
   const output = new Uint8Array(outputBytes);
   let at = 0;

@@ -29,7 +29,7 @@ export interface BrokerMachine extends Environment {
   readonly peers: PeerNetwork;
   readonly http: HttpServer;
   readonly log: Log;
-  /** Runs `answerRecompression`. It is called only for topics whose compression.type is a codec. */
+  /** Runs `answerRecompression`. It is called for recompression, and to validate large compressed batches. */
   readonly recompressionThread: Thread;
   /** Without it, audit lines go to `log`. */
   readonly auditLog?: Log | undefined;

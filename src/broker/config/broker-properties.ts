@@ -260,6 +260,11 @@ export const BROKER_PROPERTIES = {
     min: 0,
     documentation: "How much later than the leader's clock a record's timestamp may be.",
   }),
+  'compression.validation.enable': boolean({
+    default: true,
+    documentation:
+      "Decompresses produced batches to validate their records, as Kafka does. Without it, a faulty producer can store a batch that makes consumers fail, or skip other producers' records.",
+  }),
   'producer.id.expiration.ms': int({
     default: 86_400_000,
     min: 1,

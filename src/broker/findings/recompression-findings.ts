@@ -35,11 +35,12 @@ export function* recompressionFindings(sources: Sources): Generator<Finding> {
       code: 'recompression-behind',
       broker,
       severity: 'warning',
-      problem: `Batches on broker ${broker} have waited for recompression for more than ${BEHIND_MS_MAX / 1000} seconds`,
+      problem: `Batches on broker ${broker} have waited for validation or recompression for more than ${BEHIND_MS_MAX / 1000} seconds`,
       cause:
-        "Producers send more than one thread can convert to their topics' compression.type, or commits are stalled",
+        "Producers send more than one thread can validate or convert to their topics' compression.type, or commits are stalled",
       consequence: 'Producers are slowed down, and their requests may time out',
-      remedy: "Let the producers use the topic's codec, lower the compression level, or set compression.type=producer",
+      remedy:
+        "Let the producers use the topic's codec, lower the compression level, or set compression.type=producer. If no topic has a codec, add brokers",
     };
   }
 }

@@ -89,7 +89,9 @@ export interface PartitionOptions {
   readonly restored?: RestoredRecords | undefined;
   /** Without it, transactional batches are rejected. */
   readonly askTransaction?: AskTransaction | undefined;
-  /** Without it, batches keep their compression. */
+  /** compression.validation.enable. Defaults to true. */
+  readonly validatesCompressed?: boolean;
+  /** Without it, batches keep their compression, and are all inspected on the event loop. */
   readonly recompressor?: Recompressor | undefined;
   readonly onLeadershipChanged?: (() => void) | undefined;
 }
@@ -124,7 +126,8 @@ export class Partition implements PartitionLog {
   readonly #transactions: LedTransactions;
   readonly #queue: ProduceQueue;
   readonly #recompressor: Recompressor | undefined;
-  /** Created for the first batch of a topic with a codec. */
+  readonly #validatesCompressed: boolean;
+  /** Created for the first batch. */
   #line: RecompressionLine | undefined;
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
@@ -145,6 +148,7 @@ export class Partition implements PartitionLog {
     this.#featureLevel = options.featureLevel ?? (() => 1);
     this.#restored = options.restored;
     this.#recompressor = options.recompressor;
+    this.#validatesCompressed = options.validatesCompressed ?? true;
     const { clock, timers } = options.resources;
     this.#records = options.records ?? new TieredLog(options.stateMachine, options);
     this.#reader = new PartitionReader({
@@ -329,7 +333,7 @@ export class Partition implements PartitionLog {
     const arrived: ArrivedBatch = { records, limits, options, done };
     const { compression } = settings;
     const target = compression && this.#featureLevel() >= LEVEL.recompression ? compression : undefined;
-    if (target !== undefined && this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
+    if (this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
     if (this.#line === undefined) this.#enqueue(arrived, inspectBatch(records, limits));
     else this.#line.add(arrived, target);
   }
@@ -345,6 +349,7 @@ export class Partition implements PartitionLog {
       logAppendTime: settings.timestampType === 'LogAppendTime',
       timestampMinMs: isTimeLimited ? timestampMin(nowMs, timestampBeforeMaxMs) : undefined,
       timestampMaxMs: isTimeLimited ? timestampMax(nowMs, timestampAfterMaxMs) : undefined,
+      validatesCompressed: this.#validatesCompressed,
       needsKeys: settings.cleanupPolicy !== 'delete',
     };
   }

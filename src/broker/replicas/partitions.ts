@@ -277,6 +277,7 @@ export class Partitions {
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
       recompressor: this.recompressor,
+      validatesCompressed: this.#options.config['compression.validation.enable'],
       onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);

@@ -1,26 +1,38 @@
-/** Validates one batch and gives it another codec. It decompresses once for both, and runs in the worker thread. */
+/** The worker thread's work on one batch: it validates it, and may give it another codec. It decompresses once. */
 import { compress } from '../../../kafka-protocol/compress.ts';
 import { Codec, canDecompress, decompress } from '../../../kafka-protocol/compression.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Inspection, inspectBatch } from '../../../kafka-protocol/inspect-batch.ts';
 import { RECORD_BATCH_HEADER_BYTES, withRecords } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
-import type { RecompressionTask } from './recompression-task.ts';
+import type { RecompressionTask, ValidationTask } from './recompression-task.ts';
 
 /** The list is copied to the broker's thread, and a small batch can expand to millions of records. */
 const LISTED_RECORDS_MAX = 10_000;
 
 export type Recompressed =
+  | { readonly kind: 'valid'; readonly maxTimestamp: number }
   | { readonly kind: 'recompressed'; readonly bytes: Uint8Array; readonly maxTimestamp: number }
   /** The batch is valid as it arrived, but exceeds `max.message.bytes` with the new codec. */
   | { readonly kind: 'oversized'; readonly sizeBytes: number; readonly maxTimestamp: number }
   | Extract<Inspection, { kind: 'refused' }>;
 
-/** `workBytes` measures the effort. Never throws for anything that a client can send. */
-export function recompressBatch(
-  records: Uint8Array,
-  { limits, codec, level }: RecompressionTask,
-): { readonly result: Recompressed; readonly workBytes: number } {
+interface Work {
+  readonly result: Recompressed;
+  /** Measures the effort. */
+  readonly workBytes: number;
+}
+
+/** Never throws for anything that a client can send. */
+export function validateBatch(records: Uint8Array, { limits }: ValidationTask): Work {
+  const inspection = inspectBatch(records, { ...limits, listedRecordsMax: LISTED_RECORDS_MAX });
+  if (inspection.kind === 'refused') return { result: inspection, workBytes: limits.decompressedBytesMax };
+  const { maxTimestamp, walkedBytes = limits.decompressedBytesMax } = inspection;
+  return { result: { kind: 'valid', maxTimestamp }, workBytes: walkedBytes };
+}
+
+/** Never throws for anything that a client can send. */
+export function recompressBatch(records: Uint8Array, { limits, codec, level }: RecompressionTask): Work {
   if (!canDecompress(codec)) {
     const message = "The topic's compression.type is not available on this broker";
     return { result: { kind: 'refused', errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, message }, workBytes: 0 };

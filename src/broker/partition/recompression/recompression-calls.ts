@@ -1,7 +1,7 @@
 /** Both sides of a call to the recompression thread. Batches travel as bytes, and everything else in the body. */
 import type { Thread, ThreadMessage } from '../../../std/thread.ts';
-import { type Recompressed, recompressBatch } from './recompress-batch.ts';
-import type { RecompressionTask } from './recompression-task.ts';
+import { type Recompressed, recompressBatch, validateBatch } from './recompress-batch.ts';
+import type { BatchTask } from './recompression-task.ts';
 
 /** A call ends once this much was decompressed, which bounds its time and the size of its answer. */
 const WORK_BYTES_MAX = 2 * 2 ** 20;
@@ -9,7 +9,7 @@ const NO_BYTES = new Uint8Array(0);
 
 export interface RecompressionJob {
   readonly records: Uint8Array;
-  readonly task: RecompressionTask;
+  readonly task: BatchTask;
 }
 
 /** Resolves with the results of the first jobs, at least one. */
@@ -25,8 +25,8 @@ export async function askToRecompress(thread: Thread, jobs: readonly Recompressi
 export async function answerRecompression({ body, bytes }: ThreadMessage): Promise<ThreadMessage> {
   const results: Recompressed[] = [];
   let doneBytes = 0;
-  for (const [at, task] of (body as RecompressionTask[]).entries()) {
-    const { result, workBytes } = recompressBatch(bytes[at]!, task);
+  for (const [at, task] of (body as BatchTask[]).entries()) {
+    const { result, workBytes } = 'codec' in task ? recompressBatch(bytes[at]!, task) : validateBatch(bytes[at]!, task);
     results.push(result);
     doneBytes += workBytes;
     if (doneBytes >= WORK_BYTES_MAX) break;

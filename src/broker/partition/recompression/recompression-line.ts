@@ -1,12 +1,12 @@
 /**
  * Keeps a partition's batches in their order of arrival while some of them are in the recompression thread. A batch
- * that needs no recompression waits here too if an earlier one does. Every batch leaves once, with its inspection.
+ * that does not need the thread waits here too if an earlier one does. Every batch leaves once, with its inspection.
  *
  * A batch is refused if the leadership in which it arrived has ended, because its producer may have retried it, or an
  * earlier one, at another leader.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { type Inspection, type InspectionLimits, inspectBatch } from '../../../kafka-protocol/inspect-batch.ts';
+import type { Inspection, InspectionLimits } from '../../../kafka-protocol/inspect-batch.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import type { Term } from '../../../std/brands.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
@@ -21,7 +21,7 @@ const HELD_BYTES_MAX = 4 * 2 ** 20;
 const SETTLE_CHECK_MS = 5;
 
 const NOT_LEADER = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
-const TIMED_OUT = refused(ErrorCode.REQUEST_TIMED_OUT, 'Timed out waiting for recompression');
+const TIMED_OUT = refused(ErrorCode.REQUEST_TIMED_OUT, 'Timed out waiting for validation or recompression');
 
 /** A batch from a producer, with the limits that applied when it arrived. */
 export interface ArrivedBatch {
@@ -83,12 +83,13 @@ export class RecompressionLine implements JobSource {
   add(batch: ArrivedBatch, target: TargetCompression | undefined): void {
     const { recompressor, clock, ledTerm, proceed } = this.#options;
     const { records, limits, options } = batch;
-    const task = target && recompressionTask(records, limits, target);
-    const outcome = task === undefined ? inspectBatch(records, limits) : undefined;
+    const conversion = target && recompressionTask(records, limits, target);
+    const outcome = conversion === undefined ? recompressor.inline.inspect(records, limits) : undefined;
     if (outcome !== undefined && this.isEmpty) return proceed(batch, outcome);
     const arrivedMs = clock.monotonicMs();
     const deadlineMs = options.acks === -1 ? arrivedMs + Math.max(0, options.timeoutMs) : Number.POSITIVE_INFINITY;
     const waiting: Waiting = { batch, term: ledTerm(), arrivedMs, deadlineMs, job: undefined, outcome, heldBytes: 0 };
+    const task = outcome === undefined ? (conversion ?? { limits }) : undefined;
     waiting.job = task && { records, task, isSuspect: false, finish: (result) => this.#finish(waiting, result) };
     this.#waiting.push(waiting);
     this.#waitingBytes += records.length;
@@ -156,6 +157,9 @@ export class RecompressionLine implements JobSource {
       waiting.outcome = { kind: 'accepted', batch: RecordBatch.at(result.bytes)!, maxTimestamp: result.maxTimestamp };
       waiting.heldBytes = result.bytes.length;
       this.#hold(waiting.heldBytes);
+    } else if (result.kind === 'valid') {
+      const batch = RecordBatch.at(waiting.batch.records)!;
+      waiting.outcome = { kind: 'accepted', batch, maxTimestamp: result.maxTimestamp };
     } else waiting.outcome = result;
   }
 

@@ -9,6 +9,13 @@ export interface RecompressionTask {
   readonly level: number;
 }
 
+/** The batch is only validated, and keeps its codec. */
+export interface ValidationTask {
+  readonly limits: InspectionLimits;
+}
+
+export type BatchTask = RecompressionTask | ValidationTask;
+
 /** Undefined if the batch already has the codec, whatever its level, or if its size alone refuses it. */
 export function recompressionTask(
   records: Uint8Array,

@@ -1,14 +1,17 @@
 /**
  * Shares a broker's recompression thread among its partitions, which take turns. A call carries many small batches.
+ * The thread also validates the compressed batches that would hold up the event loop.
  *
  * A waiting batch stays in the memory of its request, so connections stop reading when the thread falls behind. A
  * result can be far larger than that, so results have their own pool, and the thread pauses while it is full.
  */
+
 import type { Clock, Timers } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import type { MemoryPool } from '../../../std/memory-pool.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import type { Thread } from '../../../std/thread.ts';
+import { InlineInspector } from './inline-inspector.ts';
 import type { Recompressed } from './recompress-batch.ts';
 import { askToRecompress, type RecompressionJob } from './recompression-calls.ts';
 
@@ -39,6 +42,7 @@ export interface JobSource {
 
 export class Recompressor {
   readonly metrics = { batches: 0, bytesIn: 0, bytesOut: 0, busyMs: 0, threadFailures: 0 };
+  readonly inline: InlineInspector;
   readonly #thread: Thread;
   readonly #machine: { readonly clock: Clock; readonly timers: Timers; readonly log: Log };
   /** In the order of their turns. */
@@ -51,6 +55,7 @@ export class Recompressor {
 
   /** The thread must run `answerRecompression`. */
   constructor(thread: Thread, machine: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {
+    this.inline = new InlineInspector(machine.timers);
     this.#thread = thread;
     this.#machine = machine;
   }
