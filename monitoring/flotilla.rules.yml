@@ -204,6 +204,18 @@ groups:
             {{ $labels.instance }} started {{ $value }} times in 15 minutes. Check its last log lines before each start.
           runbook_url: docs/alerts/FlotillaRestarts.md
 
+      - alert: FlotillaLimitNear
+        expr: max by (job, limit) (flotilla_limit_warning) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients are using up a limit
+          description: >-
+            The limit on {{ $labels.limit }} in {{ $labels.job }} is nearly used up, or was reached lately.
+            `flotilla doctor` names the heaviest user.
+          runbook_url: docs/alerts/FlotillaLimitNear.md
+
       - alert: FlotillaCertificateExpires
         expr: min by (job, instance, listener) (flotilla_certificate_expiry_seconds) < 14 * 86400
         for: 5m

@@ -382,3 +382,22 @@ tests:
               description: 'The brokers of flotilla run 2 different versions. Finish the upgrade.'
               runbook_url: docs/alerts/FlotillaVersionsMixed.md
       - { alertname: FlotillaVersionsMixed, eval_time: 45h, exp_alerts: [] }
+
+  - name: A program leaks connections
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_limit_warning{job="flotilla", instance="1", limit="connections"}', values: '0x5 1x10 0x5' }
+      - { series: 'flotilla_limit_warning{job="flotilla", instance="1", limit="topics"}', values: '0x22' }
+    alert_rule_test:
+      - { alertname: FlotillaLimitNear, eval_time: 8m, exp_alerts: [] }
+      - alertname: FlotillaLimitNear
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: { job: flotilla, limit: connections, severity: warning }
+            exp_annotations:
+              summary: Clients are using up a limit
+              description: >-
+                The limit on connections in flotilla is nearly used up, or was reached lately. `flotilla doctor` names
+                the heaviest user.
+              runbook_url: docs/alerts/FlotillaLimitNear.md
+      - { alertname: FlotillaLimitNear, eval_time: 20m, exp_alerts: [] }

@@ -18,6 +18,7 @@ import type { BrokerConfig } from './config/broker-config.ts';
 import type { Coordinator } from './coordinator/coordinator.ts';
 import type { HandlerServices } from './handlers/handler-services.ts';
 import type { HttpListenerRules, Identified } from './http/http-clients.ts';
+import type { LimitMeter } from './limits/limit-meter.ts';
 import type { AnyHandler } from './network/dispatch.ts';
 import type { PartitionHooks } from './replicas/partition-hooks.ts';
 import type { Partitions } from './replicas/partitions.ts';
@@ -61,6 +62,7 @@ export interface ModuleParts {
   handlers?(services: HandlerServices): readonly AnyHandler[];
   readonly commands?: readonly ServedCommand[];
   metrics?(registry: Registry): void;
+  readonly limits?: readonly LimitMeter[];
   findings?(): Iterable<Finding>;
   /** Those of the module's own listeners, whose expiry the metrics and the doctor then watch. */
   certificates?(): Iterable<{ readonly listener: string; readonly certificate: ListenerCertificate }>;

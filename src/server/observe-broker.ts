@@ -5,13 +5,13 @@ import { DOCTOR } from '../admin-api/doctor.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
 import { isController } from '../broker/cluster/cluster.ts';
+import { metadataMeters } from '../broker/cluster/controller/metadata-meters.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
 import { raftReport } from '../broker/events/raft-report.ts';
 import { findProblems, findProblemsInSteps } from '../broker/findings/find-problems.ts';
-import { limitFindings } from '../broker/findings/limit-findings.ts';
 import { activityOf, RecentActivity } from '../broker/findings/recent-activity.ts';
 import { AdminHttp } from '../broker/http/admin-http.ts';
 import { brokerLoad } from '../broker/metrics/broker-load.ts';
@@ -49,10 +49,15 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const cluster = services.controller;
   const anonymous = openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : []));
   const finders = parts.flatMap(({ findings }) => findings ?? []);
-  finders.push(() => (isController(driver) ? limitFindings(cluster.image, config) : []));
+  const limits = [
+    ...metadataMeters(() => (isController(driver) ? cluster.image : undefined), config, machine.clock),
+    ...parts.flatMap((each) => each.limits ?? []),
+  ];
+  finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));
   const activity = new RecentActivity(() => activityOf(sources), machine.timers);
   const sources: MetricSources = {
     ...countersOf(context, observed),
+    limits,
     listeners: listenerSources(observed, anonymous.length, machine.clock),
     findProblemsInSteps: () => findProblemsInSteps(sources, finders),
     lastMinute: () => activity.lastMinute(),
@@ -114,7 +119,7 @@ export function memoryPools(
 function countersOf(
   { config, front, processSources }: StartContext,
   assembly: Assembly,
-): Omit<MetricSources, 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
+): Omit<MetricSources, 'limits' | 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
   const { driver, partitions, services, quotas, time } = assembly;
   const wal = assembly.wal.stats;
   return {

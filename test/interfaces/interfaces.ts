@@ -1,6 +1,8 @@
 /** The public interfaces, as lists of names. released.json has those that must stay. */
+
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { LIMITS } from '../../scripts/limits-page.ts';
 import { METRICS } from '../../scripts/metrics-page.ts';
 import { BACKUP } from '../../src/admin-api/backup.ts';
 import type { AdminCommand } from '../../src/admin-api/command.ts';
@@ -71,7 +73,8 @@ export async function listInterfaces(): Promise<Interfaces> {
       'HTTP routes': matchesIn(['src/broker/http/admin-http.ts'], /case '(\/[^']*)'/g),
       'fields of /status': json.ofResults('src/broker/http/admin-http.ts'),
       'pages of the console': matchesIn(['src/console/web/pages/pages.ts'], /^ {2}(\w+): \{ title/gm),
-      'finding codes': valuesOfField(FINDINGS, 'code'),
+      'finding codes': [...valuesOfField(FINDINGS, 'code'), ...LIMITS.map(({ code }) => code)],
+      limits: LIMITS.map(({ name }) => name),
       'log events': valuesOfField(['src'], 'event'),
       'flotilla-broker': (USAGE.match(/--[a-z-]+/g) ?? []).filter(
         (flag) => parseCommandLine([flag, 'FILE']).kind !== 'refused',

@@ -68,6 +68,7 @@ function setUp() {
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
+    limits: [],
     findProblemsInSteps: () => findProblemsInSteps(sources),
     gateway: new GatewayMetrics({ monotonicMs: () => 0 }),
     fetchSessions: broker.services.fetchSessions,

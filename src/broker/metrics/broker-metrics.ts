@@ -7,6 +7,7 @@ import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
 import { registerFetchMetrics } from './register-fetch-metrics.ts';
 import { registerGatewayMetrics } from './register-gateway-metrics.ts';
+import { registerLimitMetrics } from './register-limit-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
 import { registerProblemMetrics } from './register-problem-metrics.ts';
@@ -21,6 +22,7 @@ const SECONDS_PER_MS = 0.001;
 export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources: MetricSources) => void>> = {
   'Broker and process': registerProcessMetrics,
   Problems: registerProblemMetrics,
+  Limits: registerLimitMetrics,
   Cluster: registerClusterMetrics,
   Partitions: registerPartitionMetrics,
   Clients: registerRequests,

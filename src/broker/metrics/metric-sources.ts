@@ -11,6 +11,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
+import type { LimitMeter } from '../limits/limit-meter.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import type { Recompressor } from '../partition/recompression/recompressor.ts';
@@ -128,6 +129,7 @@ export interface ProcessSources {
 
 export interface MetricSources extends ProcessSources {
   findProblemsInSteps(): Iterable<readonly Finding[]>;
+  readonly limits: readonly LimitMeter[];
   readonly requests: RequestMetrics;
   readonly logins: LoginMetrics;
   readonly listeners: ListenerSources;
