@@ -50,6 +50,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const anonymous = openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : []));
   const finders = parts.flatMap(({ findings }) => findings ?? []);
   const limits = [
+    partitions.producerBudget!.meter,
     ...metadataMeters(() => (isController(driver) ? cluster.image : undefined), config, machine.clock),
     ...parts.flatMap((each) => each.limits ?? []),
   ];

@@ -132,7 +132,6 @@ describe('findProblems()', () => {
     ['descriptors', { process: () => ({ descriptorsMax: 100, openDescriptors: () => 90 }) as never }],
     ['compaction-lacks-space', { cleaner: () => ({ waitingForRoom: [{ name: 'a-0', missingBytes: 1 }] }) as never }],
     ['compaction-behind', { cleaner: () => ({ behindMs: 5_000_000 }) as never }],
-    ['producer-limit', { producerBudget: { count: 900, limit: 1000, crowding: { isFull: true, topic: 'orders' } } }],
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });
     expect(problems.map((problem) => problem.code)).toEqual([code]);

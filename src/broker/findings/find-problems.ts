@@ -4,12 +4,10 @@ import { activityFindings } from './activity-findings.ts';
 import { brokerFindings } from './broker-findings.ts';
 import { clusterFindings } from './cluster-findings.ts';
 import { placementFindings } from './placement-findings.ts';
-import { producerFindings } from './producer-findings.ts';
 import { recompressionFindings } from './recompression-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &
-  Parameters<typeof producerFindings>[0] &
   Parameters<typeof recompressionFindings>[0] &
   Parameters<typeof activityFindings>[0];
 
@@ -24,6 +22,6 @@ export function findProblems(sources: ProblemSources, ofModules: Finders = []): 
  * Yields unsorted findings in steps, so that the caller can let the event loop run. Most steps visit all partitions.
  */
 export function* findProblemsInSteps(sources: ProblemSources, ofModules: Finders = []): Generator<readonly Finding[]> {
-  const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, producerFindings];
+  const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings];
   for (const find of [...finders, recompressionFindings, ...ofModules]) yield [...find(sources)];
 }

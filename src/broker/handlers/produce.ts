@@ -74,6 +74,7 @@ function produce(
           timeoutMs: request.timeoutMs,
           apiVersion: context.apiVersion,
           transactionalId: request.transactionalId,
+          client: context,
           waitingSinceMs: context.waitingSinceMs,
         }
       : undefined;

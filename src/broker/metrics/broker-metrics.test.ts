@@ -131,7 +131,7 @@ function setUp() {
     disk: () => disk,
     isReady: () => !disk.refusesProduce,
     isDiskFull: (broker) => broker === 2,
-    producerBudget: { count: 12, limit: 1_000, crowding: undefined },
+    producerBudget: { count: 12 },
     cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500, waitingForRoom: [] }),
     scrub: () => ({
       metrics: {

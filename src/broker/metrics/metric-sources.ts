@@ -157,7 +157,7 @@ export interface MetricSources extends ProcessSources {
   /** Undefined until there are partitions. */
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
-  readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
+  readonly producerBudget?: Pick<ProducerBudget, 'count'> | undefined;
   readonly recompressor?: Pick<Recompressor, 'metrics' | 'waitingBytes' | 'behindMs' | 'recentFailure'> | undefined;
   /** The values in this broker's properties file. */
   readonly fileValues?: ReadonlyMap<string, string>;

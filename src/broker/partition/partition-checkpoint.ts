@@ -138,7 +138,7 @@ export function encodeProducers(producers: ProducerStates): Uint8Array {
 
 export function decodeProducers(bytes: Uint8Array): ProducerStates {
   const reader = new ByteReader(bytes);
-  const producers = ProducerStates.decode(reader);
+  const producers = ProducerStates.decode(reader, bytes);
   assert(reader.remaining === 0, 'Producer states have trailing bytes');
   return producers;
 }

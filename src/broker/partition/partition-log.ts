@@ -9,6 +9,7 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
+import type { NamedClient } from '../limits/holders.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
@@ -33,6 +34,8 @@ export interface ProduceOptions {
   /** Version of the Produce request: zstd needs 7. */
   readonly apiVersion: number;
   readonly transactionalId?: string | null;
+  /** Undefined if an older broker forwarded the request. */
+  readonly client?: NamedClient | undefined;
   /** When the request reached the cluster, on this broker's monotonic clock. Defaults to now. */
   readonly waitingSinceMs?: number | undefined;
   /** Set to deduplicate an idempotent batch by content. Requires feature level 9. */

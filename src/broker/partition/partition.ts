@@ -18,6 +18,7 @@ import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
+import type { Holder } from '../limits/holders.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
@@ -36,7 +37,7 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import { NewProducers } from './producers/new-producers.ts';
-import { ProducerLimits } from './producers/producer-limits.ts';
+import { type MeteredBudget, ProducerLimits } from './producers/producer-limits.ts';
 import type { SequencedBatch } from './producers/producer-states.ts';
 import { type ArrivedBatch, RecompressionLine } from './recompression/recompression-line.ts';
 import type { Recompressor } from './recompression/recompressor.ts';
@@ -74,6 +75,7 @@ export interface PartitionOptions {
   readonly settings: () => TopicSettings;
   /** producer.id.expiration.ms */
   readonly producerIdExpirationMs?: number;
+  readonly producerBudget?: MeteredBudget | undefined;
   /** The committed feature level. Defaults to 1. */
   readonly featureLevel?: () => number;
   /** Without it, retention does not wait for the Iceberg export. */
@@ -170,6 +172,7 @@ export class Partition implements PartitionLog {
       restored: options.restored,
     });
     this.#producerLimits = new ProducerLimits({
+      budget: options.producerBudget,
       group: options.group,
       stateMachine: options.stateMachine,
       clock,
@@ -378,11 +381,11 @@ export class Partition implements PartitionLog {
     }
     if (
       sequence !== undefined &&
-      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
+      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId, options.client))
     ) {
       return refuse(
         ErrorCode.NOT_ENOUGH_REPLICAS,
-        'Too many producers are tracked; retry after the oldest are evicted',
+        'A broker is near max.producer.states; retry later, and reuse one producer instead of creating many',
       );
     }
     const { maxTimestamp } = inspection;
@@ -395,7 +398,7 @@ export class Partition implements PartitionLog {
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
-      done: sequence === undefined ? done : this.#notingFailure(sequence, done),
+      done: sequence === undefined ? done : this.#notingFailure(sequence, options, done),
     };
     if (!batch.isTransactional) return this.#queue.add(queued);
     const { transactionalId, apiVersion, waitingSinceMs = this.#resources.clock.monotonicMs() } = options;
@@ -446,6 +449,11 @@ export class Partition implements PartitionLog {
     return verdict.kind === 'duplicate';
   }
 
+  /** The client that creates the most producers. */
+  heaviestClient(): Holder | undefined {
+    return this.#producerLimits.heaviestClient();
+  }
+
   /** See {@link ProducerLimits.shrinkTo}. */
   shrinkProducersTo(count: number, isFull: boolean): void {
     this.#producerLimits.shrinkTo(count, isFull);
@@ -478,10 +486,11 @@ export class Partition implements PartitionLog {
     this.#transactions.proposeExtension(transaction, pieces, done);
   }
 
-  #notingFailure(sequence: SequencedBatch, done: QueuedBatch['done']): QueuedBatch['done'] {
+  #notingFailure(sequence: SequencedBatch, { client }: ProduceOptions, done: QueuedBatch['done']): QueuedBatch['done'] {
     if (this.#stateMachine.producers.has(sequence.producerId)) return done;
     return (result) => {
       if (result.errorCode !== ErrorCode.NONE) this.#newProducers.failed(sequence);
+      if (result.errorCode === ErrorCode.INVALID_TIMESTAMP) this.#producerLimits.noteDoubtfulBatch(client);
       done(result);
     };
   }

@@ -156,6 +156,7 @@ export class Partitions {
       clock: machine.clock,
       timers: machine.timers,
       limit: config['max.producer.states'],
+      featureLevel: () => this.#options.image().featureLevel,
       partitions: () => this.#open,
     });
   }
@@ -276,6 +277,7 @@ export class Partitions {
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
+      producerBudget: this.#producerBudget,
       recompressor: this.recompressor,
       validatesCompressed: this.#options.config['compression.validation.enable'],
       onLeadershipChanged: local.coordinated?.leadershipChanged,

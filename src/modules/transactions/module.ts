@@ -25,6 +25,7 @@ export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): 
           serve(RECOVERY.endTransactions, async () => ({ ended: (await orphans.end()) ?? null }), recoveryRules(raft)),
         ],
         metrics: (registry) => TRANSACTION_METRICS.register(registry, { transactions, cluster }),
+        limits: [transactions.idMeter],
         findings: () => transactionFindings({ transactions, cluster }),
       };
     },

@@ -8,10 +8,12 @@ import { DeletionTime } from '../../broker/cluster/time/deletion-time.ts';
 import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
+import { fullest, LimitMeter, type Usage } from '../../broker/limits/limit-meter.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
 import { TRANSACTIONS_NEED_LEVEL } from '../../broker/partition/transaction.ts';
 import { TRANSACTIONAL_ID } from '../../broker/security/rights.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
@@ -24,6 +26,7 @@ import type { TransactionPartition } from './transaction-command.ts';
 import { encodeTransactionCommand } from './transaction-command.ts';
 import type { TransactionOutcomes } from './transaction-endings.ts';
 import { TransactionExtension } from './transaction-extension.ts';
+import { TRANSACTIONAL_IDS } from './transaction-limits.ts';
 import { JOIN } from './transaction-messages.ts';
 import { type TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
@@ -40,6 +43,7 @@ export interface UnfinishedTransaction extends TransactionalId {
 export class TransactionCoordinator extends Coordinator<TransactionExtension, TransactionShard> {
   readonly outcomes: TransactionOutcomes = { committed: 0, aborted: 0, timed_out: 0 };
   readonly config: TransactionConfig;
+  readonly idMeter: LimitMeter;
   readonly markers: MarkerSender;
   /** Tracked separately, because clients have different connections to transaction and group coordinators. */
   readonly connections: ConnectionOrder;
@@ -67,6 +71,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
       settleWaitMs: config['transaction.settle.wait.ms'],
       idExpirationMs: config['transactional.id.expiration.ms'],
     };
+    this.idMeter = new LimitMeter(TRANSACTIONAL_IDS, clock, () => fullest(this.#idUsages()));
     this.#deletionTime = new DeletionTime(() => time.agreedMs(), clock);
     this.connections = new ConnectionOrder(config['transaction.connection.order.enable']);
     this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
@@ -103,6 +108,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
       config: this.config,
       markers: this.markers,
       outcomes: this.outcomes,
+      idMeter: this.idMeter,
       newProducerId: () => cluster.allocateProducerId(PRODUCER_ID_TIMEOUT_MS),
       stampMs: () => time.stampNowMs(),
       agreedMs: () => time.agreedMs(),
@@ -121,6 +127,13 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     const nowMs = this.nowMs();
     const all = [...this.shards()].flatMap((shard) => shard.unfinished());
     return all.map((each) => ({ ...each, ageMs: nowMs - each.startedMs, unchangedMs: nowMs - each.touchedMs }));
+  }
+
+  *#idUsages(): Generator<Usage> {
+    for (const [partition, shard] of this.shardsByPartition()) {
+      if (shard.availability() !== ErrorCode.NONE) continue;
+      yield { ...shard.idUsage(), subject: `Partition ${partition} of ${TRANSACTION_STATE_TOPIC}` };
+    }
   }
 
   #answer(questions: readonly TransactionLookup[]): Promise<TransactionLookupResult[]> {

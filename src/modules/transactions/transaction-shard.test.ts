@@ -355,6 +355,26 @@ describe('TransactionShard', () => {
     expect(harness.state.size).toBe(0);
   });
 
+  it('keeps a reserve of ids for the clients that did not fill the limit', async () => {
+    const fillTo = (size: number): void => {
+      for (let freshId = harness.state.size + 1; freshId <= size; freshId++) {
+        const init = { transactionalId: `${freshId}`, identity: undefined, timeoutMs: 1, freshId, timeMs: 1_000_000 };
+        harness.state.apply({ kind: 'init', ...init }, ++harness.index);
+      }
+    };
+    const admits = async (clientId: string, transactionalId = `${clientId}-${harness.index}`): Promise<boolean> => {
+      const request = { transactionalId, identity: undefined, timeoutMs: 1, client: { clientId }, isGone };
+      const result = new Promise<TransactionResult>((resolve) => harness.shard.init(request, resolve));
+      return (await harness.time.settle(result)).errorCode === ErrorCode.NONE;
+    };
+    fillTo(19_950);
+    while (await admits('job'));
+    expect(harness.shard.idUsage().heaviest?.()).toEqual({ name: 'client job', amount: 20_000 });
+    expect(await admits('shop')).toBe(true);
+    fillTo(22_000);
+    expect([await admits('shop'), await admits('job', '7')]).toEqual([false, true]);
+  });
+
   it('expires idle transactional ids', async () => {
     harness.init();
     await harness.time.runFor(0);

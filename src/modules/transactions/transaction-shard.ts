@@ -3,6 +3,9 @@
  * response, and is decided by the applied state alone (transaction-state.ts). A command that finds the previous
  * transaction still ending is retried for up to transaction.settle.wait.ms.
  */
+import { clientName, type NamedClient } from '../../broker/limits/holders.ts';
+import type { LimitMeter, Usage } from '../../broker/limits/limit-meter.ts';
+import { RecentClients } from '../../broker/limits/recent-clients.ts';
 import type { TransactionIdentity } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
@@ -12,6 +15,7 @@ import { PartitionVerifier } from './partition-verifier.ts';
 import { SettlementWaiters } from './settlement-waiters.ts';
 import type { ProducerIdentity, TransactionPartition } from './transaction-command.ts';
 import { TransactionEndings, type TransactionOutcomes } from './transaction-endings.ts';
+import { TRANSACTIONAL_IDS_MAX, TRANSACTIONAL_IDS_RESERVE } from './transaction-limits.ts';
 import {
   type NewProducerId,
   type NextCommand,
@@ -22,8 +26,6 @@ import {
 import { isIn, type TransactionState } from './transaction-state.ts';
 import { isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
-/** At this limit, ids that have been idle for an hour are evicted. */
-const TRANSACTIONAL_IDS_MAX = 20_000;
 const UNUSED_FOR_ROOM_MS = 60 * 60_000;
 const FORGOTTEN_AT_A_TIME_MAX = 1_000;
 
@@ -43,6 +45,7 @@ export interface TransactionShardOptions {
   readonly config: TransactionConfig;
   readonly markers: Pick<MarkerSender, 'send'>;
   readonly outcomes: TransactionOutcomes;
+  readonly idMeter?: Pick<LimitMeter, 'rejected' | 'evicted'>;
   readonly newProducerId: NewProducerId;
   /** An integer timestamp for commands. */
   readonly stampMs: () => number;
@@ -60,6 +63,7 @@ export interface InitRequest extends TransactionRequest {
   /** Undefined for a new producer. */
   readonly identity: ProducerIdentity | undefined;
   readonly timeoutMs: number;
+  readonly client?: NamedClient;
 }
 
 export interface JoinRequest extends TransactionRequest {
@@ -97,6 +101,7 @@ export class TransactionShard {
   readonly #endings: TransactionEndings;
   /** By transactional id, a callback that fails the pending init of a new producer. */
   readonly #newcomers = new Map<string, () => void>();
+  readonly #clients = new RecentClients<string>();
   #isForgetting = false;
 
   constructor(options: TransactionShardOptions) {
@@ -155,10 +160,7 @@ export class TransactionShard {
       this.#newcomers.set(transactionalId, supersede);
     }
     const isKnown = this.#state.get(transactionalId) !== undefined;
-    if (!isKnown && this.#state.size >= TRANSACTIONAL_IDS_MAX) {
-      this.#makeRoom();
-      return finish(refusedWith(ErrorCode.COORDINATOR_NOT_AVAILABLE));
-    }
+    if (!isKnown && !this.#hasRoomFor(request)) return finish(refusedWith(ErrorCode.COORDINATOR_NOT_AVAILABLE));
     const command: NextCommand = (freshId) => {
       if (isOver || request.isGone()) return undefined;
       return { kind: 'init', transactionalId, identity, timeoutMs, freshId, timeMs: this.#options.stampMs() };
@@ -252,13 +254,28 @@ export class TransactionShard {
     this.#forget(nowMs - this.#options.config.idExpirationMs, this.#state.size);
   }
 
+  idUsage(): Usage {
+    const used = this.#state.size;
+    return { used, max: TRANSACTIONAL_IDS_MAX, heaviest: () => this.#clients.heaviest(used) };
+  }
+
+  #hasRoomFor({ transactionalId, client }: InitRequest): boolean {
+    const excess = this.#state.size - TRANSACTIONAL_IDS_MAX;
+    if (excess >= 0) this.#makeRoom();
+    const hasRoom =
+      excess < 0 || (excess < TRANSACTIONAL_IDS_RESERVE && client !== undefined && !this.#clients.isHeavy(client));
+    if (!hasRoom) this.#options.idMeter?.rejected(client && clientName(client));
+    else if (client !== undefined) this.#clients.add(transactionalId, client);
+    return hasRoom;
+  }
+
   #makeRoom(): void {
     const nowMs = this.#options.agreedMs();
-    if (nowMs !== undefined) this.#forget(nowMs - UNUSED_FOR_ROOM_MS, FORGOTTEN_AT_A_TIME_MAX);
+    if (nowMs !== undefined) this.#forget(nowMs - UNUSED_FOR_ROOM_MS, FORGOTTEN_AT_A_TIME_MAX, this.#options.idMeter);
   }
 
   /** Removes up to `count` ids, least recently used first. */
-  #forget(touchedMaxMs: number, count: number): void {
+  #forget(touchedMaxMs: number, count: number, meter?: Pick<LimitMeter, 'evicted'>): void {
     if (this.#isForgetting || this.availability() !== ErrorCode.NONE) return;
     const unused = [...this.#state.all()]
       .filter((each) => each.touchedMs <= touchedMaxMs && !isUnfinished(each))
@@ -271,6 +288,7 @@ export class TransactionShard {
       () => ({ kind: 'forget', unused, touchedMaxMs }),
       ({ kind }) => {
         this.#isForgetting = false;
+        if (kind === 'done') meter?.evicted(unused.length);
         if (kind === 'done' && count > unused.length) this.#forget(touchedMaxMs, count - unused.length);
       },
     );

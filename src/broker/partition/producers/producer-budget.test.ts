@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import type { LeaderAnnouncement } from '../../../raft/raft-group.ts';
 import { brokerId, groupId } from '../../../std/brands.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { ProducerBudget } from './producer-budget.ts';
 
 /** Broker 1 has the limit, and broker 2 leads all partitions. */
@@ -12,9 +13,15 @@ function follower(counts: readonly number[]) {
     group: { groupId: groupId(at + 1) },
     topic: `topic-${at}`,
     producerCount,
+    heaviestClient: () => undefined,
     shrinkProducersTo: (keep: number, isFull: boolean) => void told.set(at, [keep, isFull]),
   }));
-  const shared = { clock: time, timers: time, partitions: () => partitions };
+  const shared = {
+    clock: time,
+    timers: time,
+    featureLevel: () => LEVEL.producerEviction,
+    partitions: () => partitions,
+  };
   let handle: (payload: Uint8Array) => Promise<Uint8Array>;
   const raft = {
     leaderOf: () => ({ leader: brokerId(2) }) as LeaderAnnouncement,
@@ -38,19 +45,20 @@ function follower(counts: readonly number[]) {
 it('leaves partitions alone while there is room, however uneven they are', async () => {
   const { time, told, budget } = follower([690, 5, 5]);
   await time.runFor(20_000);
-  expect([told.size, budget.count, budget.crowding]).toEqual([0, 700, undefined]);
+  expect([told.size, budget.count, budget.meter.finding(1)]).toEqual([0, 700, undefined]);
 });
 
-it('tells the leaders of crowded partitions their share, and reports the crowding for a while', async () => {
+it('tells the leaders of crowded partitions their share, and reports the crowding', async () => {
   const { time, told, partitions, budget } = follower([400, 20, 300, 80]);
   expect(Object.fromEntries(told)).toEqual({ 0: [250, false], 2: [250, false] });
-  partitions[2]!.producerCount = 450;
+  partitions[2]!.producerCount = 400;
   await time.runFor(1_000);
   expect(Object.fromEntries(told)).toEqual({ 0: [250, true], 2: [250, true] });
-  expect(budget.crowding).toMatchObject({ isFull: true, topic: 'topic-2' });
-  partitions[2]!.producerCount = 0;
+  partitions[2]!.producerCount = 450;
   await time.runFor(1_000);
-  expect(budget.crowding).toMatchObject({ isFull: false });
-  await time.runFor(600_000);
-  expect(budget.crowding).toBeUndefined();
+  expect(Object.fromEntries(told)).toEqual({ 0: [0, true], 2: [0, true] });
+  const problem = expect.stringContaining('topic topic-2, with 450');
+  expect(budget.meter.finding(1)).toMatchObject({ code: 'producer-limit', severity: 'critical', problem });
+  partitions[2]!.producerCount = 0;
+  expect(budget.meter.finding(1)).toBeUndefined();
 });

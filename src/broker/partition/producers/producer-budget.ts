@@ -2,17 +2,23 @@
  * Keeps the producer states of all replicas on a broker within `max.producer.states`. Only leaders can evict, so a
  * broker near the limit tells the leaders of its most crowded partitions how many producers to keep.
  */
+import { advise } from '../../../admin-api/finding.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { GroupId } from '../../../std/brands.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { binary, bool, int32, int64, nothing, repeated, struct, versioned } from '../../calls/binary.ts';
 import { definePeerService } from '../../calls/peer-service.ts';
+import { type Holder, heaviestOf } from '../../limits/holders.ts';
+import { LimitMeter, type Usage } from '../../limits/limit-meter.ts';
+import { PRODUCER_STATES } from './producer-limits.ts';
 
 export interface BudgetedPartition {
   readonly group: { readonly groupId: GroupId };
   readonly topic: string;
   readonly producerCount: number;
+  heaviestClient(): Holder | undefined;
   shrinkProducersTo(count: number, isFull: boolean): void;
 }
 
@@ -22,15 +28,9 @@ export interface ProducerBudgetOptions {
   readonly timers: Timers;
   /** max.producer.states */
   readonly limit: number;
+  featureLevel(): number;
   /** All replicas on this broker. */
   partitions(): Iterable<BudgetedPartition>;
-}
-
-export interface Crowding {
-  /** New producers of the crowded partitions have to wait. */
-  readonly isFull: boolean;
-  /** The topic of the partition with the most producers. */
-  readonly topic: string;
 }
 
 export const CROWDED = definePeerService({
@@ -40,26 +40,26 @@ export const CROWDED = definePeerService({
 });
 
 const TIMEOUT_MS = 5_000;
-/** Fractions of the limit. The headroom above FULL_SHARE is for producers that arrive between checks. */
+/** Fractions of the limit. The headroom above EXHAUSTED_SHARE is for producers that arrive between checks. */
 const KEPT_SHARE = 0.6;
 const EVICTING_SHARE = 0.7;
 const FULL_SHARE = 0.85;
+const EXHAUSTED_SHARE = 0.95;
 const CHECK_MS_MIN = 250;
 const CHECK_MS_MAX = 10_000;
 /** An upper bound on the growth rate, used to check less often while there is room. */
 const STATES_PER_MS_MAX = 50;
-/** Evictions come in waves. Reporting them this long keeps the doctor's finding from flapping. */
-const REMEMBERED_MS = 600_000;
 
 export class ProducerBudget {
   readonly limit: number;
+  readonly meter: LimitMeter;
   readonly #options: ProducerBudgetOptions;
-  #crowding: (Crowding & { readonly atMs: number }) | undefined;
   #timer: TimerHandle | undefined;
 
   constructor(options: ProducerBudgetOptions) {
     this.#options = options;
     this.limit = options.limit;
+    this.meter = new LimitMeter(PRODUCER_STATES, options.clock, () => this.#usage());
     CROWDED.serve(options.raft, ({ groupIds, keep, isFull }) => this.#shrink(new Set(groupIds), keep, isFull));
   }
 
@@ -69,16 +69,9 @@ export class ProducerBudget {
     return count;
   }
 
-  /** Undefined unless the limit has had an effect lately. */
-  get crowding(): Crowding | undefined {
-    const crowding = this.#crowding;
-    return crowding && this.#options.clock.monotonicMs() < crowding.atMs + REMEMBERED_MS ? crowding : undefined;
-  }
-
   start(): void {
     const { count, limit } = this;
-    if (count > limit * EVICTING_SHARE) this.#tellLeaders(count >= limit * FULL_SHARE);
-    else if (this.#crowding?.isFull) this.#crowding = { ...this.#crowding, isFull: false };
+    if (count > limit * EVICTING_SHARE) this.#tellLeaders(count);
     const safeMs = (limit * FULL_SHARE - count) / STATES_PER_MS_MAX;
     const pauseMs = Math.min(CHECK_MS_MAX, Math.max(CHECK_MS_MIN, safeMs));
     this.#timer = this.#options.timers.after(pauseMs, () => this.start());
@@ -88,12 +81,45 @@ export class ProducerBudget {
     this.#timer?.cancel();
   }
 
-  #tellLeaders(isFull: boolean): void {
-    const { raft, partitions, clock } = this.#options;
+  #usage(): Usage {
+    const { count, limit } = this;
+    const usage = { used: count, max: limit, heaviest: () => this.#heaviest() };
+    if (this.#options.featureLevel() >= LEVEL.producerEviction) {
+      return count >= limit * FULL_SHARE ? { ...usage, finding: { severity: 'critical' } } : usage;
+    }
+    const consequence = `Memory grows, as the limit needs feature level ${LEVEL.producerEviction}`;
+    return {
+      ...usage,
+      finding: { consequence, ...advise('Once all brokers run this version', 'flotilla cluster raise') },
+    };
+  }
+
+  /** In the topic with the most producers. Followers know no clients. */
+  #heaviest(): Holder | undefined {
+    const all = [...this.#options.partitions()];
+    const topic = heaviestOf(
+      all,
+      (each) => each.topic,
+      (each) => each.producerCount,
+    );
+    if (topic === undefined) return undefined;
+    const clients = all.filter((each) => each.topic === topic.name).flatMap((each) => each.heaviestClient() ?? []);
+    const client = heaviestOf(
+      clients,
+      ({ name }) => name,
+      ({ amount }) => amount,
+    );
+    if (client === undefined) return { ...topic, name: `topic ${topic.name}` };
+    return { ...client, name: `${client.name} on topic ${topic.name}` };
+  }
+
+  #tellLeaders(count: number): void {
+    const { raft, partitions } = this.#options;
     const all = [...partitions()].sort((some, other) => some.producerCount - other.producerCount);
-    const keep = fairShare(all, this.limit * KEPT_SHARE);
-    const crowded = all.filter(({ producerCount }) => producerCount > keep);
-    this.#crowding = { isFull, topic: all.at(-1)!.topic, atMs: clock.monotonicMs() };
+    const share = fairShare(all, this.limit * KEPT_SHARE);
+    const crowded = all.filter(({ producerCount }) => producerCount > share);
+    const isFull = count >= this.limit * FULL_SHARE;
+    const keep = count >= this.limit * EXHAUSTED_SHARE ? 0 : share;
     for (const [leader, led] of groupBy(crowded, ({ group }) => raft.leaderOf(group.groupId)?.leader)) {
       if (leader === undefined) continue;
       const groupIds = led.map(({ group }) => group.groupId);

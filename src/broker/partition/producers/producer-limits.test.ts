@@ -34,3 +34,28 @@ it.each([
   for (; nowMs <= 10 * MINUTE_MS; nowMs += MINUTE_MS) limits.shrinkTo(100, false);
   expect(proposedMs.slice(0, 2)).toEqual([0, minutes * MINUTE_MS]);
 });
+
+it('admits producers until a broker is full, and then rejects those of the heavy client first', () => {
+  const producers = new ProducerStates();
+  const rejected: unknown[] = [];
+  const limits = new ProducerLimits({
+    budget: { limit: 500_000, meter: { rejected: (name) => rejected.push(name), evicted: () => undefined } },
+    group: { isReady: true, propose: () => undefined } as unknown as ProducerLimitsOptions['group'],
+    stateMachine: { producers, appliedIndex: logIndex(0) },
+    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    expirationMs: 86_400_000,
+    featureLevel: () => LEVEL.producerEviction,
+    nextTimeMs: () => 0,
+    ledMs: () => 0,
+  });
+  const admits = (clientId: string): boolean => limits.hasRoomFor(producers.count, { clientId });
+  for (let producerId = 0; producerId < 20_000 && admits('job'); producerId++) {
+    producers.didAppend({ producerId, producerEpoch: 0, baseSequence: 0, lastOffsetDelta: 0 }, producerId, -1, 0);
+  }
+  expect(limits.heaviestClient()).toEqual({ name: 'client job', amount: 20_000 });
+  limits.shrinkTo(10_000, true);
+  expect([admits('job'), admits('shop')]).toEqual([false, true]);
+  limits.shrinkTo(0, true);
+  expect([admits('shop'), limits.hasRoomFor(7, { clientId: 'job' })]).toEqual([false, true]);
+  expect(rejected).toEqual(['client job', 'client shop']);
+});

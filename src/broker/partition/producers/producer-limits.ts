@@ -1,19 +1,37 @@
 /**
  * Bounds a partition's producer state. The leader expires idle producers, and evicts the least recently used when the
- * partition, or a broker with one of its replicas, has too many.
+ * partition, or a broker with one of its replicas, has too many. Producers that may still retry are not evicted, and can
+ * take a broker's whole budget.
  */
+
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
+import { clientName, type Holder, type NamedClient } from '../../limits/holders.ts';
+import type { Limit } from '../../limits/limit.ts';
+import type { LimitMeter } from '../../limits/limit-meter.ts';
+import { RecentClients } from '../../limits/recent-clients.ts';
 import { encodeEvictProducers, encodeExpireProducers } from '../partition-command.ts';
 import type { PartitionStateMachine } from '../partition-state-machine.ts';
 import { encodeForgetProducers } from '../transactions/transaction-command.ts';
 import { RESTAMPING_MS } from './evicted-producers.ts';
 
-/** At this many producers, the least recently used quarter is evicted. */
-const PRODUCERS_SOFT_MAX = 8_000;
-/** At this many producers, unknown producers are rejected. */
-const PRODUCERS_MAX = 10_000;
+export const PRODUCER_STATES: Limit = {
+  name: 'producer-states',
+  code: 'producer-limit',
+  unit: 'producer states',
+  per: 'broker',
+  setBy: 'max.producer.states',
+  cause:
+    'Each new idempotent producer is remembered by every partition that it writes to, for producer.id.expiration.ms',
+  consequence:
+    'Idle producers are evicted, and then get INVALID_TIMESTAMP for old timestamps. The most crowded partitions reject new producers of heavy clients from 85%, and of all clients from 95%',
+  remedy: 'Let applications reuse one producer, or raise max.producer.states on brokers with memory to spare',
+};
+
+/** Every checkpoint and recovery point has all producers. So above this share of the budget, idle ones are evicted. */
+const IDLE_KEPT_SHARE = 0.02;
+const IDLE_KEPT_MIN = 8_000;
 /** A new leader waits this long before it expires any producer. */
 const PRODUCERS_RETURN_MS = 5 * 60_000;
 /** From this many producers on, the partition tracks their timestamps, which eviction needs. */
@@ -22,10 +40,19 @@ const PREPARED_MIN = 16;
 export const EVICTION_IDLE_MS = 60_000;
 /** Between two searches for producers to evict. */
 const EVICTION_PAUSE_MS = 2_000;
+/** A search visits all producers, so a large partition pauses for longer. */
+const SEARCHED_PER_MS = 25;
 /** A broker that is still full repeats its message within this time. */
 const FULL_MS = 3_000;
 
+export interface MeteredBudget {
+  /** max.producer.states */
+  readonly limit: number;
+  readonly meter: Pick<LimitMeter, 'rejected' | 'evicted'>;
+}
+
 export interface ProducerLimitsOptions {
+  readonly budget?: MeteredBudget | undefined;
   readonly group: RaftGroup;
   readonly stateMachine: Pick<PartitionStateMachine, 'producers' | 'appliedIndex'>;
   readonly clock: Clock;
@@ -45,6 +72,8 @@ export class ProducerLimits {
   #isForgetting = false;
   #searchesAtMs = Number.NEGATIVE_INFINITY;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
+  #exhaustedUntilMs = Number.NEGATIVE_INFINITY;
+  #clients: RecentClients<number> | undefined;
 
   constructor(options: ProducerLimitsOptions) {
     this.#options = options;
@@ -61,14 +90,45 @@ export class ProducerLimits {
     if (nowMs === undefined || isNew) return;
     const beforeMs = nowMs - expirationMs;
     if (stateMachine.producers.hasIdle(beforeMs)) this.#forget(beforeMs, 0);
+    else if (this.#surplus() > 0) this.makeRoom();
   }
 
-  hasRoomFor(producerId: number): boolean {
-    const { stateMachine, clock } = this.#options;
+  /** Known only on a broker that has led the partition. */
+  heaviestClient(): Holder | undefined {
+    return this.#clients?.heaviest(this.#options.stateMachine.producers.count);
+  }
+
+  hasRoomFor(producerId: number, client: NamedClient = {}): boolean {
+    const { stateMachine, budget } = this.#options;
     const { producers } = stateMachine;
     if (producerId === -1 || producers.has(producerId)) return true;
     this.makeRoom();
-    return producers.count < PRODUCERS_MAX && clock.monotonicMs() >= this.#fullUntilMs;
+    if (this.#isClosedTo(client)) {
+      budget?.meter.rejected(clientName(client));
+      return false;
+    }
+    if (producers.count >= PREPARED_MIN) this.#clients ??= new RecentClients();
+    this.#clients?.add(producerId, client);
+    return true;
+  }
+
+  /** Call when apply has rejected a batch because it may be the retry of an evicted producer. */
+  noteDoubtfulBatch(client: NamedClient = {}): void {
+    this.#options.budget?.meter.rejected(`a batch with old timestamps from ${clientName(client)}`);
+  }
+
+  #isClosedTo(client: NamedClient): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#exhaustedUntilMs) return true;
+    return nowMs < this.#fullUntilMs && this.#clients?.isHeavy(client) === true;
+  }
+
+  /** How many producers to evict, if they are idle. */
+  #surplus(): number {
+    const { stateMachine, budget } = this.#options;
+    const { count } = stateMachine.producers;
+    const keptMax = Math.max(IDLE_KEPT_MIN, (budget?.limit ?? 0) * IDLE_KEPT_SHARE);
+    return count < keptMax ? 0 : count - Math.floor((keptMax * 3) / 4);
   }
 
   /** Evicts the least recently used producers if there are too many. */
@@ -76,20 +136,24 @@ export class ProducerLimits {
     const { group, stateMachine, featureLevel } = this.#options;
     const { count } = stateMachine.producers;
     if (count < PREPARED_MIN || !group.isReady || this.#isForgetting) return;
-    const isMany = count >= PRODUCERS_SOFT_MAX;
-    if (featureLevel() >= LEVEL.producerEviction) this.#evict(isMany ? PRODUCERS_SOFT_MAX / 4 : 0);
-    else if (isMany) this.#forget(0, stateMachine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
+    const surplus = this.#surplus();
+    if (featureLevel() >= LEVEL.producerEviction) this.#evict(surplus);
+    else if (surplus > 0) this.#forget(0, stateMachine.producers.evictionOffset(surplus));
   }
 
-  /** Called for a replica's broker that is near its producer limit. While it `isFull`, unknown producers wait. */
+  /**
+   * Called for a replica's broker that is near its producer limit. While it `isFull`, the unknown producers of heavy
+   * clients wait. If it also has room for none, those of all clients do.
+   */
   shrinkTo(count: number, isFull: boolean): void {
-    const { group, stateMachine, clock, featureLevel } = this.#options;
+    const { group, stateMachine, clock, featureLevel, budget } = this.#options;
     if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
     if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
-    if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count);
+    if (isFull && count === 0) this.#exhaustedUntilMs = this.#fullUntilMs;
+    if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count, budget?.meter);
   }
 
-  #evict(count: number): void {
+  #evict(count: number, meter?: MeteredBudget['meter']): void {
     const { stateMachine, clock, nextTimeMs, ledMs } = this.#options;
     const { producers, appliedIndex } = stateMachine;
     if (producers.highestEvictedId === undefined) {
@@ -98,10 +162,14 @@ export class ProducerLimits {
       return this.#propose(encodeEvictProducers(nextTimeMs() ?? -1, 0, 0));
     }
     if (count <= 0 || ledMs() < EVICTION_IDLE_MS || clock.monotonicMs() < this.#searchesAtMs) return;
-    this.#searchesAtMs = clock.monotonicMs() + EVICTION_PAUSE_MS;
+    this.#searchesAtMs = clock.monotonicMs() + Math.max(EVICTION_PAUSE_MS, producers.count / SEARCHED_PER_MS);
     const timeMs = nextTimeMs() ?? -1;
     const beforeMs = producers.evictionTime(count, timeMs - EVICTION_IDLE_MS, appliedIndex);
-    if (beforeMs !== undefined) this.#propose(encodeEvictProducers(timeMs, beforeMs, appliedIndex));
+    if (beforeMs === undefined) return;
+    const { evictions } = producers;
+    this.#propose(encodeEvictProducers(timeMs, beforeMs, appliedIndex), () =>
+      meter?.evicted(producers.evictions - evictions),
+    );
   }
 
   #forget(beforeMs: number, beforeOffset: number): void {
@@ -115,10 +183,11 @@ export class ProducerLimits {
     this.#propose(command);
   }
 
-  #propose(command: Uint8Array): void {
+  #propose(command: Uint8Array, done?: () => void): void {
     this.#isForgetting = true;
     this.#options.group.propose([command], () => {
       this.#isForgetting = false;
+      done?.();
     });
   }
 }

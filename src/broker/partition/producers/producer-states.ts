@@ -12,6 +12,7 @@
  *   at any sequence, because no error makes kafkajs repair its counter. See `contentVerdict`.
  * - For evicted producers, see evicted-producers.ts.
  */
+
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -19,6 +20,7 @@ import { assert } from '../../../std/assert.ts';
 import type { TransactionIdentity } from '../transaction.ts';
 import { NO_TRANSACTIONS, type ProducerTransactions, transactionFault } from '../transactions/producer-transactions.ts';
 import { type BatchContent, NO_DIGEST } from './batch-content.ts';
+import { EncodedRows, type RowFormat } from './encoded-rows.ts';
 import { EvictedProducers } from './evicted-producers.ts';
 
 const SEQUENCE_MAX = 0x7fff_ffff;
@@ -36,6 +38,13 @@ const SEQUENCES_HALF = 2 ** 30;
 /** Flags of an encoded producer. Digests are written from feature level 9 on. */
 const IS_FROM_START = 1;
 const HAS_DIGESTS = 2;
+/** Where the first producer is encoded. */
+const ROWS_AT = 12;
+/** The layout of an encoded producer. */
+const FLAGS_AT = 10;
+const BATCH_COUNT_AT = 19;
+const BATCH_BYTES = 24;
+const DIGEST_BYTES = 8;
 
 export interface RememberedBatch {
   readonly firstSequence: number;
@@ -137,9 +146,33 @@ function isOldDuplicate(state: ProducerState, baseSequence: number, lastSequence
   return state.isFromStart && isBelow && oldest - baseSequence < OLD_DUPLICATE_DISTANCE_MAX;
 }
 
+const PRODUCER_ROW: RowFormat<ProducerState> = {
+  write(writer, producerId, state) {
+    writer.int64(producerId);
+    writer.int16(state.epoch);
+    const hasDigests = state.batches.some(({ digest }) => digest !== NO_DIGEST);
+    writer.int8((state.isFromStart ? IS_FROM_START : 0) | (hasDigests ? HAS_DIGESTS : 0));
+    writer.int64(state.lastTimeMs);
+    writer.int8(state.batches.length);
+    for (const batch of state.batches) {
+      writer.int32(batch.firstSequence);
+      writer.int32(batch.lastSequence);
+      writer.int64(batch.baseOffset);
+      writer.int64(batch.logAppendTimeMs);
+      if (hasDigests) writer.int64(batch.digest);
+    }
+  },
+  sizeAt(bytes, at) {
+    const batchBytes = (bytes[at + FLAGS_AT]! & HAS_DIGESTS) === 0 ? BATCH_BYTES : BATCH_BYTES + DIGEST_BYTES;
+    return BATCH_COUNT_AT + 1 + bytes[at + BATCH_COUNT_AT]! * batchBytes;
+  },
+};
+
 export class ProducerStates {
   readonly #producers = new Map<number, ProducerState>();
+  readonly #encoded = new EncodedRows(this.#producers, PRODUCER_ROW);
   #highestExpiredId = -1;
+  #evictions = 0;
   #expiries = 0;
   /** Undefined before the first {@link evict}. */
   #evicted: EvictedProducers | undefined;
@@ -161,6 +194,11 @@ export class ProducerStates {
   /** Increases whenever producers are expired or evicted. Local, not replicated. */
   get expiries(): number {
     return this.#expiries;
+  }
+
+  /** How many producers were evicted. Local, not replicated. */
+  get evictions(): number {
+    return this.#evictions;
   }
 
   /** Whether the producer's next sequence is known. */
@@ -243,6 +281,7 @@ export class ProducerStates {
 
   /** Records a batch that {@link check} accepted. */
   didAppend(batch: SequencedBatch, baseOffset: number, logAppendTimeMs: number, timeMs: number, number = 0): void {
+    this.#encoded.changed(batch.producerId);
     let state = this.#producers.get(batch.producerId);
     if (state === undefined) {
       state = {
@@ -293,6 +332,7 @@ export class ProducerStates {
     at: { readonly offset: number; readonly timeMs: number },
     change: Partial<ProducerTransactions>,
   ): void {
+    this.#encoded.changed(producerId);
     const known = this.#producers.get(producerId);
     const isNewEpoch = known !== undefined && producerEpoch > known.epoch;
     const { transactions = NO_TRANSACTIONS } = known ?? {};
@@ -340,11 +380,15 @@ export class ProducerStates {
       if (openNumber > 0 || endedIndex > appliedIndex) continue;
       const isIdle = state.lastTimeMs >= 0 && state.lastTimeMs < beforeMs;
       if (!isIdle && state.lastOffset >= beforeOffset) {
-        if (state.lastTimeMs < 0) state.lastTimeMs = timeMs;
+        if (state.lastTimeMs < 0) {
+          state.lastTimeMs = timeMs;
+          this.#encoded.changed(producerId);
+        }
         continue;
       }
       this.#producers.delete(producerId);
       if (producerId > this.#highestExpiredId) this.#highestExpiredId = producerId;
+      this.#encoded.changed(producerId);
       expired++;
     }
     if (expired > 0) this.#expiries++;
@@ -371,8 +415,10 @@ export class ProducerStates {
     for (const [producerId, state] of this.#producers) {
       if (!this.#isEvictable(state, beforeMs, appliedIndex)) continue;
       this.#producers.delete(producerId);
+      this.#encoded.changed(producerId);
       this.#evicted.add(producerId, state.lastTimeMs);
     }
+    this.#evictions += count - this.count;
     if (this.count < count) this.#expiries++;
   }
 
@@ -417,25 +463,12 @@ export class ProducerStates {
   encode(writer: ByteWriter): void {
     writer.int64(this.#highestExpiredId);
     writer.int32(this.#producers.size);
-    for (const [producerId, state] of [...this.#producers].sort(([a], [b]) => a - b)) {
-      writer.int64(producerId);
-      writer.int16(state.epoch);
-      const hasDigests = state.batches.some(({ digest }) => digest !== NO_DIGEST);
-      writer.int8((state.isFromStart ? IS_FROM_START : 0) | (hasDigests ? HAS_DIGESTS : 0));
-      writer.int64(state.lastTimeMs);
-      writer.int8(state.batches.length);
-      for (const batch of state.batches) {
-        writer.int32(batch.firstSequence);
-        writer.int32(batch.lastSequence);
-        writer.int64(batch.baseOffset);
-        writer.int64(batch.logAppendTimeMs);
-        if (hasDigests) writer.int64(batch.digest);
-      }
-    }
+    writer.raw(this.#encoded.encode());
     this.#evicted?.encode(writer);
   }
 
-  static decode(reader: ByteReader): ProducerStates {
+  /** `source` has the reader's bytes, which spare the next {@link encode} most of its work. */
+  static decode(reader: ByteReader, source?: Uint8Array): ProducerStates {
     const states = new ProducerStates();
     states.#highestExpiredId = reader.int64();
     for (let left = reader.int32(); left > 0; left--) {
@@ -462,15 +495,17 @@ export class ProducerStates {
       state.lastOffset = state.batches.at(-1)?.baseOffset ?? 0;
       states.#producers.set(producerId, state);
     }
+    if (source !== undefined) states.#encoded.adopt(Buffer.from(source.subarray(ROWS_AT, source.length - reader.remaining)));
     if (reader.remaining > 0) states.#evicted = EvictedProducers.decode(reader);
     return states;
   }
 
   /** Encoded separately, because the format of {@link encode} predates transactions. */
   encodeTransactions(writer: ByteWriter): void {
-    const rows = [...this.#producers].filter(([, { transactions }]) => transactions !== undefined);
-    writer.int32(rows.length);
-    for (const [producerId, { transactions = NO_TRANSACTIONS, lastOffset }] of rows.sort(([a], [b]) => a - b)) {
+    const ids = this.#transactionalProducers();
+    writer.int32(ids.length);
+    for (const producerId of ids) {
+      const { transactions = NO_TRANSACTIONS, lastOffset } = this.#producers.get(producerId)!;
       writer.int64(producerId);
       writer.int64(lastOffset);
       writer.int64(transactions.openNumber);
@@ -478,6 +513,15 @@ export class ProducerStates {
       writer.int64(transactions.endedIndex);
       writer.int64(transactions.writtenNumber);
     }
+  }
+
+  /** Their ids, in ascending order. */
+  #transactionalProducers(): Float64Array {
+    const ids: number[] = [];
+    this.#producers.forEach(({ transactions }, producerId) => {
+      if (transactions !== undefined) ids.push(producerId);
+    });
+    return Float64Array.from(ids).sort();
   }
 
   /** Call after {@link decode}. */
@@ -499,10 +543,10 @@ export class ProducerStates {
 
   /** Writes nothing if no term is known, as below feature level 13. */
   encodeCoordinatorTerms(writer: ByteWriter): void {
-    const ids = [...this.#producers.keys()].filter((id) => this.transactionsOf(id).coordinatorTerm >= 0);
+    const ids = this.#transactionalProducers().filter((id) => this.transactionsOf(id).coordinatorTerm >= 0);
     if (ids.length === 0) return;
     writer.int32(ids.length);
-    for (const producerId of ids.sort((a, b) => a - b)) {
+    for (const producerId of ids) {
       writer.int64(producerId);
       writer.int64(this.transactionsOf(producerId).coordinatorTerm);
     }

@@ -13,7 +13,7 @@ import type { Timers } from '../../../std/environment.ts';
 const BATCH_BYTES_MAX = 32 * 1024;
 const DECOMPRESSED_BYTES_MAX = 256 * 1024;
 /** For all partitions together. It takes a few milliseconds. */
-const TURN_BYTES_MAX = 1024 * 1024;
+const TURN_BYTES_MAX = 512 * 1024;
 /** Setting up a decoder takes about as long as decompressing this much. */
 const SETUP_BYTES = 8 * 1024;
 

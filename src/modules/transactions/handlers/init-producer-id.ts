@@ -61,7 +61,7 @@ async function initTransactionalId(
   const isGone = () => context.isClosed || (isNewcomer && connections.mustRetryInit(transactionalId, context));
   const { errorCode, identity } = await new Promise<TransactionResult>((resolve) => {
     const known = isNewcomer ? undefined : { producerId, producerEpoch };
-    shard.init({ transactionalId, identity: known, timeoutMs, isGone }, resolve);
+    shard.init({ transactionalId, identity: known, timeoutMs, client: context, isGone }, resolve);
   });
   if (errorCode === ErrorCode.NONE) connections.accept(transactionalId, identity, context);
   return { errorCode: fencedCode(errorCode, context.apiVersion >= FENCED_SINCE_VERSION), ...identity };
