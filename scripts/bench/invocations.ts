@@ -83,9 +83,14 @@ async function measure(cluster: BenchCluster): Promise<void> {
   await Promise.all(running);
   const rate = (1000 * total) / (performance.now() - startedMs);
   const rejections = (await limitMetric(cluster, 'rejections_total')).reduce((sum, count) => sum + count);
-  const [p50, p99, longest] = [0.5, 0.99, 1].map((share) => durationsMs.sort()[Math.ceil(share * total) - 1]!.toFixed(0));
+  const [p50, p99, longest] = [0.5, 0.99, 1].map((share) =>
+    durationsMs.sort()[Math.ceil(share * total) - 1]!.toFixed(0),
+  );
   console.log(`${total} producers at ${rate.toFixed(1)} a second: p50 ${p50} ms, p99 ${p99} ms, longest ${longest} ms`);
-  console.log(`${rejections} batches rejected by the limit, ${failures.length} invocations failed`, ...new Set(failures));
+  console.log(
+    `${rejections} batches rejected by the limit, ${failures.length} invocations failed`,
+    ...new Set(failures),
+  );
   console.log(`producer states at the end: ${(await limitMetric(cluster, 'used')).join(', ')}`);
   console.log(`highest RSS: ${cluster.ids.map((id) => cluster.peakRssMb(id).toFixed(0)).join(', ')} MB`);
   const once = (await countCopies(kafka, total)).filter((count) => count === 1).length;

@@ -24,6 +24,8 @@ export const LEVEL = {
   /** Older brokers close the connection when they are asked for a diagnosis. */
   doctor: 7,
   transactions: 8,
+  /** A partition that has seen a sequence conflict keeps the transaction from committing. */
+  commitVetoes: 16,
   /** kafkajs clients get a gateway, and their batches are deduplicated by content. */
   gateway: 9,
   /** Compaction keeps batches compressed and includes the last record. */

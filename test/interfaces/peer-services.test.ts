@@ -26,6 +26,7 @@ import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
 import { SKIP } from '../../src/modules/restore/restore-damage.ts';
 import { LEFT } from '../../src/modules/restore/restore-progress.ts';
+import { VETO } from '../../src/modules/transactions/commit-vetoes.ts';
 import { ABORT } from '../../src/modules/transactions/forced-aborts.ts';
 import * as orphans from '../../src/modules/transactions/orphaned-transactions.ts';
 import { END, HOLD, JOIN, RELEASE } from '../../src/modules/transactions/transaction-messages.ts';
@@ -147,6 +148,7 @@ golden(
   ],
   [{ isDone: true }, '{"isDone":true}'],
 );
+golden(VETO, [{ transactionalId: 't', number: 6 }, '{"transactionalId":"t","number":6}'], [{ isDurable: true }, '{"isDurable":true}']);
 golden(
   ABORT,
   [{ producerId: 8, number: 6, shards: [1] }, '{"producerId":8,"number":6,"shards":[1]}'],

@@ -73,6 +73,8 @@ export interface StrandedClient {
 interface Succession {
   readonly term: number;
   readonly leader: BrokerId;
+  /** When this broker learned of the term, on the monotonic clock. */
+  readonly sinceMs: number;
   readonly predecessor: BrokerId | undefined;
 }
 
@@ -139,6 +141,12 @@ export abstract class Coordinator<
     };
   }
 
+  /** When this broker took the key over, on the monotonic clock. Undefined if it is not the coordinator, or the first. */
+  takenOverMs(key: string): number | undefined {
+    const last = this.#successions.get(this.#placementOf(key)?.partition ?? -1);
+    return last?.leader === this.core.cluster.brokerId && last.term > 1 ? last.sinceMs : undefined;
+  }
+
   /** Whether this broker has taken over a member that has not contacted it yet. */
   awaitsMember(_key: string, _memberId: string): boolean {
     return false;
@@ -160,7 +168,8 @@ export abstract class Coordinator<
   #noteLeader({ partition, group: { leader, currentTerm: term } }: Partition): void {
     const last = this.#successions.get(partition);
     if (leader === undefined || term === last?.term) return;
-    this.#successions.set(partition, { term, leader, predecessor: last?.leader });
+    const sinceMs = this.core.environment.clock.monotonicMs();
+    this.#successions.set(partition, { term, leader, sinceMs, predecessor: last?.leader });
   }
 
   addShard(partition: number, shard: OwnShard): void {

@@ -27,6 +27,7 @@ import type { HandlerServices } from '../handlers/handler-services.ts';
 import { listOffsetsHandler } from '../handlers/list-offsets.ts';
 import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
+import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
@@ -115,7 +116,7 @@ export class Gateway {
     this.#prompts = new MetadataRefreshTrigger(clock);
     this.handlers = [
       this.#metadata(),
-      this.#produce(),
+      withConnectionOrder(this.#produce(), services),
       this.#fetch(fetch),
       withForwardedCommits(this.#parts, options.commit, groups),
       withPendingCoordinator(findCoordinatorHandler(coordinators), cluster),

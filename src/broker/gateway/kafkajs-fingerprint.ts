@@ -17,6 +17,8 @@ const VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.FindCoordinator]: 2,
   [ApiKey.ApiVersions]: 2,
   [ApiKey.DeleteRecords]: 1,
+  [ApiKey.EndTxn]: 1,
+  [ApiKey.TxnOffsetCommit]: 1,
 };
 
 /** The default ids of clients that send the same requests. Dashboards and alerts rely on the leaders that they see. */

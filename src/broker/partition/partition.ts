@@ -50,12 +50,15 @@ import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
 import { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
-import type { AskTransaction, TransactionEnd, TransactionIdentity } from './transaction.ts';
+import {
+  type AskTransaction,
+  JOINING_SINCE_VERSION,
+  type TransactionEnd,
+  type TransactionIdentity,
+  type VetoCommit,
+} from './transaction.ts';
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
-
-/** From this Produce version on, clients do not send AddPartitionsToTxn first. */
-const JOINING_SINCE_VERSION = 12;
 
 export interface PartitionMetrics extends ProduceMetrics {
   bytesOut: number;
@@ -91,6 +94,7 @@ export interface PartitionOptions {
   readonly restored?: RestoredRecords | undefined;
   /** Without it, transactional batches are rejected. */
   readonly askTransaction?: AskTransaction | undefined;
+  readonly vetoCommit?: VetoCommit | undefined;
   /** compression.validation.enable. Defaults to true. */
   readonly validatesCompressed?: boolean;
   /** Without it, batches keep their compression, and are all inspected on the event loop. */
@@ -213,6 +217,7 @@ export class Partition implements PartitionLog {
       group: options.group,
       producers: () => this.#stateMachine.producers,
       ask: options.askTransaction,
+      vetoCommit: options.vetoCommit,
       topicId: options.topicId,
       partition: options.partition,
       clock,
@@ -412,7 +417,12 @@ export class Partition implements PartitionLog {
       if (!isJoining && this.#stateMachine.producers.hasAbortedSince(producerId, waitingSinceMs)) {
         return refuse(ErrorCode.REQUEST_TIMED_OUT, 'The producer aborted a transaction while this request was waiting');
       }
-      this.#queue.add({ ...queued, transaction: found });
+      const vetoing = this.#transactions.vetoingConflict(
+        producerId,
+        { transactionalId, number: found.number },
+        queued.done,
+      );
+      this.#queue.add({ ...queued, transaction: found, done: vetoing });
     });
   }
 

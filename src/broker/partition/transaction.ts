@@ -9,6 +9,9 @@ import { LEVEL } from '../../std/feature-level.ts';
 
 export const TRANSACTIONS_NEED_LEVEL = `Transactions need feature level ${LEVEL.transactions}: run flotilla cluster raise`;
 
+/** From this Produce version on, clients do not send AddPartitionsToTxn first. */
+export const JOINING_SINCE_VERSION = 12;
+
 export interface TransactionIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -37,6 +40,15 @@ export type TransactionLookupResult =
 
 /** Never throws, and always calls back within its own timeout. */
 export type AskTransaction = (question: TransactionLookup, done: (answer: TransactionLookupResult) => void) => void;
+
+/** Sent by a partition leader that has found two different batches with one sequence in a transaction. */
+export interface CommitVeto {
+  readonly transactionalId: string;
+  readonly number: number;
+}
+
+/** Resolves when the coordinator has stored the veto, or has been unavailable for a long time. Never rejects. */
+export type VetoCommit = (veto: CommitVeto) => Promise<void>;
 
 /** A decided transaction, for one partition. */
 export interface TransactionEnd extends TransactionIdentity {

@@ -6,7 +6,7 @@ import type { RetentionHold } from '../partition/retention-hold.ts';
 import type { BackupRecords } from '../partition/tier/backup-records.ts';
 import type { ColdReader } from '../partition/tier/cold-reader.ts';
 import type { ConfirmExtents } from '../partition/tier/tierable-partition.ts';
-import type { AskTransaction } from '../partition/transaction.ts';
+import type { AskTransaction, VetoCommit } from '../partition/transaction.ts';
 
 /** What modules add to every partition. Only one module may provide each hook. */
 export interface PartitionHooks {
@@ -18,6 +18,7 @@ export interface PartitionHooks {
   /** Reads restored records that are not copied to this broker yet. */
   readonly backups?: BackupRecords;
   readonly askTransaction?: AskTransaction;
+  readonly vetoCommit?: VetoCommit;
   /** Reads the first state of a restored replica. */
   readInitialState?(partition: RestoredPartition): AsyncIterable<Uint8Array>;
   /** Records of the named partition are corrupt or missing in an object store. */

@@ -277,6 +277,7 @@ export class Partitions {
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
+      vetoCommit: this.#hooks.vetoCommit,
       producerBudget: this.#producerBudget,
       recompressor: this.recompressor,
       validatesCompressed: this.#options.config['compression.validation.enable'],

@@ -3,8 +3,11 @@
  * epoch for many transactions, so a delayed EndTxn or offset commit looks like part of the next one. But by then the
  * client has used a newer connection.
  *
- * This state is in the broker's memory, and survives leadership changes.
+ * This state is in the broker's memory, and survives leadership changes. It lacks what other coordinators saw in between.
  */
+import { isKafkajs } from '../../broker/gateway/kafkajs-fingerprint.ts';
+import type { RequestContext } from '../../broker/network/dispatch.ts';
+import type { Clock } from '../../std/environment.ts';
 import type { ProducerIdentity } from './transaction-command.ts';
 import { isSameIdentity } from './transactional-id.ts';
 
@@ -20,16 +23,19 @@ export interface OrderedConnection {
 interface Accepted {
   readonly identity: ProducerIdentity;
   readonly connectionId: number;
+  readonly atMs: number;
   /** Older connections whose clients were told to retry. */
   readonly doubted: number[];
 }
 
 export class ConnectionOrder {
   readonly #isEnabled: boolean;
+  readonly #clock: Clock;
   /** By transactional id, least recently used first. */
   readonly #accepted = new Map<string, Accepted>();
 
-  constructor(isEnabled: boolean) {
+  constructor(isEnabled: boolean, clock: Clock) {
+    this.#clock = clock;
     this.#isEnabled = isEnabled;
   }
 
@@ -38,7 +44,12 @@ export class ConnectionOrder {
     if (!this.#isEnabled || this.#isOlder(transactionalId, identity, connection)) return;
     const doubted = this.#accepted.get(transactionalId)?.doubted ?? [];
     this.#accepted.delete(transactionalId);
-    this.#accepted.set(transactionalId, { identity, connectionId: connection.connectionId, doubted });
+    this.#accepted.set(transactionalId, {
+      identity,
+      connectionId: connection.connectionId,
+      atMs: this.#clock.monotonicMs(),
+      doubted,
+    });
     if (this.#accepted.size > REMEMBERED_MAX) this.#accepted.delete(this.#accepted.keys().next().value!);
   }
 
@@ -48,6 +59,24 @@ export class ConnectionOrder {
     connection.closeConnection(
       'The transactional producer has moved to a newer connection. If a proxy spreads a client over several connections, set transaction.connection.order.enable=false',
     );
+    return true;
+  }
+
+  /**
+   * Like {@link closeIfLate}, for a request that may have been sent before this broker took over, and retried at the
+   * previous coordinator. kafkajs is exempt, because it would fail the transaction instead of reconnecting.
+   */
+  closeIfBeforeTakeover(
+    transactionalId: string,
+    apiKey: number,
+    context: RequestContext,
+    takenOverMs: number | undefined,
+  ): boolean {
+    if (!this.#isEnabled || takenOverMs === undefined || context.connection.openedMs >= takenOverMs) return false;
+    const accepted = this.#accepted.get(transactionalId);
+    const isInUse = accepted?.connectionId === context.connectionId && accepted.atMs >= takenOverMs;
+    if (isInUse || isKafkajs(apiKey, context)) return false;
+    context.closeConnection('The coordinator has changed since the transactional producer last used this connection');
     return true;
   }
 

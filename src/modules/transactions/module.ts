@@ -3,6 +3,7 @@ import { serve } from '../../admin-api/serve.ts';
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import { recoveryRules } from '../../broker/recovery/recovery.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
+import { serveCommitVetoes } from './commit-vetoes.ts';
 import { transactionHandlers } from './handlers/transaction-handlers.ts';
 import { OrphanedTransactions } from './orphaned-transactions.ts';
 import { TransactionCoordinator } from './transaction-coordinator.ts';
@@ -16,7 +17,7 @@ export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): 
   const transactions = new TransactionCoordinator(core);
   return {
     coordinator: transactions,
-    partitionHooks: { askTransaction: transactions.ask },
+    partitionHooks: { askTransaction: transactions.ask, vetoCommit: serveCommitVetoes(core, transactions) },
     start() {
       const orphans = new OrphanedTransactions({ cluster, raft, coordinator: transactions });
       return {

@@ -71,6 +71,8 @@ export type TransactionCommand =
       readonly unused: readonly { readonly transactionalId: string; readonly number: number }[];
       readonly touchedMaxMs: number;
     }
+  /** The transaction can only abort. Needs feature level 16. */
+  | { readonly kind: 'veto'; readonly transactionalId: string; readonly number: number }
   /** The first entry after a recovery that may have lost entries. Needs feature level 10. */
   | { readonly kind: 'fenceAll' };
 
@@ -115,13 +117,14 @@ const settled = define('SettledTransaction', {
   number: int64('0+'),
   timeMs: int64('0+'),
 });
+const veto = define('VetoCommit', { transactionalId: string('0+'), number: int64('0+') });
 const forget = define('ForgetTransactionalIds', {
   unused: array('0+', { transactionalId: string('0+'), number: int64('0+') }),
   touchedMaxMs: int64('0+'),
 });
 
 /** Stored on disk. Never reuse a number. */
-const KIND = { init: 1, join: 2, end: 3, timeOut: 4, settled: 5, forget: 6, fenceAll: 7 } as const;
+const KIND = { init: 1, join: 2, end: 3, timeOut: 4, settled: 5, forget: 6, fenceAll: 7, veto: 8 } as const;
 
 export function encodeTransactionCommand(command: TransactionCommand): Uint8Array {
   const writer = new ByteWriter();
@@ -147,6 +150,9 @@ export function encodeTransactionCommand(command: TransactionCommand): Uint8Arra
       break;
     case 'forget':
       forget.write(writer, command, VERSION);
+      break;
+    case 'veto':
+      veto.write(writer, command, VERSION);
       break;
     case 'fenceAll':
       break;
@@ -182,6 +188,8 @@ export function decodeTransactionCommand(command: Uint8Array): TransactionComman
       return { kind: 'settled', ...settled.read(reader, VERSION) };
     case KIND.forget:
       return { kind: 'forget', ...forget.read(reader, VERSION) };
+    case KIND.veto:
+      return { kind: 'veto', ...veto.read(reader, VERSION) };
     case KIND.fenceAll:
       return { kind: 'fenceAll' };
     default:

@@ -73,8 +73,8 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     };
     this.idMeter = new LimitMeter(TRANSACTIONAL_IDS, clock, () => fullest(this.#idUsages()));
     this.#deletionTime = new DeletionTime(() => time.agreedMs(), clock);
-    this.connections = new ConnectionOrder(config['transaction.connection.order.enable']);
-    this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
+    this.connections = new ConnectionOrder(config['transaction.connection.order.enable'], clock);
+    this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable'], clock);
     this.markers = new MarkerSender({ cluster, raft: cluster.routes, timers, log });
     this.ask = new CoordinatorClient({ raft: cluster.routes, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
     this.forcedAborts = new ForcedAborts({ cluster, raft, shards: this.shardsByPartition() });

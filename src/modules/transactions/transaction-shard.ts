@@ -6,7 +6,7 @@
 import { clientName, type NamedClient } from '../../broker/limits/holders.ts';
 import type { LimitMeter, Usage } from '../../broker/limits/limit-meter.ts';
 import { RecentClients } from '../../broker/limits/recent-clients.ts';
-import type { TransactionIdentity } from '../../broker/partition/transaction.ts';
+import type { CommitVeto, TransactionIdentity } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { CommitHold } from './commit-hold.ts';
@@ -202,6 +202,15 @@ export class TransactionShard {
         if (!isUnderWay || this.availability() !== ErrorCode.NONE) return done(resultOf(outcome));
         this.#waiters.wait(known.number, config.settleWaitMs, () => done(resultOf(outcome)));
       },
+    );
+  }
+
+  /** Reports true once the transaction cannot commit any more, or has ended. */
+  veto({ transactionalId, number }: CommitVeto, done: (isDurable: boolean) => void): void {
+    if (this.availability() !== ErrorCode.NONE) return done(false);
+    this.#log.write(
+      () => ({ kind: 'veto', transactionalId, number }),
+      ({ kind }) => done(kind === 'done'),
     );
   }
 

@@ -77,6 +77,8 @@ export class TransactionState {
         return this.#end(known, command);
       case 'timeOut':
         return this.#timeOut(known, command);
+      case 'veto':
+        return this.#veto(known, command);
       case 'settled':
         return this.#settled(known, command);
     }
@@ -162,6 +164,7 @@ export class TransactionState {
     if (isEnding(known)) return UNSETTLED;
     // There is nothing to commit. An abort still succeeds, because clients send one as a precaution.
     if (status !== 'ongoing' && isCommitted) return refused(ErrorCode.INVALID_TXN_STATE);
+    if (isCommitted && known.isVetoed) return this.#failCommit(known, command);
     const next = isRenewing ? successor(current, freshId) : current;
     if (next === undefined) return NEEDS_FRESH_ID;
     const decided = {
@@ -173,6 +176,17 @@ export class TransactionState {
     if (status !== 'ongoing') return this.#set({ ...decided, status: 'aborted' });
     const marker = isRenewing ? following(identity) : identity;
     return this.#set({ ...decided, status: isCommitted ? 'committing' : 'aborting', marker });
+  }
+
+  #veto(known: TransactionalId, { number }: Command<'veto'>): TransactionOutcome {
+    const isOpen = known.status === 'ongoing' && known.number === number;
+    return isOpen ? this.#set({ ...known, isVetoed: true }) : done(known);
+  }
+
+  /** Ends like a timeout, because kafkajs cannot abort after a failed commit, and consumers would have to wait. */
+  #failCommit(known: TransactionalId, command: Command<'end'>): TransactionOutcome {
+    const outcome = this.#timeOut(known, { ...command, kind: 'timeOut', number: known.number });
+    return outcome.kind === 'done' ? refused(ErrorCode.INVALID_TXN_STATE) : outcome;
   }
 
   #timeOut(known: TransactionalId, { number, freshId, timeMs }: Command<'timeOut'>): TransactionOutcome {
@@ -216,7 +230,8 @@ export class TransactionState {
   }
 
   #set(changed: TransactionalId): TransactionOutcome {
-    this.#ids.set(changed.transactionalId, changed);
+    const isVetoOver = changed.isVetoed && changed.status !== 'ongoing';
+    this.#ids.set(changed.transactionalId, isVetoOver ? { ...changed, isVetoed: undefined } : changed);
     return done(changed);
   }
 }

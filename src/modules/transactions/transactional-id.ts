@@ -26,6 +26,8 @@ export interface TransactionalId {
   /** The identity that the client must use now. */
   readonly current: ProducerIdentity;
   readonly status: TransactionStatus;
+  /** The ongoing transaction may hold records that its producer has given up on, so it can only abort. */
+  readonly isVetoed?: true | undefined;
   /** The log index of the entry that opened the last transaction, or 0. */
   readonly number: number;
   readonly partitions: readonly TransactionPartition[];
@@ -59,6 +61,8 @@ export function isSameIdentity(one: ProducerIdentity, other: ProducerIdentity | 
 
 /** The positions are stored on disk. Never reorder or reuse them. */
 const STATUS: readonly TransactionStatus[] = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'];
+/** Added to the status, from feature level 16 on. */
+const VETOED = 0x40;
 const FORMAT = 0;
 const VERSIONS = { min: 0, max: 0 };
 
@@ -80,10 +84,10 @@ const snapshot = new Message('TransactionalIds', VERSIONS, VERSIONS, {
 });
 
 export function encodeTransactionalIds(transactionalIds: readonly TransactionalId[]): Uint8Array {
-  const flat = transactionalIds.map(({ current, status, marker, ended, before, ...rest }) => ({
+  const flat = transactionalIds.map(({ current, status, isVetoed, marker, ended, before, ...rest }) => ({
     ...rest,
     current: [current],
-    status: STATUS.indexOf(status),
+    status: STATUS.indexOf(status) | (isVetoed ? VETOED : 0),
     marker: listOf(marker),
     ended: listOf(ended && { ...ended.identity, isCommitted: ended.isCommitted, isTimedOut: ended.isTimedOut }),
     before: listOf(before),
@@ -100,12 +104,13 @@ export function decodeTransactionalIds(encoded: Uint8Array): TransactionalId[] {
   const { formatVersion, transactionalIds } = snapshot.decodeOwn(encoded, FORMAT);
   assert(formatVersion === FORMAT, `Unknown format ${formatVersion} of transactional ids`);
   return transactionalIds.map(({ current, status, marker, ended, before, ...rest }) => {
-    const known = STATUS[status];
+    const known = STATUS[status & ~VETOED];
     assert(known !== undefined, `Unknown status ${status} of a transactional id`);
     return {
       ...rest,
       current: current[0]!,
       status: known,
+      ...((status & VETOED) !== 0 && { isVetoed: true as const }),
       marker: marker[0],
       ended: ended.map(({ isCommitted, isTimedOut, ...identity }) => ({ identity, isCommitted, isTimedOut }))[0],
       before: before[0],

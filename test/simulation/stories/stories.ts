@@ -14,6 +14,7 @@ import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
 import { CUT_STORIES } from './cuts/cut-stories.ts';
+import { delayedTransactions } from './delayed-transactions.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -127,6 +128,7 @@ export const STORIES = {
   crowdedCompaction,
   crowdedFetch,
   damageBelowLogStart,
+  delayedTransactions,
   deletedObject,
   deletedUser,
   diskStaysFull,

@@ -495,7 +495,8 @@ export class ProducerStates {
       state.lastOffset = state.batches.at(-1)?.baseOffset ?? 0;
       states.#producers.set(producerId, state);
     }
-    if (source !== undefined) states.#encoded.adopt(Buffer.from(source.subarray(ROWS_AT, source.length - reader.remaining)));
+    if (source !== undefined)
+      states.#encoded.adopt(Buffer.from(source.subarray(ROWS_AT, source.length - reader.remaining)));
     if (reader.remaining > 0) states.#evicted = EvictedProducers.decode(reader);
     return states;
   }

@@ -4,7 +4,13 @@ import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import { TRANSACTIONS_NEED_LEVEL, type TransactionEnd, type TransactionIdentity } from '../transaction.ts';
+import {
+  type CommitVeto,
+  TRANSACTIONS_NEED_LEVEL,
+  type TransactionEnd,
+  type TransactionIdentity,
+  type VetoCommit,
+} from '../transaction.ts';
 import { encodeEndTransactions, encodeTransactionalExtensionHeader } from './transaction-command.ts';
 import {
   type FoundTransaction,
@@ -22,6 +28,7 @@ export interface LedTransactionsOptions extends Omit<TransactionGateOptions, 'as
   readonly featureLevel: () => number;
   /** Without it, transactional batches are rejected. */
   readonly ask: TransactionGateOptions['ask'] | undefined;
+  readonly vetoCommit: VetoCommit | undefined;
   /** The time for the next command. Undefined while the time is uncertain. */
   readonly nextTimeMs: () => number | undefined;
 }
@@ -47,6 +54,21 @@ export class LedTransactions {
       return this.#gate.find(request, done);
     }
     done({ kind: 'refused', errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL });
+  }
+
+  /**
+   * Holds back the rejection of a batch that conflicts with another of its open transaction, until the coordinator
+   * knows. Responses keep their order, so the producer gets no later acknowledgement on which it could commit.
+   */
+  vetoingConflict(producerId: number, veto: CommitVeto, done: (result: ProduceResult) => void): typeof done {
+    const { producers, vetoCommit } = this.#options;
+    return (result) => {
+      const isConflict =
+        result.errorCode === ErrorCode.TRANSACTION_ABORTABLE &&
+        producers().transactionsOf(producerId).openNumber === veto.number;
+      if (isConflict && vetoCommit !== undefined) void vetoCommit(veto).then(() => done(result));
+      else done(result);
+    };
   }
 
   refuseWaiting(errorCode: ErrorCode, message: string): void {

@@ -31,8 +31,15 @@ export function endTxnHandler(coordinator: TransactionCoordinator): AnyHandler {
       const { connections } = coordinator;
       const identity = { producerId, producerEpoch };
       const isRenewing = context.apiVersion >= RENEWING_SINCE_VERSION;
-      const isGone = () =>
-        context.isClosed || (!isRenewing && connections.closeIfLate(transactionalId, identity, context));
+      const isLate = () =>
+        connections.closeIfLate(transactionalId, identity, context) ||
+        connections.closeIfBeforeTakeover(
+          transactionalId,
+          endTxnApi.key,
+          context,
+          coordinator.takenOverMs(transactionalId),
+        );
+      const isGone = () => context.isClosed || (!isRenewing && isLate());
       const { errorCode, identity: next } = await new Promise<TransactionResult>((resolve) => {
         shard.end({ transactionalId, identity, isCommitted: committed, isRenewing, isGone }, resolve);
       });

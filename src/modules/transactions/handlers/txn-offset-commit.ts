@@ -37,6 +37,10 @@ export function txnOffsetCommitHandler(coordinator: GroupCoordinator, connection
       const identity = { producerId, producerEpoch };
       if (connections.closeIfLate(transactionalId, identity, context)) return respond(ErrorCode.NOT_COORDINATOR);
       const isJoining = context.apiVersion >= JOINING_SINCE_VERSION;
+      const takenOverMs = isJoining ? undefined : coordinator.takenOverMs(commit.groupId);
+      if (connections.closeIfBeforeTakeover(transactionalId, txnOffsetCommitApi.key, context, takenOverMs)) {
+        return respond(ErrorCode.NOT_COORDINATOR);
+      }
       return new Promise<TxnOffsetCommitResponse>((resolve) => {
         const { generationId: generation } = commit;
         shard.offsets.commitInTransaction({ ...commit, generation, isJoining, offsets }, (errorCode) => {

@@ -29,6 +29,7 @@ const EPOCH_MAX = 32_766;
 const PROMPT_MS = 500;
 
 interface Transaction {
+  isVetoed?: boolean;
   readonly identity: ProducerIdentity;
   readonly number: number;
   decision: 'commit' | 'abort' | undefined;
@@ -156,20 +157,25 @@ export class TransactionOracle {
     const { transactionalId, kind } = command;
     const last = this.#unsettled.get(transactionalId);
     if (kind === 'init' && outcome.kind === 'unsettled' && last !== undefined) last.decision ??= 'abort';
+    const isFailedCommit = kind === 'end' && outcome.kind === 'refused' && outcome.errorCode === ErrorCode.INVALID_TXN_STATE;
+    if (isFailedCommit && last?.isVetoed) last.decision ??= 'abort';
     if (outcome.kind !== 'done') return undefined;
     if ('identity' in command) this.#succeeded(transactionalId, command.identity, outcome.identity);
     else if (command.number !== last?.number) return undefined;
     if (kind === 'join' && last?.number !== outcome.number)
       this.#opened(transactionalId, command.identity, outcome.number);
     if (last !== undefined) this.#moveOn(last, command);
+    if (kind === 'veto') return undefined;
     return kind === 'timeOut' ? 'end' : kind;
   }
 
   #moveOn(transaction: Transaction, command: TransactionCommand): void {
     if (command.kind === 'init') this.#broken(transaction, 'is not settled when its producer gets a new identity');
+    else if (command.kind === 'veto') transaction.isVetoed ||= transaction.decision === undefined;
     else if (command.kind === 'timeOut') transaction.decision ??= 'abort';
     else if (command.kind === 'end') {
       const wanted = command.isCommitted ? 'commit' : 'abort';
+      if (command.isCommitted && transaction.isVetoed) this.#broken(transaction, 'commits after a veto');
       transaction.decision ??= wanted;
       if (transaction.decision !== wanted) this.#broken(transaction, 'is decided twice');
     } else if (command.kind === 'settled') {
