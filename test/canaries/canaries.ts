@@ -3,6 +3,7 @@
  * them. Each replaces text that must occur exactly once in a source file.
  */
 
+import { CARELESS_CANARIES } from './careless-canaries.ts';
 import type { Feature } from '../simulation/cluster/seed-features.ts';
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
@@ -1753,6 +1754,7 @@ export const CANARIES: readonly Canary[] = [
   ...TRANSACTION_CANARIES,
   ...PROGRESS_CANARIES,
   ...FETCH_CANARIES,
+  ...CARELESS_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,

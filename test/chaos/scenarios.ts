@@ -1,4 +1,5 @@
 /** The chaos scenarios. Each runs the full workload and all checks. */
+import { CARELESS_CONNECTIONS_MAX, killBesideCarelessClients } from './nemesis/careless-clients.ts';
 import type { LakeKind } from './lake/chaos-lake.ts';
 import { jumpClocks } from './nemesis/clock-faults.ts';
 import { stayAwayAndLead } from './nemesis/compaction-faults.ts';
@@ -124,6 +125,12 @@ const GATEWAY_SCENARIOS: readonly Scenario[] = [
     name: 'gateway-kill',
     proves: 'kill -9 of the gateway of kafkajs producers: every send that resolved is stored',
     act: (context) => killByRole(context, ['gateway']),
+  },
+  {
+    name: 'careless-clients',
+    proves: 'Forgotten producers and a producer for each record lock nobody out and lose nothing, also through kills',
+    act: killBesideCarelessClients,
+    properties: { 'max.connections': `${CARELESS_CONNECTIONS_MAX}` },
   },
   {
     name: 'gateway-freeze',

@@ -2,6 +2,7 @@
  * The plan that a seed draws before its run: cluster, properties, clients, and the kinds and rate of faults. Seeds thus
  * differ in kind and not only in order (swarm testing).
  */
+import { CARELESS_PROPERTIES } from './careless/careless-plan.ts';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { fleetProperties } from '../consumers/consumer-fleet.ts';
 import { drawFleet, type FleetPlan } from '../consumers/fleet-plan.ts';
@@ -83,6 +84,8 @@ export interface ClusterPlan {
   readonly faults: readonly ClusterFault[];
   /** The run ends with this fault, during which clients must make progress. */
   readonly heldFault: HeldFaultName | undefined;
+  /** The run ends with careless clients, beside which others must make progress. */
+  readonly endsCarelessly: boolean;
   readonly faultEveryMs: number;
   readonly chaosMs: number;
   /** The length of a calm period in mid-run, with little load and few faults. Usually 0. */
@@ -197,6 +200,11 @@ export function drawPlan(seed: number): ClusterPlan {
   const busyMs = draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
   // An old leader's responses only become stale once a new one is elected.
   const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;
+  const holdsFault = draw('holdsFault').chance(0.4);
+  const memberBytes = draw('memberBytes').pick([0, 0, 0, 20_000, 700_000]);
+  const newProducers = draw('newProducers').pick([0, 0, 0.5]);
+  // Large members and many producers would reach the lowered limits by themselves.
+  const endsCarelessly = !holdsFault && memberBytes === 0 && newProducers === 0 && draw('careless').chance(0.3);
   return {
     brokers,
     voters: Array.from({ length: voters }, (_, at) => at + 1),
@@ -226,6 +234,7 @@ export function drawPlan(seed: number): ClusterPlan {
       'message.max.bytes': `${2_000 * KIB}`,
       ...(hasWalDir && !faults.includes('moveWal') && { 'wal.dir': 'wal' }),
       ...(isLong && SLOW_BEAT),
+      ...(endsCarelessly && CARELESS_PROPERTIES),
       ...(hasLogins && LOGIN_PROPERTIES),
       // The bytes of gzip and zstd depend on the version of Node.
       ...(draw('hasCodec').chance(0.15) && {
@@ -250,7 +259,8 @@ export function drawPlan(seed: number): ClusterPlan {
     latencyScale: draw('latencyScale').pick([1, 1, 5, 20]),
     budgetBytes: draw('budgetBytes').pick([64 * KIB, 2_048 * KIB]),
     faults: faults.filter((fault) => fault !== 'crowdedDisks' || (combined ?? compaction) !== undefined),
-    heldFault: draw('holdsFault').chance(0.4) ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
+    endsCarelessly,
+ heldFault: holdsFault ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
     faultEveryMs: draw('faultEveryMs').pick([80, 200, 500]),
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs: isLong ? draw('calmMs').between(240_000, 900_000) : 0,
@@ -268,9 +278,9 @@ export function drawPlan(seed: number): ClusterPlan {
     trims: draw('trims').chance(0.4) || faults.includes('deleteRecords') || faults.includes('deleteUnexported'),
     clockRates: Array.from({ length: brokers }, (_, at) => 1 + drift * (2 * draw(`clockRate${at}`).next() - 1)),
     commitNoteBytes: draw('commitNoteBytes').pick([0, 0, 1_500]),
-    newProducers: draw('newProducers').pick([0, 0, 0.5]),
+    newProducers,
     largeRecordBytes,
-    memberBytes: draw('memberBytes').pick([0, 0, 0, 20_000, 700_000]),
+    memberBytes,
     hasRegistry: draw('hasRegistry').chance(0.35),
     lake,
     backup,

@@ -4,6 +4,8 @@
  * checked.
  */
 
+import { drawsOf } from './draw.ts';
+import { CarelessCheck } from './careless/careless-check.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
@@ -38,7 +40,7 @@ import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { ProgressCheck } from './progress/progress-check.ts';
-import { drawProgress } from './progress/progress-plan.ts';
+import { BOUND_MS, canHoldFault, drawProgress } from './progress/progress-plan.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
@@ -459,6 +461,7 @@ export class ClusterSimulation {
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
     await this.#progressDuringFault(core);
+    await this.#progressBesideCarelessClients(core);
     for (const node of this.#nodes) this.#collect(node);
     const parts = [
       this.#lake,
@@ -627,6 +630,19 @@ export class ClusterSimulation {
     });
     await this.#settle(check.run(), PROGRESS_MS, 'The check of progress');
     this.#coverage[`held ${drawn.fault}`] = 1;
+  }
+
+  /** Takes the place of the held fault. */
+  async #progressBesideCarelessClients(core: readonly SimulatedNode[]): Promise<void> {
+    const { plan } = this;
+    const nodes = core.filter((node) => !this.#faults.isDamaged(node));
+    if (!plan.endsCarelessly || !canHoldFault(plan, nodes) || plan.kafkajs?.turnsSwitch === true) return;
+    this.#faults.restartsCore = false;
+    this.#network.breakMutedLinks();
+    const client = { ...this.#clientOptions(), user: ADMIN_USER, random: drawsOf(this.#seed)('careless.clients') };
+    const check = new CarelessCheck({ client, oracle: this.#oracle, nodes, boundMs: BOUND_MS });
+    await this.#settle(check.run(), PROGRESS_MS, 'The check with careless clients');
+    this.#coverage['careless clients'] = 1;
   }
 
   async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {

@@ -19,6 +19,7 @@ export const FEATURES = {
   fleet: ({ fleet }) => fleet !== undefined,
   queues: ({ queues }) => queues !== undefined,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
+  careless: ({ endsCarelessly }) => endsCarelessly,
   fetchSessions: ({ fetch }) => fetch !== undefined,
   schemas: ({ hasRegistry }) => hasRegistry,
   'wal.dir': ({ properties, faults }) => 'wal.dir' in properties || faults.includes('moveWal'),

@@ -3,6 +3,7 @@
  * timing. Each story runs production code, and catches a canary (test/canaries) that other harnesses are slow to find.
  */
 
+import { carelessClients } from './careless-clients.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
@@ -123,6 +124,7 @@ export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
+  carelessClients,
   changedPolicies,
   copiedNodeId,
   crowdedCompaction,

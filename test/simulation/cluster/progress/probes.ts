@@ -158,7 +158,7 @@ function onEachPartition(
   };
 }
 
-async function askAt<A extends AnyApi>(
+export async function askAt<A extends AnyApi>(
   client: VirtualClient,
   port: number | undefined,
   api: A,

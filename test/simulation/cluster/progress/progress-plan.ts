@@ -7,7 +7,7 @@ import type { SimulatedNode } from '../simulated-node.ts';
 import { HELD_FAULTS, type HeldFault } from './held-faults.ts';
 import type { ProgressCheckOptions } from './progress-check.ts';
 
-const BOUND_MS = 20_000;
+export const BOUND_MS = 20_000;
 /** An election comes first, and kafkajs's backoff can double the wait. A transaction is a dozen writes in a row. */
 const FLUSHES = { send: 30, other: 80 };
 /** With more, heartbeats can miss the shortest liveness timeouts in a healthy cluster. */
@@ -38,7 +38,7 @@ export function drawProgress(
 }
 
 /** The held fault must be the only reason to wait. Seeds with a calm period have four times the default timeouts. */
-function canHoldFault(plan: ClusterPlan, healthy: readonly SimulatedNode[]): boolean {
+export function canHoldFault(plan: ClusterPlan, healthy: readonly SimulatedNode[]): boolean {
   return (
     plan.brokers >= 3 &&
     healthy.length === plan.brokers &&
