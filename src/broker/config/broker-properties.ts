@@ -288,7 +288,7 @@ export const BROKER_PROPERTIES = {
     default: 600_000,
     min: 1000,
     documentation:
-      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open.',
+      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open, up to half of max.connections.',
   }),
   ...CONNECTION_PROPERTIES,
   ...FETCH_PROPERTIES,

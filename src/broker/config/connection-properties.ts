@@ -9,7 +9,7 @@ export const CONNECTION_PROPERTIES = {
       default: 10_000,
       min: 1,
       documentation:
-        'Maximum client connections; a further one is closed, or replaces one that is still waiting to be admitted. Lowered to fit `ulimit -n`, with a log message at startup. A listener can have its own lower limit.',
+        'Maximum client connections. At the limit, idle connections make room, and the heaviest user is rejected first. Lowered to fit `ulimit -n`, with a log message at startup. A listener can have its own lower limit.',
     }),
     'max.connection.creation.rate': int({
       default: NO_LIMIT,
@@ -25,7 +25,8 @@ export const CONNECTION_PROPERTIES = {
   'max.connections.per.ip': int({
     default: NO_LIMIT,
     min: 0,
-    documentation: 'Maximum connections per IP address (per /64 for IPv6). Further ones are closed immediately.',
+    documentation:
+      'Maximum connections per IP address (per /64 for IPv6). It is enforced like max.connections, and 0 bans an address.',
   }),
   'max.connections.per.ip.overrides': text({
     default: '',

@@ -206,8 +206,8 @@ function* clientFindings(
       severity: 'warning',
       problem: `Broker ${id} rejected ${counted(connectionsRefused, 'connection')} in the last minute`,
       cause: 'It reached max.connections, max.connections.per.ip or its limit of open files',
-      consequence: 'New clients cannot connect',
-      remedy: 'Find the client that does not close its connections (ss -tn), or raise the limit',
+      consequence: 'The heaviest user cannot open more connections',
+      remedy: 'See the finding connection-limit, which names the limit and its heaviest user',
     };
   }
   for (const [error, count] of Object.entries(produceErrors)) {

@@ -38,3 +38,21 @@ export function heaviestOf<Item>(
   }
   return heaviest;
 }
+
+const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+
+/**
+ * Replaces the parts of a name that look generated: `web-7f3a-12` and `web-90c1-4` both give `web-*`. Programs
+ * that leak often invent a name each time, and must still count as one user.
+ */
+export function namePattern(name: string): string {
+  return shortened(name)
+    .replace(UUID, '*')
+    .replace(/[a-z\d]+/gi, wordPattern)
+    .replace(/\*(?:[-_.:]\*)+/g, '*');
+}
+
+function wordPattern(word: string): string {
+  if (!/\d/.test(word)) return word;
+  return /^[a-z]{4,}\d+$/i.test(word) ? word.replace(/\d+/, '*') : '*';
+}

@@ -7,6 +7,9 @@ import type { SaslServer } from '../security/sasl/sasl-session.ts';
 import type { ClientAddress } from './client-listener.ts';
 import type { AdmissionLimits } from './connection-admission.ts';
 
+/** Their descriptors are among those that descriptor-shares.ts sets aside. */
+const RESERVED_CONNECTIONS = 16;
+
 export function clientAddress(
   config: BrokerConfig,
   { name, host, port }: NamedEndpoint,
@@ -36,6 +39,8 @@ export function clientAddress(
 export function admissionLimits(config: BrokerConfig, connectionsMax = config['max.connections']): AdmissionLimits {
   return {
     connectionsMax,
+    lacksDescriptors: connectionsMax < config['max.connections'],
+    reserve: RESERVED_CONNECTIONS,
     connectionsPerAddressMax: config['max.connections.per.ip'],
     addressLimits: config['max.connections.per.ip.overrides'],
     connectionsPerSecond: config['max.connection.creation.rate'],

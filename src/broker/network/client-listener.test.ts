@@ -65,6 +65,7 @@ beforeEach(async () => {
     ],
     limits: {
       connectionsMax: 3,
+      reserve: 0,
       connectionsPerAddressMax: 9,
       addressLimits: new Map(),
       connectionsPerSecond: 1e9,

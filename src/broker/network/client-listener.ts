@@ -6,6 +6,7 @@
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
 import { onSharedTimer } from '../../std/shared-timer.ts';
+import { LimitMeter } from '../limits/limit-meter.ts';
 import type { Client } from '../security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
@@ -17,6 +18,8 @@ import {
   type IncomingConnection,
   ListenerAdmission,
 } from './connection-admission.ts';
+import { IDLE_CONNECTIONS } from './connection-limits.ts';
+import { ConnectionRanking, heaviestClient } from './connection-ranking.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
 /** After this many consecutive sweeps without request memory, the largest incomplete request is dropped. */
@@ -44,6 +47,9 @@ export interface ClientListenerOptions {
 
 export class ClientListener {
   readonly admission: ConnectionAdmission;
+  readonly limits: readonly LimitMeter[];
+  readonly #idleMeter: LimitMeter;
+  readonly #exemptMax: number;
   readonly #options: ClientListenerOptions;
   readonly #connections = new Map<ClientConnection, Socket>();
   #listeners: readonly Listener[] = [];
@@ -65,6 +71,12 @@ export class ClientListener {
       observer,
       quotaWaitMs: (host) => quotas.connectionWaitMs(host),
     });
+    this.#exemptMax = Math.floor(limits.connectionsMax / 2);
+    this.#idleMeter = new LimitMeter(IDLE_CONNECTIONS, clock, () => {
+      const exempt = this.#exemptConnections(clock.monotonicMs());
+      return { used: exempt.size, max: this.#exemptMax, heaviest: () => heaviestClient(exempt) };
+    });
+    this.limits = [...this.admission.slots.meters, this.admission.unauthenticatedMeter, this.#idleMeter];
   }
 
   /** The bound port of the first listener. */
@@ -173,6 +185,7 @@ export class ClientListener {
       if (this.#connections.size === 0) this.#onAllClosed?.();
     };
     const connection = new ClientConnection(this.#nextConnectionId++, socket, environment, forget, principal);
+    connection.onIdentified = () => this.admission.slots.identified(visitor);
     this.#connections.set(connection, socket);
     if (principal !== ANONYMOUS) this.#options.onCertified?.(connection);
     return connection;
@@ -188,9 +201,30 @@ export class ClientListener {
   #sweep(): void {
     const { clock, requestMemory } = this.#options.environment;
     this.closeExpiredConnections();
+    this.#limitExemptConnections(clock.monotonicMs());
     this.admission.sweep(clock.monotonicMs());
     this.#sweepsWithoutMemory = requestMemory.isExhausted ? this.#sweepsWithoutMemory + 1 : 0;
     if (this.#sweepsWithoutMemory >= SWEEPS_WITHOUT_MEMORY_MAX) this.#closeLargestUnfinished();
+  }
+
+  /** The connections that are still open only because they are exempt from connections.max.idle.ms. */
+  #exemptConnections(nowMs: number): Set<ClientConnection> {
+    const { idleMs } = this.#options.environment.limits;
+    const all = [...this.#connections.keys()];
+    return new Set(all.filter(({ mayIdle, idleSinceMs = nowMs }) => mayIdle && nowMs - idleSinceMs > idleMs));
+  }
+
+  #limitExemptConnections(nowMs: number): void {
+    if (this.#connections.size <= this.#exemptMax) return;
+    const exempt = this.#exemptConnections(nowMs);
+    if (exempt.size <= this.#exemptMax) return;
+    const ranking = new ConnectionRanking(exempt, nowMs);
+    for (let count = exempt.size; count > this.#exemptMax; count--) {
+      const connection = ranking.takeIdle();
+      if (connection === undefined) return;
+      this.#idleMeter.evicted();
+      connection.close('The connection was idle (connections.max.idle.ms)');
+    }
   }
 
   /** Frees the memory of clients that stopped sending in the middle of a request. */

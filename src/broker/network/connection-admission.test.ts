@@ -12,6 +12,7 @@ import { RateLimitedLog } from './rate-limited-log.ts';
 
 const LIMITS: AdmissionLimits = {
   connectionsMax: 1_000,
+  reserve: 0,
   connectionsPerAddressMax: 1_000,
   addressLimits: new Map(),
   connectionsPerSecond: 1e9,
@@ -19,7 +20,7 @@ const LIMITS: AdmissionLimits = {
   unauthenticatedMax: 1_000,
   authenticationMs: 5_000,
 };
-const DOOR = { isTls: true, connectionsMax: 1_000, connectionsPerSecond: 1e9 };
+const DOOR = { name: 'SSL', isTls: true, connectionsMax: 1_000, connectionsPerSecond: 1e9 };
 
 /** A client whose handshake lasts until the test finishes it. */
 class FakeSocket implements Socket {
@@ -81,6 +82,10 @@ function open(
   door = new ListenerAdmission({ ...DOOR, ...options }, (visitor) => {
     const connection = {
       isAuthenticated: false,
+      holder: 'a client',
+      idleSinceMs: undefined,
+      isTool: false,
+      destroy: () => visitor.socket.destroy(),
       received: 0,
       data: (chunk: Uint8Array) => {
         connection.received += chunk.length;

@@ -6,10 +6,16 @@
  * A handshake takes about 1 ms on the event loop that also sends Raft heartbeats. So reconnection storms are paced, and
  * no address can fill all slots with connections that never authenticate.
  */
+
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
 import { RateLimit } from '../../std/rate-limit.ts';
+import { clientName } from '../limits/holders.ts';
+import { LimitMeter } from '../limits/limit-meter.ts';
 import { parseAddress } from '../security/ip-address.ts';
+import { UNAUTHENTICATED_CONNECTIONS } from './connection-limits.ts';
+import { heaviestClient } from './connection-ranking.ts';
+import { ConnectionSlots, type SlotHolder, type SlotLimits } from './connection-slots.ts';
 import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
 import { type Waiting, WaitingLine } from './waiting-line.ts';
@@ -21,8 +27,7 @@ const HANDSHAKES_AT_ONCE = 0.05;
 /** How often to check for a free slot while the limit on unauthenticated connections is reached. */
 const FULL_RETRY_MS = 20;
 
-export interface AdmissionLimits {
-  readonly connectionsMax: number;
+export interface AdmissionLimits extends SlotLimits {
   readonly connectionsPerAddressMax: number;
   /** By address. */
   readonly addressLimits: ReadonlyMap<string, number>;
@@ -33,14 +38,16 @@ export interface AdmissionLimits {
 }
 
 export interface AdmissionOptions {
+  readonly name: string;
   readonly isTls: boolean;
   readonly connectionsMax: number;
   readonly connectionsPerSecond: number;
 }
 
-export interface Served extends SocketHandlers {
+export interface Served extends SocketHandlers, Pick<SlotHolder, 'holder' | 'idleSinceMs' | 'isTool'> {
   readonly isAuthenticated: boolean;
   close(reason: string): void;
+  destroy(): void;
 }
 
 export interface ArrivalOptions {
@@ -55,15 +62,19 @@ export interface ArrivalOptions {
 
 /** The admission state of one listener. */
 export class ListenerAdmission {
+  readonly name: string;
   readonly isTls: boolean;
   readonly connectionsMax: number;
   readonly rate: RateLimit;
   readonly line = new WaitingLine<IncomingConnection>();
   /** Returns undefined if the client was rejected and its socket closed. */
   readonly serve: (visitor: IncomingConnection) => Served | undefined;
-  count = 0;
 
-  constructor({ isTls, connectionsMax, connectionsPerSecond }: AdmissionOptions, serve: ListenerAdmission['serve']) {
+  constructor(
+    { name, isTls, connectionsMax, connectionsPerSecond }: AdmissionOptions,
+    serve: ListenerAdmission['serve'],
+  ) {
+    this.name = name;
     this.isTls = isTls;
     this.connectionsMax = connectionsMax;
     this.rate = new RateLimit(connectionsPerSecond, connectionsPerSecond);
@@ -72,9 +83,10 @@ export class ListenerAdmission {
 }
 
 /** A connection being admitted. Once it is served, this only holds its slot in the connection counts. */
-export class IncomingConnection implements Waiting, SocketHandlers {
+export class IncomingConnection implements Waiting, SlotHolder, SocketHandlers {
   readonly socket: Socket;
   readonly door: ListenerAdmission;
+  readonly clientHost: string;
   readonly group: string;
   readonly arrivedMs: number;
   readonly #leave: (visitor: IncomingConnection) => void;
@@ -94,9 +106,22 @@ export class IncomingConnection implements Waiting, SocketHandlers {
   ) {
     this.socket = socket;
     this.door = door;
-    this.group = addressGroup(socket.remoteAddress.replace(/:\d+$/, ''));
+    this.clientHost = socket.remoteAddress.replace(/:\d+$/, '');
+    this.group = addressGroup(this.clientHost);
     this.arrivedMs = nowMs;
     this.#leave = leave;
+  }
+
+  get holder(): string {
+    return this.served?.holder ?? clientName({});
+  }
+
+  get idleSinceMs(): number | undefined {
+    return this.served?.idleSinceMs;
+  }
+
+  get isTool(): boolean {
+    return this.served?.isTool === true;
   }
 
   data(chunk: Uint8Array): void {
@@ -109,27 +134,41 @@ export class IncomingConnection implements Waiting, SocketHandlers {
 }
 
 export class ConnectionAdmission {
+  readonly slots: ConnectionSlots<IncomingConnection>;
+  readonly unauthenticatedMeter: LimitMeter;
   readonly #options: ArrivalOptions;
   readonly #addressLimits: ReadonlyMap<string, number>;
   readonly #creations: RateLimit;
   readonly #handshakes: RateLimit;
   readonly #doors = new Set<ListenerAdmission>();
-  readonly #counts = new Map<string, number>();
   /** The oldest first. */
   readonly #waiting = new Set<IncomingConnection>();
   /** In handshake or authentication, oldest first. May include some that have just finished. */
   readonly #unauthenticated = new Set<IncomingConnection>();
   handshakesDone = 0;
   handshakesFailed = 0;
-  #count = 0;
   #nextTurn: TimerHandle | undefined;
 
   constructor(options: ArrivalOptions) {
-    const { addressLimits, connectionsPerSecond, handshakesPerSecond } = options.limits;
+    const { limits, clock } = options;
+    const { addressLimits, connectionsPerSecond, handshakesPerSecond } = limits;
     this.#options = options;
     this.#addressLimits = new Map(Array.from(addressLimits, ([host, limit]) => [addressGroup(host), limit]));
     this.#creations = new RateLimit(connectionsPerSecond, connectionsPerSecond);
     this.#handshakes = new RateLimit(handshakesPerSecond, Math.max(1, handshakesPerSecond * HANDSHAKES_AT_ONCE));
+    this.slots = new ConnectionSlots({
+      limits,
+      clock,
+      waiting: this.#waiting,
+      addressMax: (group) => this.#addressLimits.get(group) ?? limits.connectionsPerAddressMax,
+      evict: (visitor, reason) => this.#drop(visitor, reason),
+      reject: (visitor, limit) => this.#reject(visitor, limit),
+    });
+    this.unauthenticatedMeter = new LimitMeter(UNAUTHENTICATED_CONNECTIONS, clock, () => {
+      this.#forgetAuthenticated();
+      const visitors = this.#unauthenticated;
+      return { used: visitors.size, max: limits.unauthenticatedMax, heaviest: () => heaviestClient(visitors) };
+    });
   }
 
   get waitingCount(): number {
@@ -139,20 +178,11 @@ export class ConnectionAdmission {
   arrive(socket: Socket, door: ListenerAdmission): void {
     const nowMs = this.#options.clock.monotonicMs();
     const visitor = new IncomingConnection(socket, door, { nowMs, leave: (gone) => this.leave(gone) });
-    const refusal = this.#refuse(visitor);
-    if (refusal !== undefined) {
-      const { observer, log } = this.#options;
-      observer.connectionRefused();
-      log.warn({ client: socket.remoteAddress, ...refusal }, 'Rejecting a connection above the limit');
-      socket.destroy();
-      return;
-    }
+    this.slots.admit(visitor);
+    if (visitor.isGone) return;
     this.#doors.add(door);
-    this.#count++;
-    door.count++;
-    this.#counts.set(visitor.group, (this.#counts.get(visitor.group) ?? 0) + 1);
     socket.handlers = visitor;
-    const heldMs = this.#options.quotaWaitMs?.(socket.remoteAddress.replace(/:\d+$/, '')) ?? 0;
+    const heldMs = this.#options.quotaWaitMs?.(visitor.clientHost) ?? 0;
     if (heldMs > 0) {
       this.#hold(visitor, heldMs);
       return;
@@ -182,15 +212,12 @@ export class ConnectionAdmission {
     visitor.isGone = true;
     if (this.#waiting.delete(visitor)) visitor.door.line.remove(visitor);
     this.#unauthenticated.delete(visitor);
-    this.#count--;
-    visitor.door.count--;
-    const rest = this.#counts.get(visitor.group)! - 1;
-    if (rest === 0) this.#counts.delete(visitor.group);
-    else this.#counts.set(visitor.group, rest);
+    this.slots.release(visitor);
   }
 
   /** Closes connections that have timed out. */
   sweep(nowMs: number): void {
+    this.slots.sweep(nowMs);
     for (const visitor of this.#waiting) {
       if (nowMs - visitor.arrivedMs <= WAIT_MS_MAX) break;
       this.#drop(visitor, 'Timed out in the admission queue');
@@ -213,17 +240,13 @@ export class ConnectionAdmission {
     }
   }
 
-  #refuse({ door, group }: IncomingConnection): object | undefined {
-    const { connectionsMax, connectionsPerAddressMax } = this.#options.limits;
-    const perAddressMax = this.#addressLimits.get(group) ?? connectionsPerAddressMax;
-    if ((this.#counts.get(group) ?? 0) >= perAddressMax) return { 'max.connections.per.ip': perAddressMax };
-    if (door.count >= door.connectionsMax) return { connectionsMax: door.connectionsMax };
-    if (this.#count < connectionsMax) return undefined;
-    // The oldest has most likely disconnected, which cannot be seen while its socket is not read.
-    const [oldest] = this.#waiting;
-    if (oldest === undefined) return { connectionsMax };
-    this.#drop(oldest, 'Evicted from the admission queue by a newer connection (max.connections)');
-    return undefined;
+  #reject(visitor: IncomingConnection, limit: object): void {
+    const { observer, log } = this.#options;
+    observer.connectionRefused();
+    log.warn({ client: visitor.socket.remoteAddress, ...limit }, 'Rejecting a connection above the limit');
+    visitor.isDropped = true;
+    (visitor.served ?? visitor.socket).destroy();
+    this.leave(visitor);
   }
 
   /** Time until the rate limits admit the listener's next client. */
@@ -289,6 +312,7 @@ export class ConnectionAdmission {
       const [oldest] = [...this.#unauthenticatedByGroup().values()].reduce((most, group) =>
         group.length > most.length ? group : most,
       );
+      this.unauthenticatedMeter.evicted();
       this.#drop(oldest!, 'Too many unauthenticated connections (connections.unauthenticated.max)');
     }
     this.#unauthenticated.add(visitor);

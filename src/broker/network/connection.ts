@@ -17,8 +17,10 @@ import { decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-
 import { type ApiVersionsRequest, apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
 import type { SaslAuthenticateResponse } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
+import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
+import { clientName, namePattern } from '../limits/holders.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import type { Denial } from '../security/denial.ts';
@@ -77,6 +79,13 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   softwareName: string | undefined;
   withheldResponses = 0;
   mayIdle = false;
+  hasShareSession = false;
+  /** Its user and the pattern of its client id, in words. */
+  holder = clientName({});
+  /** It belongs to the command line or the console. */
+  isTool = false;
+  /** Called before the first request after authentication is handled. It may close the connection. */
+  onIdentified: (() => void) | undefined;
   /** Address of the client, without its port. */
   readonly clientHost: string;
   /** On a SASL listener, ANONYMOUS until the client has authenticated. */
@@ -161,6 +170,12 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   /** Bytes received of an incomplete request. */
   get pendingBytes(): number {
     return this.#parser.pendingBytes;
+  }
+
+  /** Undefined while closing the connection would interrupt a request or release locks. */
+  get idleSinceMs(): number | undefined {
+    const hasWork = this.#inFlight.length + this.#unservedBytes + this.#bufferedResponseBytes > 0;
+    return hasWork || this.#isMuted || this.hasShareSession ? undefined : this.#lastActiveMs;
   }
 
   get space(): Uint8Array | undefined {
@@ -334,6 +349,10 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       throw error instanceof ProtocolError ? error.within(`${handler.api.name} v${apiVersion}`) : error;
     }
     if (apiKey === ApiKey.ApiVersions) this.softwareName = (decoded.body as ApiVersionsRequest).clientSoftwareName;
+    if (this.onIdentified !== undefined && this.isAuthenticated && !this.#identify(decoded.header.clientId)) {
+      this.#release(sizeBytes);
+      return true;
+    }
     const arrivedMs = this.#environment.clock.monotonicMs();
     const request = new InFlightRequest(this, handler, decoded.header, sizeBytes, arrivedMs, waitingSinceMs);
     request.isBareToken = isBareToken;
@@ -358,6 +377,16 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       this.#answer(request, result);
     }
     return true;
+  }
+
+  /** Returns false if the client was rejected. */
+  #identify(clientId: string | null): boolean {
+    const { onIdentified, principal } = this;
+    this.onIdentified = undefined;
+    this.holder = clientName({ clientId: namePattern(clientId ?? ''), principal });
+    this.isTool = clientId === TOOL_CLIENT_ID;
+    onIdentified?.();
+    return !this.#isForgotten;
   }
 
   #fail(request: InFlightRequest, error: unknown): void {

@@ -25,8 +25,10 @@ export interface ConnectionFacts {
 export interface DirectConnection {
   /** How many responses a quota has replaced with empty ones. */
   readonly withheldResponses: number;
-  /** Set to exempt the connection from connections.max.idle.ms. */
+  /** Set to exempt the connection from connections.max.idle.ms, while the broker has room for it. */
   mayIdle: boolean;
+  /** Set to keep it from counting as idle at a connection limit, because closing it releases record locks. */
+  hasShareSession?: boolean;
   whenClosed(listener: () => void): void;
 }
 

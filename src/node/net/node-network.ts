@@ -9,6 +9,8 @@ import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { NodeSocket } from './node-socket.ts';
 
 const BACKLOG = 1024;
+/** The system's default would let a vanished client keep its connection for two hours. */
+const KEEPALIVE_DELAY_MS = 120_000;
 
 export class NodeNetwork implements Network {
   readonly #log: Log;
@@ -21,7 +23,7 @@ export class NodeNetwork implements Network {
 
   async listen({ host, port, tls }: ListenerAddress, accept: (socket: Socket) => void): Promise<Listener> {
     const acceptor = tls === undefined ? undefined : await TlsAcceptor.open(tls, this.#log);
-    const options = { noDelay: true, keepAlive: true, pauseOnConnect: true };
+    const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEPALIVE_DELAY_MS, pauseOnConnect: true };
     const server = createServer(options, (plain) => {
       const socket: NodeSocket = NodeSocket.accepted(plain, acceptor, () => this.#sockets.delete(socket));
       this.#sockets.add(socket);
