@@ -7,6 +7,15 @@ const MIGRATING = { harness: 'story', story: 'migratingConsumers' } as const;
 
 export const GROUP_CANARIES: readonly Canary[] = [
   {
+    name: 'leaked-groups-close-the-broker',
+    bug: "One program's abandoned groups leave no room for those of others",
+    harness: 'story',
+    story: 'abandonedGroups',
+    file: 'src/modules/groups/group-budget.ts',
+    find: 'bytes - heaviest.amount',
+    replace: 'bytes',
+  },
+  {
     name: 'returned-partition-unowned',
     bug: 'A partition that returns to its owner during the revocation loses its owner (KAFKA-16147)',
     ...HANDED_OVER,

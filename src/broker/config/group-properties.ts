@@ -1,4 +1,4 @@
-import { CONFIG_TYPE, int, oneOf, text } from './config-definition.ts';
+import { CONFIG_TYPE, int, long, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const ASSIGNOR_NAMES = ['uniform', 'range'] as const;
@@ -21,6 +21,17 @@ export const GROUP_PROPERTIES = {
     documentation: 'Maximum session timeout that a group member may request.',
   }),
   'group.max.size': int({ default: 10_000, min: 1, documentation: 'Maximum members per group.' }),
+  'max.group.state.bytes': long({
+    default: 128 * 2 ** 20,
+    min: 1,
+    documentation:
+      "Memory for groups, their members and their committed offsets on this broker's replicas. An offset takes 200 bytes. Above this, new groups of the heaviest users are rejected.",
+  }),
+  'metrics.max.empty.group.offsets': int({
+    default: 20_000,
+    min: 0,
+    documentation: 'Maximum committed offsets of groups without members for which this broker reports metrics.',
+  }),
   'group.consumer.session.timeout.ms': int({
     default: 45_000,
     min: 1,

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
 import type { GroupShard } from './group-shard.ts';
+import { GroupState } from './group-state.ts';
 
 let broker: FakeBroker;
 let coordinator: GroupCoordinator;
@@ -47,6 +48,7 @@ describe('positions', () => {
     }));
     coordinator.addShard(0, {
       availability: () => ErrorCode.NONE,
+      state: new GroupState(),
       offsets: { committed: () => committed },
     } as unknown as GroupShard);
     expect([...coordinator.positions()].map(({ highWatermark }) => highWatermark)).toEqual([1]);
@@ -59,6 +61,7 @@ describe('positions', () => {
     const value = { offset: 0, leaderEpoch: 0, metadata: '', topicId, commitTimestampMs: 0 };
     coordinator.addShard(0, {
       availability: () => ErrorCode.NOT_COORDINATOR,
+      state: new GroupState(),
       offsets: { committed: () => [{ groupId: 'g', topic: 't', partition: 0, value }] },
     } as unknown as GroupShard);
     expect([...coordinator.positions()]).toEqual([]);

@@ -5,17 +5,26 @@ import { consumerGroupTimes } from '../../broker/config/group-config.ts';
 import type { CoordinatorCore, StrandedClient } from '../../broker/coordinator/coordinator.ts';
 import { Coordinator, GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';
 import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
+import { clientName, type NamedClient } from '../../broker/limits/holders.ts';
+import { LimitMeter } from '../../broker/limits/limit-meter.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { GROUP } from '../../broker/security/rights.ts';
+import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
+import { GroupBudget } from './group-budget.ts';
 import { type GroupConfig, groupConfigOf } from './group-config.ts';
+import { EMPTY_GROUP_SERIES } from './group-limits.ts';
+import type { GroupSummary } from './group-requests.ts';
+import { seriesUsage, unreportedGroups } from './group-series.ts';
 import { GroupShard } from './group-shard.ts';
+import type { ShardSizes } from './group-sizes.ts';
 import { GroupTransactions } from './group-transactions.ts';
 import { mayBeDeleted } from './may-be-deleted.ts';
+import { type ShardMeters, shardMeters } from './shard-meters.ts';
 import { refuseShareGroup, type Verdict } from './share/refuse-share-group.ts';
 import type { ShareGroups } from './share/share-groups.ts';
 import { ShareOffsets } from './share/share-offsets.ts';
@@ -35,6 +44,9 @@ export interface CommittedPosition {
 export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, GroupShard> {
   readonly config: GroupConfig;
   readonly shareOffsets: ShareOffsets;
+  readonly limits: readonly LimitMeter[];
+  readonly #budget: GroupBudget;
+  readonly #meters: ShardMeters;
 
   constructor(core: CoordinatorCore) {
     const { config } = core;
@@ -48,6 +60,29 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     });
     this.config = groupConfigOf(config);
     this.shareOffsets = new ShareOffsets(core.cluster);
+    const { clock } = core.environment;
+    this.#budget = new GroupBudget(config['max.group.state.bytes'], clock, () => sizesOf(this.shards()));
+    this.#meters = shardMeters(() => this.#reportedShards(), this.config, clock);
+    const series = new LimitMeter(EMPTY_GROUP_SERIES, clock, () =>
+      seriesUsage(sizesOf(this.#reportedShards()), config['metrics.max.empty.group.offsets']),
+    );
+    this.limits = [this.#budget.meter, series, ...Object.values(this.#meters)];
+  }
+
+  /** Returns the reason if the group does not exist, and there is no room for it. */
+  refuseNewGroup(groupId: string, client: NamedClient): string | undefined {
+    const shard = this.shardOf(groupId);
+    return typeof shard !== 'number' && shard.isNew(groupId) ? this.#budget.refuse(groupId, client) : undefined;
+  }
+
+  /** Passes on a group's response to a member, and counts it if the group was full. */
+  countIfFull<Result extends { readonly errorCode?: number }>(
+    type: GroupSummary['type'],
+    client: NamedClient,
+    result: Result,
+  ): Result {
+    if (result.errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) this.#meters[type].rejected(clientName(client));
+    return result;
   }
 
   /** Why the cluster cannot have KIP-848 groups yet, if it cannot. */
@@ -84,6 +119,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       timesOf: (groupId) => consumerGroupTimes(groupId, cluster.image, config),
       events: log,
       onMemberFound: () => this.onClientFound(),
+      onTooManyPending: (groupId) => this.#meters.pending.rejected(`group ${shortened(groupId)}`),
       mayBeDeleted: (partition) => mayBeDeleted(this.core, partition),
       refreshTopics: () => this.refreshTopics(),
     });
@@ -93,6 +129,8 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     for (const shard of this.shards()) {
       shard.offsets.expire();
       shard.shares.expire();
+      const dropped = this.#budget.isNear ? shard.offsets.dropUnusedGroups() : 0;
+      if (dropped > 0) this.#budget.meter.evicted(dropped);
     }
   }
 
@@ -130,9 +168,10 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
    * every replica, so that their metrics survive the loss of a quorum.
    */
   *positions(): Generator<CommittedPosition> {
-    for (const [partition, shard] of this.shardsByPartition()) {
-      if (shard.availability() !== ErrorCode.NONE && !this.#isLeaderless(partition)) continue;
-      for (const { groupId, topic, partition, value } of shard.offsets.committed()) {
+    const shards = this.#reportedShards();
+    const unreported = unreportedGroups(sizesOf(shards), this.core.config['metrics.max.empty.group.offsets']);
+    for (const shard of shards) {
+      for (const { groupId, topic, partition, value } of shard.offsets.committed(unreported)) {
         // Skip offsets of a deleted topic, even if its name is in use again.
         if (this.topicIdOf(topic, partition) !== value.topicId) continue;
         const highWatermark = this.core.cluster.partition(topic, partition)?.highWatermark;
@@ -141,9 +180,19 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     }
   }
 
+  #reportedShards(): GroupShard[] {
+    return [...this.shardsByPartition()]
+      .filter(([partition, shard]) => shard.availability() === ErrorCode.NONE || this.#isLeaderless(partition))
+      .map(([, shard]) => shard);
+  }
+
   #isLeaderless(partition: number): boolean {
     const { cluster, raft } = this.core;
     const log = cluster.partition(CONSUMER_OFFSETS_TOPIC, partition);
     return log !== undefined && raft.leaderOf(log.groupId) === undefined;
   }
+}
+
+function sizesOf(shards: Iterable<GroupShard>): ShardSizes[] {
+  return Array.from(shards, ({ state }) => state.sizes());
 }

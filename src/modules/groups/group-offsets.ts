@@ -9,6 +9,7 @@ import { COMMIT_BYTES_MAX, offsetRecordBytes } from './group-records.ts';
 import type { CommitRequest, TransactionalCommitRequest } from './group-requests.ts';
 import type { GroupState } from './group-state.ts';
 import type { GroupTransactions } from './group-transactions.ts';
+import { PENDING_OFFSETS_MAX } from './pending-offsets.ts';
 import type { RunningGroups } from './running-groups.ts';
 
 export interface OffsetsOptions {
@@ -23,6 +24,7 @@ export interface OffsetsOptions {
   /** Brings {@link image} up to date with the controller. Returns false on timeout. */
   readonly refreshTopics: () => Promise<boolean>;
   readonly mayBeDeleted?: (partition: Pick<OffsetAnswer, 'topic' | 'partition'>) => boolean;
+  readonly onTooManyPending?: (groupId: string) => void;
 }
 
 export interface OffsetQuery {
@@ -42,6 +44,8 @@ export interface OffsetAnswer {
 }
 
 const NO_TOPICS: ReadonlySet<string> = new Set();
+/** Limits the burst of proposals in one round. */
+const DROPPED_GROUPS_MAX = 200;
 
 export class GroupOffsets {
   readonly #log: CoordinatorLog;
@@ -95,6 +99,7 @@ export class GroupOffsets {
       if (refusal === ErrorCode.REBALANCE_IN_PROGRESS) return done(ErrorCode.ILLEGAL_GENERATION);
       if (refusal !== ErrorCode.NONE) return done(refusal);
     }
+    if (this.#state.pendingCount + offsets.length > PENDING_OFFSETS_MAX) this.#options.onTooManyPending?.(groupId);
     const timestampMs = this.#commitStampMs();
     const commit = { groupId, generation, memberId, groupInstanceId, timestampMs, offsets };
     this.#options.transactions.write(request, encodeGroupCommand({ kind: 'commitPending', ...commit }), done);
@@ -162,8 +167,11 @@ export class GroupOffsets {
   }
 
   /** Includes offsets of deleted topics. */
-  *committed(): Generator<{ groupId: string; topic: string; partition: number; value: CommittedOffset }> {
+  *committed(
+    skipped?: ReadonlySet<string>,
+  ): Generator<{ groupId: string; topic: string; partition: number; value: CommittedOffset }> {
     for (const { groupId } of this.#state.groups()) {
+      if (skipped?.has(groupId)) continue;
       for (const [topic, partitions] of this.#state.offsets(groupId)) {
         for (const [partition, value] of partitions) yield { groupId, topic, partition, value };
       }
@@ -212,19 +220,31 @@ export class GroupOffsets {
         }
       }
       if (expired.length === 0 && (kept > 0 || hasMembers)) continue;
-      this.#propose(
-        {
-          kind: 'deleteOffsets',
-          groupId,
-          partitions: expired,
-          committedBeforeMs: expiredBeforeMs,
-          dropGroupIfEmpty: !hasMembers,
-        },
-        () => {
-          // After a failure, the next round proposes it again.
-        },
-      );
+      this.#remove({ groupId, partitions: expired, committedBeforeMs: expiredBeforeMs, dropGroupIfEmpty: !hasMembers });
     }
+  }
+
+  /** Proposes the removal of groups without members and offsets, which loses nothing. Returns their number. */
+  dropUnusedGroups(): number {
+    if (this.#log.availability() !== ErrorCode.NONE) return 0;
+    const unused = [...this.#state.groups()].filter(({ groupId }) => this.#isUnused(groupId));
+    const dropped = unused.slice(0, DROPPED_GROUPS_MAX);
+    for (const { groupId } of dropped) {
+      this.#remove({ groupId, partitions: [], committedBeforeMs: 0, dropGroupIfEmpty: true });
+    }
+    return dropped.length;
+  }
+
+  #isUnused(groupId: string): boolean {
+    const hasMembers = this.#groups.activeOne(groupId) !== undefined || this.#state.hasMembers(groupId);
+    return !hasMembers && this.#state.offsets(groupId).size === 0 && this.#state.pending(groupId).length === 0;
+  }
+
+  /** After a failure, the next round proposes it again. */
+  #remove(removal: Omit<Extract<GroupCommand, { kind: 'deleteOffsets' }>, 'kind'>): void {
+    this.#propose({ kind: 'deleteOffsets', ...removal }, () => {
+      if (this.#state.group(removal.groupId) === undefined) this.#groups.forgetIfIdle(removal.groupId);
+    });
   }
 
   #propose(command: GroupCommand, done: (errorCode: ErrorCode) => void): void {

@@ -89,6 +89,10 @@ export class GroupShard {
     this.offsets = new GroupOffsets(log, this.#groups, options);
   }
 
+  get state(): GroupState {
+    return this.#state;
+  }
+
   /** To be called on every change of leadership or readiness of the partition. */
   leadershipChanged(): void {
     this.#log.leadershipChanged(
@@ -217,9 +221,19 @@ export class GroupShard {
     });
   }
 
+  /** Whether this broker is the coordinator, and has no group of any type with this id. */
+  isNew(groupId: string): boolean {
+    return this.availability() === ErrorCode.NONE && !this.#exists(groupId) && !this.shares.has(groupId);
+  }
+
+  /** The consumer groups with current or pending members. */
+  listActive(): GroupSummary[] {
+    return this.#groups.active().map((group) => group.summary());
+  }
+
   /** Both running and durable groups. */
   list(): GroupSummary[] {
-    const groups = this.#groups.active().map((group) => group.summary());
+    const groups = this.listActive();
     for (const { groupId, protocolType } of this.#state.groups()) {
       if (this.#groups.activeOne(groupId) !== undefined) continue;
       const type = this.#state.consumerState(groupId) === undefined ? 'classic' : 'consumer';

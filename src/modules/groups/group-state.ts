@@ -25,6 +25,7 @@ import type {
   OffsetCommit,
 } from './group-command.ts';
 import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
+import { GroupSizes, type ShardSizes } from './group-sizes.ts';
 import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
 import { changeShareGroup, NO_SHARE_GROUP, type ShareGroupState } from './share/share-group-state.ts';
 
@@ -56,6 +57,15 @@ export class GroupState {
   readonly #groups = new Map<string, MutableGroup>();
   readonly #shareGroups = new Map<string, ShareGroupState>();
   readonly #pending = new PendingOffsets();
+  #sizes: GroupSizes = new GroupSizes(this);
+
+  sizes(): ShardSizes {
+    return this.#sizes.current();
+  }
+
+  get pendingCount(): number {
+    return this.#pending.count;
+  }
 
   /** The other methods know only consumer groups. An id belongs to one of the two kinds. */
   get shareGroups(): ReadonlyMap<string, ShareGroupState> {
@@ -92,6 +102,12 @@ export class GroupState {
 
   apply(command: GroupCommand, place: GroupCommandPlace): GroupApplyResult {
     const { groupId } = command.kind === 'writeGroup' ? command.group : command;
+    const result = this.#applyTo(groupId, command, place);
+    this.#sizes.changed(groupId);
+    return result;
+  }
+
+  #applyTo(groupId: string, command: GroupCommand, place: GroupCommandPlace): GroupApplyResult {
     if (command.kind === 'changeShareGroup' || this.#shareGroups.has(groupId)) {
       return { errorCode: this.#applyToShareGroup(groupId, command), records: [] };
     }
@@ -124,6 +140,7 @@ export class GroupState {
         setOffset(group, topic, partition, value);
         records.push({ kind: 'offset', groupId, topic, partition, value });
       }
+      this.#sizes.changed(groupId);
     }
     return { errorCode: ErrorCode.NONE, records };
   }
@@ -163,6 +180,8 @@ export class GroupState {
       for (const { topic, partition, value } of offsets) setOffset(restored, topic, partition, value);
       this.#groups.set(group.groupId, restored);
     }
+    this.#sizes = new GroupSizes(this);
+    for (const { group } of snapshot) this.#sizes.changed(group.groupId);
   }
 
   #applyToShareGroup(groupId: string, command: GroupCommand): ErrorCode {

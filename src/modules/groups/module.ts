@@ -12,6 +12,7 @@ export function groupsModule(core: BrokerCore): BrokerModule & { readonly coordi
     start: () => ({
       handlers: () => groupHandlers(coordinator, core.audit),
       metrics: (registry) => GROUP_METRICS.register(registry, coordinator),
+      limits: coordinator.limits,
       findings: () => groupFindings(coordinator),
     }),
   };

@@ -3,6 +3,7 @@
  * timing. Each story runs production code, and catches a canary (test/canaries) that other harnesses are slow to find.
  */
 
+import { abandonedGroups } from './abandoned-groups.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
@@ -212,6 +213,7 @@ export const STORIES = {
   slowEndings,
   smallProposalLimit,
   staleCoordinator,
+  abandonedGroups,
   staleLeader,
   staleConfigs,
   staleMetadata,

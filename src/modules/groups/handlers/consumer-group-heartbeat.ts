@@ -32,11 +32,15 @@ export function consumerGroupHeartbeatHandler(coordinator: GroupCoordinator): An
       if (refusal !== undefined) return refusal;
       const shard = coordinator.shardOf(request.groupId);
       if (typeof shard === 'number') return heartbeatError(shard);
+      const noRoom = request.memberEpoch === 0 ? coordinator.refuseNewGroup(request.groupId, context) : undefined;
+      if (noRoom !== undefined) return heartbeatError(ErrorCode.GROUP_MAX_SIZE_REACHED, noRoom);
       const { clientId, clientHost, principal } = context;
       const client = { clientId: clientId ?? '', clientHost: `/${clientHost}`, principal };
       const mayDescribe = (topic: string): boolean => context.rights.has(TOPIC.describe, topic);
       return new Promise<HeartbeatResult>((resolve) =>
-        shard.consumerHeartbeat({ ...request, client, connection: context, mayDescribe }, resolve),
+        shard.consumerHeartbeat({ ...request, client, connection: context, mayDescribe }, (result) =>
+          resolve(coordinator.countIfFull('consumer', context, result)),
+        ),
       );
     },
   });

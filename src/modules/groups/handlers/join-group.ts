@@ -27,6 +27,9 @@ export function joinGroupHandler(coordinator: GroupCoordinator): AnyHandler {
         if (groupId === '') return answer(joinError(ErrorCode.INVALID_GROUP_ID, memberId));
         const shard = coordinator.shardOf(groupId);
         if (typeof shard === 'number') return answer(joinError(shard, memberId));
+        if (memberId === '' && coordinator.refuseNewGroup(groupId, context) !== undefined) {
+          return answer(joinError(ErrorCode.GROUP_MAX_SIZE_REACHED, memberId));
+        }
         shard.join(
           {
             groupId,
@@ -42,7 +45,7 @@ export function joinGroupHandler(coordinator: GroupCoordinator): AnyHandler {
             requiresKnownMemberId: apiVersion >= 4,
             supportsSkippingAssignment: apiVersion >= 9,
           },
-          answer,
+          (result) => answer(coordinator.countIfFull('classic', context, result)),
         );
       });
     },

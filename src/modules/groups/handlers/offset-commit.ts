@@ -30,6 +30,9 @@ export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditL
       const shard = coordinator.shardOf(request.groupId);
       if (typeof shard === 'number') return respond(shard);
       if (offsets.length === 0) return respond(shard.availability());
+      if (request.generationIdOrMemberEpoch < 0 && coordinator.refuseNewGroup(request.groupId, context) !== undefined) {
+        return respond(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+      }
       return new Promise<OffsetCommitResponse>((resolve) => {
         shard.offsets.commit(
           {

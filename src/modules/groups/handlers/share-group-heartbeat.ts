@@ -21,7 +21,11 @@ export function shareGroupHeartbeatHandler(coordinator: GroupCoordinator): AnyHa
       if (errorMessage !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
       const groups = coordinator.shareGroupsOf(request.groupId);
       if ('errorCode' in groups) return groups;
-      return groups.heartbeat({ ...request, clientId: context.clientId ?? '', clientHost: `/${context.clientHost}` });
+      const noRoom = request.memberEpoch === 0 ? coordinator.refuseNewGroup(request.groupId, context) : undefined;
+      if (noRoom !== undefined) return { errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED, errorMessage: noRoom };
+      return groups
+        .heartbeat({ ...request, clientId: context.clientId ?? '', clientHost: `/${context.clientHost}` })
+        .then((result) => coordinator.countIfFull('share', context, result));
     },
   });
 }

@@ -33,6 +33,9 @@ export function txnOffsetCommitHandler(coordinator: GroupCoordinator, connection
       const shard = coordinator.shardOf(commit.groupId);
       if (typeof shard === 'number') return respond(shard);
       if (offsets.length === 0) return respond(shard.availability());
+      if (commit.generationId < 0 && coordinator.refuseNewGroup(commit.groupId, context) !== undefined) {
+        return respond(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+      }
       const { transactionalId, producerId, producerEpoch } = commit;
       const identity = { producerId, producerEpoch };
       if (connections.closeIfLate(transactionalId, identity, context)) return respond(ErrorCode.NOT_COORDINATOR);
