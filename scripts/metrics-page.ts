@@ -34,7 +34,7 @@ export const ALARMS: readonly Alarm[] = [
   {
     expression: 'increase(flotilla_connections_refused_total[5m]) > 0',
     lasting: '0m',
-    meaning: 'Connections were rejected. Raise `max.connections`, or find the client that opens too many',
+    meaning: 'Connections were rejected. `flotilla doctor` names the limit and its heaviest user',
   },
   {
     expression: 'max by (instance, listener) (flotilla_certificate_refused) == 1',

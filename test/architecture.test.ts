@@ -53,7 +53,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   cluster: ['calls', 'config', 'limits', 'partition', 'security'],
   coordinator: ['cluster', 'config', 'limits', 'partition', 'security'],
   events: ['cluster'],
-  replicas: ['cluster', 'config', 'coordinator', 'limits', 'partition'],
+  replicas: ['cluster', 'config', 'coordinator', 'http', 'limits', 'partition'],
   salvage: ['cluster', 'partition'],
   recovery: ['calls', 'cluster', 'coordinator', 'partition', 'salvage'],
   handlers: ['cluster', 'config', 'coordinator', 'limits', 'network', 'partition', 'security'],

@@ -4,8 +4,6 @@ import type { Registry } from 'prom-client';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
-import { isController } from '../broker/cluster/cluster.ts';
-import { metadataMeters } from '../broker/cluster/controller/metadata-meters.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
@@ -14,6 +12,7 @@ import { raftReport } from '../broker/events/raft-report.ts';
 import { findProblems, findProblemsInSteps } from '../broker/findings/find-problems.ts';
 import { activityOf, RecentActivity } from '../broker/findings/recent-activity.ts';
 import { AdminHttp } from '../broker/http/admin-http.ts';
+import { HTTP_CONNECTIONS, HttpMeter } from '../broker/http/http-limits.ts';
 import { brokerLoad } from '../broker/metrics/broker-load.ts';
 import { createMetricsRegistry } from '../broker/metrics/broker-metrics.ts';
 import type { ListenerSources, MetricSources } from '../broker/metrics/metric-sources.ts';
@@ -22,6 +21,7 @@ import { sumOf } from '../broker/metrics/sum-of.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import type { ClientListener } from '../broker/network/client-listener.ts';
 import type { MemoryBudget } from '../broker/network/memory-budget.ts';
+import { quotaRatesMeter } from '../broker/network/quota-limits.ts';
 import { COMMIT_BUCKETS_MS } from '../raft/driver/raft-driver-metrics.ts';
 import type { Clock } from '../std/environment.ts';
 import type { MemoryPool } from '../std/memory-pool.ts';
@@ -49,8 +49,14 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const cluster = services.controller;
   const anonymous = openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : []));
   const finders = parts.flatMap(({ findings }) => findings ?? []);
+  const http = new HttpMeter(HTTP_CONNECTIONS, machine.clock);
+  http.watch(observed.http.connections);
   const limits = [
-    ...metadataMeters(() => (isController(driver) ? cluster.image : undefined), config, machine.clock),
+    ...cluster.limits,
+    ...context.front.fetchSessions.limits,
+    http.meter,
+    quotaRatesMeter(observed.quotas, machine.clock),
+    ...observed.listener.limits,
     ...parts.flatMap((each) => each.limits ?? []),
   ];
   finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));

@@ -71,11 +71,25 @@ export interface ListenerCertificate {
   readonly weakClients?: Iterable<WeakClient>;
 }
 
+export interface ConnectionLimitObserver {
+  evicted(): void;
+  rejected(host: string): void;
+}
+
+export interface ListenerConnections {
+  readonly max: number;
+  /** The client's address for each open connection. */
+  hosts(): readonly string[];
+  observe(observer: ConnectionLimitObserver): void;
+}
+
 export interface Listener {
   /** The port that is really bound. */
   readonly port: number;
   /** Set on TLS listeners. */
   readonly certificate?: ListenerCertificate | undefined;
+  /** Set on listeners that limit their connections themselves. */
+  readonly connections?: ListenerConnections;
   /** Stops accepting. Open connections live on. */
   close(): Promise<void>;
 }

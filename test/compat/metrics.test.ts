@@ -372,6 +372,12 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   'log_cleaner_read_bytes_total',
   'log_cleaner_removed_bytes_total',
   'problems',
+  // test/compat/limits.test.ts
+  'limit_used',
+  'limit_max',
+  'limit_rejections_total',
+  'limit_evictions_total',
+  'limit_warning',
   // test/compat/fetch-metrics.test.ts
   'fetch_sessions',
   'fetch_session_partitions',

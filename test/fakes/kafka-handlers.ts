@@ -28,7 +28,12 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
     onDeadRecords: unused,
     fail: unused,
   });
-  const sessions = new ShareSessions(10, async () => undefined);
+  const sessions = new ShareSessions({
+    sessionsMax: 10,
+    clock: broker.services.clock,
+    releaseLocks: async () => undefined,
+    lockHolders: () => new Set(),
+  });
   for (const handler of shareHandlers({ ...broker.services, shares, sessions })) handlers.add(handler);
   return handlers;
 }

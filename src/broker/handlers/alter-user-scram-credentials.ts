@@ -2,6 +2,7 @@
  * AlterUserScramCredentials (51). As in Kafka, a request may name each user once. The stored key and server key are
  * derived here, so the salted password never leaves this broker.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   type AlterUserScramCredentialsRequest,
@@ -9,10 +10,11 @@ import {
 } from '../../kafka-protocol/messages/alter-user-scram-credentials.ts';
 import { keysOf, SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
+import { countBy } from '../../std/count-by.ts';
 import { toHex } from '../../std/hex.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
-import { countBy, notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
+import { notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';

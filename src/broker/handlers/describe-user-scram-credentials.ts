@@ -1,7 +1,9 @@
 /** DescribeUserScramCredentials (50). An empty or null list means all users. */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeUserScramCredentialsApi } from '../../kafka-protocol/messages/describe-user-scram-credentials.ts';
-import { countBy, OK, refuse } from '../cluster/controller/change-outcomes.ts';
+import { countBy } from '../../std/count-by.ts';
+import { OK, refuse } from '../cluster/controller/change-outcomes.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { ScramCredential } from '../security/scram-credential.ts';

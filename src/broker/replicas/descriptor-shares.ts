@@ -1,12 +1,12 @@
 /** Divides the file descriptor limit, so that connections are rejected before opening a file can fail. */
-import type { BrokerConfig } from '../config/broker-config.ts';
 
-/** Reserved for links between brokers, short-lived files and the runtime. */
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { HTTP_CONNECTIONS, REGISTRY_CONNECTIONS } from '../http/http-limits.ts';
+
+/** Reserved for links between brokers, the reserve of client connections, short-lived files and the runtime. */
 const OTHERS = 128;
 /** With more active partitions than this, their files are constantly reopened. */
 const PARTITION_FILES_MAX = 2_048;
-const HTTP_CONNECTIONS_MAX = 256;
-const REGISTRY_CONNECTIONS_MAX = 4_096;
 /** The broker does not start with fewer. */
 const SHARED_MIN = 64;
 
@@ -29,9 +29,9 @@ export function shareDescriptors(
   const shared = descriptorsMax - OTHERS - walFiles;
   if (shared < SHARED_MIN) return undefined;
   const partitionFiles = Math.min(PARTITION_FILES_MAX, Math.floor(shared / 3));
-  const httpConnections = Math.min(HTTP_CONNECTIONS_MAX, Math.floor(shared / 8));
+  const httpConnections = Math.min(HTTP_CONNECTIONS.setBy, Math.floor(shared / 8));
   const registryConnections =
-    config['schema.registry.listener'] && Math.min(REGISTRY_CONNECTIONS_MAX, Math.floor(shared / 8));
+    config['schema.registry.listener'] && Math.min(REGISTRY_CONNECTIONS.setBy, Math.floor(shared / 8));
   const left = shared - partitionFiles - httpConnections - (registryConnections ?? 0);
   return {
     clientConnections: Math.min(config['max.connections'], left),

@@ -11,9 +11,11 @@ import { parseAddress } from './ip-address.ts';
 import type { Principal } from './principal.ts';
 import { Usage } from './usage.ts';
 
-const USAGES_MAX = 10_000;
+export const USAGES_MAX = 10_000;
 const KEPT_KEY_LENGTH_MAX = 512;
 const IDLE_MS_MAX = 3_600_000;
+/** A rate without outstanding usage is idle sooner, because forgetting it forgives nothing. */
+const DRAINED_MS_MAX = 60_000;
 /** As in Kafka, so that one slow request does not throttle a client for minutes. */
 const REQUEST_WAIT_MS_MAX = 1000;
 /** The largest `throttle_time_ms`. */
@@ -83,6 +85,8 @@ export class ClientQuotas {
   readonly #usages = new Map<string, Usage>();
   /** Total throttle time, for metrics. */
   readonly waitedMs = { produce: 0, fetch: 0, request: 0 };
+  /** Called when a client has to share the rate of all those beyond the bound. */
+  onOverflow: (() => void) | undefined;
   #quotas: QuotaMap | undefined;
   #ipQuotas: QuotaMap | undefined;
   /** Connections per second by address. The key undefined holds the default. */
@@ -96,6 +100,12 @@ export class ClientQuotas {
 
   get isActive(): boolean {
     return this.#options.quotas().size > 0;
+  }
+
+  /** The keys of the rates that could not make room for another. */
+  activeKeys(): string[] {
+    const nowMs = this.#options.clock.monotonicMs();
+    return [...this.#usages].filter(([, usage]) => !isIdle(usage, nowMs)).map(([key]) => key);
   }
 
   /** The result is valid until {@link version} changes. */
@@ -151,6 +161,7 @@ export class ClientQuotas {
     const nowMs = clock.monotonicMs();
     if (this.#usages.size >= USAGES_MAX) this.#forgetIdle(nowMs);
     const isFull = this.#usages.size >= USAGES_MAX && !this.#usages.has(`${name}\0${found.share}`);
+    if (isFull) this.onOverflow?.();
     const key = `${name}\0${isFull ? EVERYBODY_ELSE : found.share}`;
     let usage = this.#usages.get(key);
     if (usage === undefined) {
@@ -161,10 +172,14 @@ export class ClientQuotas {
   }
 
   #forgetIdle(nowMs: number): void {
-    for (const [key, { usedMs }] of this.#usages) {
-      if (nowMs - usedMs > IDLE_MS_MAX) this.#usages.delete(key);
+    for (const [key, usage] of this.#usages) {
+      if (isIdle(usage, nowMs)) this.#usages.delete(key);
     }
   }
+}
+
+function isIdle({ usedMs, drainedMs }: Usage, nowMs: number): boolean {
+  return nowMs - usedMs > IDLE_MS_MAX || nowMs - drainedMs > DRAINED_MS_MAX;
 }
 
 function ipLimitsOf(quotas: QuotaMap): Map<bigint | undefined, number> {

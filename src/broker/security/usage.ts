@@ -7,6 +7,7 @@
 export class Usage {
   #open = 0;
   #paidUntilMs: number;
+  #limit = 1;
 
   constructor(nowMs: number) {
     this.#paidUntilMs = nowMs;
@@ -17,9 +18,15 @@ export class Usage {
     return this.#paidUntilMs;
   }
 
+  /** When the outstanding usage will have drained completely. */
+  get drainedMs(): number {
+    return this.#paidUntilMs + (this.#open * 1000) / this.#limit;
+  }
+
   /** `limit` is per second. */
   record(amount: number, limit: number, nowMs: number): void {
     this.#open = Math.max(0, this.#open - (limit * (nowMs - this.#paidUntilMs)) / 1000) + amount;
+    this.#limit = limit;
     this.#paidUntilMs = nowMs;
   }
 

@@ -8,10 +8,12 @@ import {
   shareConfigsResolver,
 } from '../../broker/config/share-configs.ts';
 import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
+import { fullest, LimitMeter } from '../../broker/limits/limit-meter.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareState } from '../../broker/partition/shares/share-state.ts';
+import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
@@ -19,7 +21,9 @@ import { sleep } from '../../std/sleep.ts';
 import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
+import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
+import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
 import { changeShare, startShare } from './start-share.ts';
 
 const START_RETRY_MS = 200;
@@ -46,6 +50,8 @@ type Waiter = (log: Partition) => void;
 
 export class LedShares {
   readonly budget = new WindowBudget();
+  readonly limits: readonly LimitMeter[];
+  readonly #groupMeter: LimitMeter;
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
   readonly #starting = new Set<string>();
@@ -56,6 +62,12 @@ export class LedShares {
   constructor(options: LedSharesOptions) {
     this.#options = options;
     this.#resolveConfigs = shareConfigsResolver(options.config);
+    this.#groupMeter = new LimitMeter(SHARE_GROUPS, options.clock, () => groupUsage(this.all()));
+    this.limits = [
+      this.#groupMeter,
+      new LimitMeter(RECORD_LOCKS, options.clock, () => fullest(this.all().map(lockUsage))),
+      new LimitMeter(WAITING_RECORDS, options.clock, () => fullest(this.all().map(waitingUsage))),
+    ];
   }
 
   /** Dead letters, metrics and findings must not wait for a member's fetch. */
@@ -103,7 +115,10 @@ export class LedShares {
     const { cluster, coordinatorOf, stampMs, timers, fail } = this.#options;
     const key = `${log.groupId} ${groupId}`;
     if (!log.isReady || this.#isStopped || this.#starting.has(key)) return true;
-    if (log.shares.size >= SHARE_GROUPS_PER_PARTITION_MAX) return false;
+    if (log.shares.size >= SHARE_GROUPS_PER_PARTITION_MAX) {
+      this.#groupMeter.rejected(`group ${shortened(groupId)}`);
+      return false;
+    }
     this.#starting.add(key);
     const configs = (): ShareConfigs => this.configsOf(groupId);
     startShare(log, groupId, { cluster, coordinator: coordinatorOf(groupId), configs, nowMs: stampMs() })

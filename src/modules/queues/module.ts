@@ -29,9 +29,13 @@ export function queuesModule(
     coordinatorOf: (groupId) => groups.leaderOf(groupId),
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
   });
-  const sessions = new ShareSessions(config['group.share.max.share.sessions'], ({ groupId, memberId }) =>
-    Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId))),
-  );
+  const sessions = new ShareSessions({
+    sessionsMax: config['group.share.max.share.sessions'],
+    clock: environment.clock,
+    releaseLocks: ({ groupId, memberId }) =>
+      Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId))),
+    lockHolders: () => new Set(shares.all().flatMap(({ locks }) => locks.map(({ value }) => value.memberId))),
+  });
   return {
     shares,
     memoryPools: () => [{ name: 'queued', usedBytes: shares.budget.usedBytes, limitBytes: shares.budget.limitBytes }],
@@ -51,7 +55,8 @@ export function queuesModule(
       return {
         handlers: (services) => shareHandlers({ ...services, shares, sessions }),
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
-        findings: () => queueFindings({ shares, sessions }, deadLetters, cluster.brokerId),
+        limits: [...sessions.limits, ...shares.limits],
+        findings: () => queueFindings(shares, deadLetters),
         stop: () => shares.stop(),
       };
     },

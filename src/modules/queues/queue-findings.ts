@@ -1,23 +1,18 @@
 import { advise, type Finding } from '../../admin-api/finding.ts';
 import { aboutPartitions } from '../../broker/findings/named.ts';
-import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
 import { shortened } from '../../broker/security/shortened.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { DeadLetters } from './dead-letters/dead-letters.ts';
+import type { LedShares } from './led-shares.ts';
 import type { SharePartition } from './share-partition.ts';
-import type { ShareServices } from './share-request.ts';
 
 /** Longer than a failover. */
 const STALLED_MS = 5000;
 const RETENTION_USED = 0.75;
 const GROUPS_MAX = 10;
 
-export function* queueFindings(
-  { shares, sessions }: Pick<ShareServices, 'shares' | 'sessions'>,
-  deadLetters: DeadLetters,
-  broker: number,
-): Generator<Finding> {
+export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Generator<Finding> {
   const all = shares.all();
   const isStalled = (share: SharePartition): boolean =>
     share.host.clock.monotonicMs() - (deadLetters.stallOf(share)?.sinceMs ?? Number.POSITIVE_INFINITY) > STALLED_MS;
@@ -64,28 +59,6 @@ export function* queueFindings(
           'retention.bytes=BYTES',
         ),
       ),
-    };
-  }
-  const crowded = all.filter(({ host }) => host.log.shares.size >= SHARE_GROUPS_PER_PARTITION_MAX);
-  if (crowded.length > 0) {
-    yield {
-      code: 'share-groups-at-limit',
-      severity: 'notice',
-      ...aboutPartitions('No further share group can read', [...new Set(crowded.map(partitionName))]),
-      cause: `A partition keeps the progress of at most ${SHARE_GROUPS_PER_PARTITION_MAX} share groups, including empty ones`,
-      consequence: 'A new group gets no records from these partitions',
-      ...advise('Delete the groups that are no longer used. To list them', flotillaCommand('groups', 'list')),
-    };
-  }
-  if (sessions.isFull) {
-    yield {
-      code: 'share-sessions-at-limit',
-      severity: 'warning',
-      broker,
-      problem: `Broker ${broker} takes no further members of share groups`,
-      cause: `It has reached group.share.max.share.sessions=${sessions.count}`,
-      consequence: 'New members get no records from the partitions that it leads',
-      remedy: 'Run fewer workers with more concurrency, or raise the property and restart the broker',
     };
   }
 }

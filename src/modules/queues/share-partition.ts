@@ -98,7 +98,23 @@ export class SharePartition {
 
   /** So many records wait for another attempt or a dead letter that no new ones are delivered. */
   get isFull(): boolean {
-    return this.#ready.size + this.#delayed.size + this.#dead.size >= this.host.waitingMax;
+    return this.waitingCount >= this.host.waitingMax;
+  }
+
+  get waitingCount(): number {
+    return this.#ready.size + this.#delayed.size + this.#dead.size;
+  }
+
+  get locks(): readonly OffsetRange<Lock>[] {
+    return this.#locked.all;
+  }
+
+  get lockCount(): number {
+    return this.#locked.size;
+  }
+
+  get locksMax(): number {
+    return Math.min(this.host.configs()['share.partition.max.record.locks'], RECORD_LOCKS_MAX);
   }
 
   /** The records that wait for their dead letters. */
@@ -198,8 +214,7 @@ export class SharePartition {
   /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
     if (!this.#hasCurrentConfigs) return 0;
-    const locksMax = Math.min(this.host.configs()['share.partition.max.record.locks'], RECORD_LOCKS_MAX);
-    return this.#settler.isBlocked ? 0 : locksMax - this.#locked.size - this.#recordsOnTheirWay;
+    return this.#settler.isBlocked ? 0 : this.locksMax - this.#locked.size - this.#recordsOnTheirWay;
   }
 
   #readyRange(skipsSuspects = false): OffsetRange<number> | undefined {

@@ -1,12 +1,16 @@
 /** A share session has a member's partitions on this broker. It ends with its connection, which releases the locks. */
+import { type Holder, heaviestOf, namePattern } from '../../broker/limits/holders.ts';
+import { LimitMeter } from '../../broker/limits/limit-meter.ts';
 import type { DirectConnection, RequestContext } from '../../broker/network/dispatch.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { SHARE_SESSION_EPOCH } from '../../kafka-protocol/messages/share-fetch.ts';
+import type { Clock } from '../../std/environment.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
+import { SHARE_SESSION_PARTITIONS, SHARE_SESSIONS } from './queue-limits.ts';
 
 const EPOCH_MAX = 0x7fff_ffff;
 /** In all sessions of a broker. */
-const PARTITIONS_MAX = 500_000;
+const PARTITIONS_MAX = SHARE_SESSION_PARTITIONS.setBy;
 
 export interface Member {
   readonly groupId: string;
@@ -14,6 +18,8 @@ export interface Member {
 }
 
 export interface ShareSession extends Member {
+  /** The pattern of its group's id, in words. */
+  readonly holder: string;
   /** By {@link keyOf}. */
   readonly targets: Map<string, ShareTarget>;
   /** That of the next request. */
@@ -23,16 +29,41 @@ export interface ShareSession extends Member {
   connection: DirectConnection | undefined;
 }
 
+export interface ShareSessionsOptions {
+  readonly sessionsMax: number;
+  readonly clock: Clock;
+  releaseLocks(member: Member): Promise<unknown>;
+  /** The ids of the members that hold locks. */
+  lockHolders(): ReadonlySet<string>;
+}
+
+type Measure = (session: ShareSession) => number;
+
+const BY_COUNT: Measure = () => 1;
+const BY_PARTITIONS: Measure = ({ targets }) => targets.size;
+
 export class ShareSessions {
-  readonly #sessionsMax: number;
-  readonly #releaseLocks: (member: Member) => Promise<unknown>;
+  readonly limits: readonly LimitMeter[];
+  readonly #options: ShareSessionsOptions;
+  readonly #countMeter: LimitMeter;
+  readonly #partitionMeter: LimitMeter;
   readonly #sessions = new Map<string, ShareSession>();
   readonly #watched = new WeakSet<DirectConnection>();
   #partitionCount = 0;
 
-  constructor(sessionsMax: number, releaseLocks: (member: Member) => Promise<unknown>) {
-    this.#sessionsMax = sessionsMax;
-    this.#releaseLocks = releaseLocks;
+  constructor(options: ShareSessionsOptions) {
+    this.#options = options;
+    this.#countMeter = new LimitMeter(SHARE_SESSIONS, options.clock, () => ({
+      used: this.count,
+      max: options.sessionsMax,
+      heaviest: () => this.#heaviest(BY_COUNT),
+    }));
+    this.#partitionMeter = new LimitMeter(SHARE_SESSION_PARTITIONS, options.clock, () => ({
+      used: this.#partitionCount,
+      max: PARTITIONS_MAX,
+      heaviest: () => this.#heaviest(BY_PARTITIONS),
+    }));
+    this.limits = [this.#countMeter, this.#partitionMeter];
   }
 
   get count(): number {
@@ -40,7 +71,7 @@ export class ShareSessions {
   }
 
   get isFull(): boolean {
-    return this.count >= this.#sessionsMax;
+    return this.count >= this.#options.sessionsMax;
   }
 
   /** A member that opens another session keeps its locks. */
@@ -48,8 +79,10 @@ export class ShareSessions {
     let session = this.#sessions.get(idOf(member));
     if (epoch === SHARE_SESSION_EPOCH.open) {
       if (session !== undefined) this.#forget(session);
-      if (this.isFull) return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
-      session = { ...member, targets: new Map(), epoch, fetches: 0, connection: direct };
+      const holder = `group ${namePattern(member.groupId)}`;
+      if (this.isFull && !this.#makeRoom(holder, this.#countMeter, BY_COUNT))
+        return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
+      session = { ...member, holder, targets: new Map(), epoch, fetches: 0, connection: direct };
       this.#sessions.set(idOf(member), session);
     }
     if (session === undefined) return ErrorCode.SHARE_SESSION_NOT_FOUND;
@@ -67,9 +100,12 @@ export class ShareSessions {
     for (const { topicId, partition } of added) targets.set(keyOf({ topicId, partition }), { topicId, partition });
     for (const target of forgotten) targets.delete(keyOf(target));
     this.#partitionCount += targets.size;
-    if (this.#partitionCount <= PARTITIONS_MAX) return true;
-    void this.close(session);
-    return false;
+    while (this.#partitionCount > PARTITIONS_MAX) {
+      if (this.#makeRoom(session.holder, this.#partitionMeter, BY_PARTITIONS)) continue;
+      void this.close(session);
+      return false;
+    }
+    return true;
   }
 
   isOpen(session: ShareSession): boolean {
@@ -79,7 +115,29 @@ export class ShareSessions {
   async close(session: ShareSession): Promise<void> {
     if (!this.isOpen(session)) return;
     this.#forget(session);
-    await this.#releaseLocks(session);
+    await this.#options.releaseLocks(session);
+  }
+
+  #heaviest(measure: Measure): Holder | undefined {
+    return heaviestOf(this.#sessions.values(), ({ holder }) => holder, measure);
+  }
+
+  /** Closes a session of a much heavier user. It has no locks, so no record loses an attempt. */
+  #makeRoom(holder: string, meter: LimitMeter, measure: Measure): boolean {
+    const all = [...this.#sessions.values()];
+    const own = all.reduce((sum, each) => sum + (each.holder === holder ? measure(each) : 0), 0);
+    const heaviest = this.#heaviest(measure);
+    if (heaviest !== undefined && heaviest.amount > 2 * (own + 1)) {
+      const busy = this.#options.lockHolders();
+      const idle = all.find((each) => each.holder === heaviest.name && !busy.has(each.memberId));
+      if (idle !== undefined) {
+        meter.evicted();
+        void this.close(idle);
+        return true;
+      }
+    }
+    meter.rejected(holder);
+    return false;
   }
 
   #forget(session: ShareSession): void {
@@ -91,6 +149,7 @@ export class ShareSessions {
   #watch(connection: DirectConnection): void {
     if (this.#watched.has(connection)) return;
     this.#watched.add(connection);
+    connection.hasShareSession = true;
     connection.whenClosed(() => {
       for (const session of this.#sessions.values()) if (session.connection === connection) void this.close(session);
     });

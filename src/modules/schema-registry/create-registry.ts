@@ -1,8 +1,10 @@
 /** Puts the registry together. Only a broker that has one loads this file. */
+
 import { httpRegistry } from '../../admin-api/http-registry.ts';
 import { RegistryClient } from '../../admin-api/registry-client.ts';
 import { REGISTRY_LISTENER } from '../../broker/config/listener.ts';
 import type { Caller } from '../../broker/http/http-clients.ts';
+import { HttpMeter, REGISTRY_CONNECTIONS } from '../../broker/http/http-limits.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { EVERY_RIGHT } from '../../broker/security/authorizer.ts';
 import { ANONYMOUS } from '../../broker/security/principal.ts';
@@ -62,17 +64,20 @@ export function createRegistry(core: BrokerCore, { http, thread, httpClient }: R
     return reply;
   };
   const respond: Respond = router(routes, log);
+  const connections = new HttpMeter(REGISTRY_CONNECTIONS, core.environment.clock);
   let listener: Listener | undefined;
   return {
     client: new RegistryClient(({ method, path, body }) => respond(withBody(method, path, body), THIS_BROKER)),
     start: () => ({
       handlers: () => [registryHandler((request, caller) => respond(request, caller).then(count))],
       metrics: (metrics) => REGISTRY_METRICS.register(metrics, { state: () => cluster.image.schemas, responses }),
+      limits: [connections.meter],
       findings: () => (urls === undefined ? registryFindings(cluster.image) : []),
       certificates: () =>
         listener?.certificate ? [{ listener: REGISTRY_LISTENER, certificate: listener.certificate }] : [],
       async beforeServing() {
         if (urls === undefined) listener = await listenForHttp(core, http, respond, count);
+        connections.watch(listener?.connections);
       },
       stop: () => listener?.close(),
     }),

@@ -11,6 +11,7 @@ import type { TlsSettings } from '../../std/tls-settings.ts';
 import { subjectOf } from '../tls/distinguished-name.ts';
 import { serverOptions } from '../tls/server-options.ts';
 import { TlsFiles } from '../tls/tls-files.ts';
+import { HttpConnections } from './http-connections.ts';
 import { HttpStreams } from './http-streams.ts';
 
 type Answer = (request: HttpRequest) => Promise<HttpReply>;
@@ -38,7 +39,7 @@ export class NodeHttpServer implements HttpServer {
     const files = tls === undefined ? undefined : await TlsFiles.open(tls, this.#log);
     this.#files = files;
     const server = files === undefined ? createServer(LIMITS, handle) : createSecureServer(files, handle);
-    server.maxConnections = this.#connectionsMax;
+    const connections = new HttpConnections(server, this.#connectionsMax);
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
@@ -50,6 +51,7 @@ export class NodeHttpServer implements HttpServer {
     this.#listener = {
       port: typeof bound === 'object' && bound !== null ? bound.port : 0,
       certificate: files,
+      connections,
       close: () =>
         new Promise((closed) => {
           files?.close();

@@ -9,6 +9,7 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { ACLS } from '../metadata/metadata-limits.ts';
 import { aclBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -17,8 +18,7 @@ import type { PlanContext } from './plan.ts';
 
 /** As in Kafka. */
 export const ACLS_PER_REQUEST_MAX = 10_000;
-/** Limited because an inexact filter scans all ACLs in one event loop turn. */
-const ACLS_MAX = 100_000;
+const ACLS_MAX = ACLS.setBy;
 const BROAD_FILTERS_MAX = 100;
 
 export interface AlterAcls {
@@ -76,6 +76,7 @@ export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterA
       const key = aclKey(acl);
       if (known.has(key) || added.has(key)) return OK;
       if (known.size + added.size >= ACLS_MAX) {
+        context.onLimit?.(ACLS);
         return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${ACLS_MAX} ACLs`);
       }
       const excess = room.takeBytes(aclBytes(acl));

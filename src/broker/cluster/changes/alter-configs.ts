@@ -2,6 +2,7 @@ import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
 import { changeBrokerConfigs, changePerBrokerConfigs, changeTopicConfigs } from '../../config/config-change.ts';
@@ -13,7 +14,7 @@ import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
 import { configRight } from '../../security/config-rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
 import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { type ConfigEntries, readConfigs, sortedConfigs, writeConfigs } from '../metadata/config-entries.ts';
@@ -92,7 +93,7 @@ export const alterConfigs: CommandDefinition<AlterConfigs> &
       const [right, name] = configRight('alterConfigs', item.resource, item.resourceName);
       if (!context.isAllowed(right, name)) return notAllowed(right);
       if (item.resource === 'group') {
-        const group = nextGroupConfigs(context.state, bounds, item, addedGroups);
+        const group = nextGroupConfigs(context, bounds, item, addedGroups);
         if ('errorCode' in group) return group;
         if (group.configs.size === 0 && !context.state.groupConfigs.has(item.resourceName)) return OK;
         if (group.isAdded) addedGroups++;

@@ -8,12 +8,13 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { QUOTAS } from '../metadata/metadata-limits.ts';
 import { quotaBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { MetadataRoom } from './metadata-room.ts';
 
-const QUOTAS_MAX = 100_000;
+const QUOTAS_MAX = QUOTAS.setBy;
 
 export interface AlterQuotas {
   readonly kind: 'alterQuotas';
@@ -70,6 +71,7 @@ export const alterClientQuotas: ChangeDefinition<AlterClientQuotas, readonly Out
         else after.set(name, limit);
       }
       if (!known.has(key) && known.size + next.size >= QUOTAS_MAX) {
+        context.onLimit?.(QUOTAS);
         return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${QUOTAS_MAX} quotas`);
       }
       const quota = { entity, limits: [...after].sort(([one], [other]) => (one < other ? -1 : 1)) };

@@ -1,6 +1,7 @@
 /** Creates, changes and deletes SCRAM credentials, atomically per user (Kafka: `ScramControlManager`). */
 
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { toHex } from '../../../std/hex.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import {
@@ -11,16 +12,17 @@ import {
   writeCredential,
 } from '../../security/scram-credential.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
+import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { CREDENTIALS } from '../metadata/metadata-limits.ts';
 import { credentialBytes } from '../metadata/metadata-usage.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { MetadataRoom } from './metadata-room.ts';
 import type { PlanContext } from './plan.ts';
 
-const CREDENTIALS_MAX = 100_000;
+const CREDENTIALS_MAX = CREDENTIALS.setBy;
 const ID_BYTES = 8;
 
 type CredentialName = Pick<ScramCredential, 'user' | 'mechanism'>;
@@ -90,7 +92,7 @@ export const alterScramCredentials: CommandDefinition<AlterScramCredentials> &
 
 /** By user. */
 function refusalsOf(
-  { state, limits, isRepeat, isAllowed }: PlanContext,
+  { state, limits, onLimit, isRepeat, isAllowed }: PlanContext,
   { deletions, upsertions }: AlterScramCredentialsChange,
 ): ReadonlyMap<string, Outcome> {
   const refusal = isAllowed(CLUSTER.alter) ? securityLevelRefusal(state) : notAllowed(CLUSTER.alter);
@@ -98,7 +100,7 @@ function refusalsOf(
   const refusals = new Map<string, Outcome>();
   const { credentials } = state.security;
   const times = countBy([...deletions, ...upsertions], credentialKey);
-  const room = new MetadataRoom({ state, limits });
+  const room = new MetadataRoom({ state, limits, onLimit });
   const isFull = credentials.size + upsertions.length > CREDENTIALS_MAX;
   for (const item of [...deletions, ...upsertions]) {
     if (times.get(credentialKey(item))! > 1) refusals.set(item.user, TWICE);
@@ -112,6 +114,7 @@ function refusalsOf(
     const flaw = userFlaw(upsertion);
     if (flaw !== undefined) refusals.set(upsertion.user, refuse(ErrorCode.UNACCEPTABLE_CREDENTIAL, flaw));
     else if (!credentials.has(credentialKey(upsertion))) {
+      if (isFull) onLimit?.(CREDENTIALS);
       const excess = isFull ? TOO_MANY : room.takeBytes(credentialBytes(upsertion));
       if (excess !== undefined) refusals.set(upsertion.user, excess);
     }

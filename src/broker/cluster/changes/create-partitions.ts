@@ -1,8 +1,9 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { hostsOf } from '../placement/hosts.ts';
 import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../placement/placement.ts';

@@ -1,8 +1,9 @@
 import { ZERO_UUID } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import type { NewTopic, NewTopicOutcome } from '../controller/change-requests.ts';
 import { readConfigs, sortedConfigs, writeConfigs } from '../metadata/config-entries.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';

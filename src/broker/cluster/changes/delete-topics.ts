@@ -1,7 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
+import { itemOutcomes, notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import type { DeletionMarker } from '../metadata/metadata-image.ts';
 import { DELETED_TOPICS_MAX, type MetadataState } from '../metadata/metadata-state.ts';

@@ -4,6 +4,7 @@ import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { itemOutcomes } from '../controller/change-outcomes.ts';
+import { SCHEMA_BYTES } from '../metadata/metadata-limits.ts';
 import { type PlannedEdits, planSchemas, type SchemaRequest } from '../schemas/plan-schemas.ts';
 import { readEdits, type SchemaEdit, writeEdits } from '../schemas/schema-edit.ts';
 import { denial, rightsFor } from '../schemas/schema-rights.ts';
@@ -14,7 +15,7 @@ import { MetadataRoom } from './metadata-room.ts';
 import type { PlanContext } from './plan.ts';
 
 /** After compression. A restore puts the whole metadata into one entry, which can have twice this size. */
-export const SCHEMA_STATE_BYTES_MAX = 32 * 2 ** 20;
+export const SCHEMA_STATE_BYTES_MAX = SCHEMA_BYTES.setBy;
 
 export interface EditSchemas {
   readonly kind: 'editSchemas';
@@ -80,6 +81,7 @@ function allowedEdits(context: PlanContext, { request, isRestore }: ChangeSchema
   const excess = isRestore ? undefined : new MetadataRoom(context).takeBytes(sizeBytes - schemas.sizeBytes);
   if (excess !== undefined) throw new RegistryError(REGISTRY_ERROR.tooLarge, excess.errorMessage!);
   if (sizeBytes <= Math.max(SCHEMA_STATE_BYTES_MAX, schemas.sizeBytes)) return planned;
+  context.onLimit?.(SCHEMA_BYTES);
   throw new RegistryError(
     REGISTRY_ERROR.tooLarge,
     `The registry has reached its limit of ${sizeText(SCHEMA_STATE_BYTES_MAX)}. Delete unused subjects permanently`,

@@ -5,6 +5,7 @@
 
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Outcome, refuse } from '../controller/change-outcomes.ts';
+import { LIMIT_BY_PROPERTY } from '../metadata/metadata-limits.ts';
 import {
   METADATA_LIMITS,
   type MetadataAmounts,
@@ -24,8 +25,10 @@ export interface LimitRefusal extends Outcome {
 export class MetadataRoom {
   readonly #limits: MetadataAmounts;
   readonly #used: Record<MetadataLimit, number>;
+  readonly #onLimit: PlanContext['onLimit'];
 
-  constructor({ state, limits }: Pick<PlanContext, 'state' | 'limits'>) {
+  constructor({ state, limits, onLimit }: Pick<PlanContext, 'state' | 'limits' | 'onLimit'>) {
+    this.#onLimit = onLimit;
     this.#limits = limits;
     this.#used = { ...metadataUsage(state) };
   }
@@ -52,6 +55,7 @@ export class MetadataRoom {
     for (const [limit, amount] of wanted) {
       const total = this.#used[limit] + amount;
       if (amount <= 0 || total <= this.#limits[limit]) continue;
+      this.#onLimit?.(LIMIT_BY_PROPERTY[limit]);
       const message = `The cluster would have ${total} ${METADATA_LIMITS[limit]}, but ${limit} is ${this.#limits[limit]}`;
       return { ...refuse(ErrorCode.POLICY_VIOLATION, message), limit };
     }

@@ -1,8 +1,9 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
+import { countBy } from '../../../std/count-by.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import type { PartitionPlacement } from '../metadata/metadata-image.ts';
 import type { ItemOutcome } from './applied.ts';

@@ -6,15 +6,16 @@ import { groupConfigFlaw } from '../../config/group-config-rules.ts';
 import { type Outcome, refuse } from '../controller/change-outcomes.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
 import { groupConfigsLevelRefusal } from '../controller/level-refusals.ts';
-import type { MetadataState } from '../metadata/metadata-state.ts';
+import { CONFIGURED_GROUPS } from '../metadata/metadata-limits.ts';
+import type { PlanContext } from './plan.ts';
 
 /** A group need not exist, and its configs outlive it. These two limits keep all of them at about 20 MB. */
-export const CONFIGURED_GROUPS_MAX = 10_000;
+export const CONFIGURED_GROUPS_MAX = CONFIGURED_GROUPS.setBy;
 export const GROUP_ID_BYTES_MAX = 1024;
 
 /** A group's complete configs after the change. `added` groups got their first config earlier in the same request. */
 export function nextGroupConfigs(
-  state: MetadataState,
+  { state, onLimit }: PlanContext,
   bounds: GroupTimeProperties,
   { resourceName: groupId, operations }: ConfigChange,
   added: number,
@@ -37,6 +38,7 @@ export function nextGroupConfigs(
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   const isAdded = current === undefined && next.configs.size > 0;
   if (isAdded && state.groupConfigs.size + added >= CONFIGURED_GROUPS_MAX) {
+    onLimit?.(CONFIGURED_GROUPS);
     return refuse(
       ErrorCode.POLICY_VIOLATION,
       `The cluster has reached its limit of ${CONFIGURED_GROUPS_MAX} groups with configs. Delete the configs of groups that are no longer used`,

@@ -2,6 +2,7 @@ import type { Membership } from '../../../raft/core/types.ts';
 import type { BrokerId } from '../../../std/brands.ts';
 import type { Random } from '../../../std/environment.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { Limit } from '../../limits/limit.ts';
 import type { Right } from '../../security/rights.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { MetadataAmounts } from '../metadata/metadata-usage.ts';
@@ -25,6 +26,8 @@ export interface PlanContext {
     readonly fileValues: BrokerConfig['fileValues'];
   };
   readonly limits: MetadataAmounts;
+  /** Called when a limit rejects a part of the change. */
+  readonly onLimit?: ((limit: Limit) => void) | undefined;
   /** delete.topic.enable */
   readonly allowsTopicDeletion: boolean;
   /** The Iceberg export is configured. */

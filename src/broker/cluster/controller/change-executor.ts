@@ -9,6 +9,8 @@ import { assert } from '../../../std/assert.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Clock, Random } from '../../../std/environment.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { clientName } from '../../limits/holders.ts';
+import type { LimitMeter } from '../../limits/limit-meter.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { ClientQuotas } from '../../security/client-quotas.ts';
 import type { ApplyResult } from '../changes/applied.ts';
@@ -30,6 +32,7 @@ import {
   type MetadataChange,
   type Payer,
 } from './metadata-change.ts';
+import { metadataMeters } from './metadata-meters.ts';
 
 export interface ClusterDefaults {
   /** num.partitions */
@@ -71,13 +74,17 @@ export interface ChangeExecutorOptions {
 }
 
 export class ChangeExecutor {
+  readonly limits: readonly LimitMeter[];
   readonly #options: ChangeExecutorOptions;
   /** Settles when the last change in the queue has ended; never rejects. */
   #tail: Promise<unknown> = Promise.resolve();
   #queued = 0;
 
   constructor(options: ChangeExecutorOptions) {
+    const { raft, stateMachine, defaults, clock } = options;
+    const isController = (): boolean => raft.get(METADATA_GROUP_ID)?.role === 'leader';
     this.#options = options;
+    this.limits = metadataMeters(() => (isController() ? stateMachine.image : undefined), defaults.limits, clock);
   }
 
   /** Resolves when the change is applied locally or has failed. A change that times out in the queue is skipped. */
@@ -170,7 +177,7 @@ export class ChangeExecutor {
     return payer.isStrict ? 0 : afterMs;
   }
 
-  #contextOf(group: RaftGroup, { isRepeat, asker }: ChangeRequest): PlanContext {
+  #contextOf(group: RaftGroup, { isRepeat, asker, payer }: ChangeRequest): PlanContext {
     const { stateMachine, random, defaults, authorizer } = this.#options;
     return {
       state: stateMachine.image,
@@ -181,6 +188,8 @@ export class ChangeExecutor {
       defaults,
       allowsTopicDeletion: defaults.allowsTopicDeletion,
       limits: defaults.limits,
+      onLimit: (limit) =>
+        this.limits.find((meter) => meter.limit === limit)?.rejected(clientName({ ...asker, ...payer })),
       hasLake: defaults.hasLake,
       hasBucket: defaults.hasBucket,
       isAllowed: (right, name) => asker === undefined || authorizer.rightsOf(asker).has(right, name),

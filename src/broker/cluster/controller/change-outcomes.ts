@@ -40,9 +40,3 @@ export function toOutcome(item: ItemOutcome): Outcome {
       return refuse(ErrorCode.INVALID_REQUEST, 'The request conflicts with a concurrent change; retry it.');
   }
 }
-
-export function countBy<T>(items: readonly T[], key: (item: T) => string): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const item of items) counts.set(key(item), (counts.get(key(item)) ?? 0) + 1);
-  return counts;
-}

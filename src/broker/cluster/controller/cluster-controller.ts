@@ -11,6 +11,7 @@ import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Clock, Random, Timers } from '../../../std/environment.ts';
 import { definePeerService, json } from '../../calls/peer-service.ts';
+import type { LimitMeter } from '../../limits/limit-meter.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
 import { type Authorizer, NO_AUTHORIZER } from '../../security/authorizer.ts';
 import type { ClientQuotas } from '../../security/client-quotas.ts';
@@ -75,6 +76,7 @@ export class ClusterController implements Cluster {
   /** For the broker's own changes: registration, removals, reassignment and cluster time. */
   readonly changes: ChangeClient;
   readonly routes: BrokerRoutes;
+  readonly limits: readonly LimitMeter[];
   readonly #options: ClusterControllerOptions;
   readonly #waiters: ConditionWaiters;
   readonly #producerIds: ProducerIdAllocator;
@@ -100,6 +102,7 @@ export class ClusterController implements Cluster {
         this.liveBrokers().map((id) => ({ brokerId: id, rack: stateMachine.image.brokers.get(id)?.rack ?? null })),
       highestLevelOf: (broker) => raft.featureLevelOf(broker),
     });
+    this.limits = executor.limits;
     this.changes = new ChangeClient({
       brokerId,
       raft,

@@ -1,9 +1,18 @@
 import type { Clock } from '../../../std/environment.ts';
+import { type Holder, heaviestOf, namePattern } from '../../limits/holders.ts';
 import type { Limit } from '../../limits/limit.ts';
 import { LimitMeter, type Usage } from '../../limits/limit-meter.ts';
-import { METADATA_BYTES, PARTITIONS, TOPICS } from '../metadata/metadata-limits.ts';
+import type { TopicImage } from '../metadata/metadata-image.ts';
+import {
+  ACLS,
+  CONFIGURED_GROUPS,
+  CREDENTIALS,
+  LIMIT_BY_PROPERTY,
+  QUOTAS,
+  SCHEMA_BYTES,
+} from '../metadata/metadata-limits.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
-import { type MetadataAmounts, type MetadataLimit, metadataUsage } from '../metadata/metadata-usage.ts';
+import { type MetadataAmounts, type MetadataLimit, metadataUsage, topicBytes } from '../metadata/metadata-usage.ts';
 
 /** Only the controller's limits apply, so `controlled` returns undefined on other brokers. */
 export function metadataMeters(
@@ -16,13 +25,31 @@ export function metadataMeters(
       const state = controlled();
       return state && usage(state);
     });
-  const amount = (state: MetadataState, property: MetadataLimit): Usage => ({
-    used: metadataUsage(state)[property],
-    max: limits[property],
-  });
+  const configured = (property: MetadataLimit, amountOf: (topic: TopicImage) => number): LimitMeter =>
+    meter(LIMIT_BY_PROPERTY[property], (state) => ({
+      used: metadataUsage(state)[property],
+      max: limits[property],
+      heaviest: () => heaviestTopics(state, amountOf),
+    }));
+  const fixed = (limit: Limit & { setBy: number }, usage: (state: MetadataState) => Omit<Usage, 'max'>): LimitMeter =>
+    meter(limit, (state) => ({ ...usage(state), max: limit.setBy }));
   return [
-    meter(TOPICS, (state) => amount(state, 'max.topics')),
-    meter(PARTITIONS, (state) => amount(state, 'max.partitions')),
-    meter(METADATA_BYTES, (state) => amount(state, 'max.metadata.bytes')),
+    configured('max.topics', () => 1),
+    configured('max.partitions', ({ partitions }) => partitions.length),
+    configured('max.metadata.bytes', topicBytes),
+    fixed(ACLS, ({ security }) => entries(security.acls, ([, { principal }]) => principal)),
+    fixed(QUOTAS, ({ security }) => entries(security.quotas, ([, { entity }]) => entity.flat().join(' '))),
+    fixed(CREDENTIALS, ({ security }) => entries(security.credentials, ([, { user }]) => `User:${user}`)),
+    fixed(CONFIGURED_GROUPS, ({ groupConfigs }) => entries(groupConfigs, ([groupId]) => `group ${groupId}`)),
+    fixed(SCHEMA_BYTES, ({ schemas }) => ({ used: schemas.sizeBytes })),
   ];
+}
+
+function heaviestTopics({ topics }: MetadataState, amountOf: (topic: TopicImage) => number): Holder | undefined {
+  const ofClients = [...topics.values()].filter(({ isInternal }) => !isInternal);
+  return heaviestOf(ofClients, ({ name }) => `topic ${namePattern(name)}`, amountOf);
+}
+
+function entries<Entry>(map: Iterable<Entry> & { size: number }, nameOf: (entry: Entry) => string): Omit<Usage, 'max'> {
+  return { used: map.size, heaviest: () => heaviestOf(map, (entry) => namePattern(nameOf(entry))) };
 }

@@ -40,6 +40,10 @@ export function partitionBytes(replicas: readonly unknown[]): number {
   return ENTRY_BYTES + replicas.length * REPLICA_BYTES;
 }
 
+export function topicBytes({ name, configs, partitions }: TopicImage): number {
+  return partitions.reduce((sum, { replicas }) => sum + partitionBytes(replicas), resourceBytes(name, configs));
+}
+
 export function aclBytes({ name, principal, host }: Acl): number {
   return entryBytes([name, principal, host]);
 }
@@ -56,9 +60,7 @@ const countTopics = PersistentMap.summing<string, TopicImage>(({ isInternal }) =
 const countPartitions = PersistentMap.summing<string, TopicImage>((topic) =>
   topic.isInternal ? 0 : topic.partitions.length,
 );
-const sizeOfTopics = PersistentMap.summing<string, TopicImage>(({ name, configs, partitions }) =>
-  partitions.reduce((sum, { replicas }) => sum + partitionBytes(replicas), resourceBytes(name, configs)),
-);
+const sizeOfTopics = PersistentMap.summing<string, TopicImage>(topicBytes);
 const sizeOfGroups = PersistentMap.summing<string, ReadonlyMap<string, string>>((configs, name) =>
   resourceBytes(name, configs),
 );

@@ -4,13 +4,17 @@
  * A session belongs to one connection and ends with it, so no other client can use or close it. Kafka's clients fetch
  * from a broker over one connection, and start a new session when they get FETCH_SESSION_ID_NOT_FOUND.
  */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../../kafka-protocol/messages/fetch.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { clientName, heaviestOf, namePattern } from '../../limits/holders.ts';
+import { LimitMeter } from '../../limits/limit-meter.ts';
 import type { DirectConnection, RequestContext } from '../../network/dispatch.ts';
 import { MemoryBudget } from '../../network/memory-budget.ts';
 import { FetchSession } from './fetch-session.ts';
+import { FETCH_SESSION_BYTES, FETCH_SESSIONS } from './session-limits.ts';
 
 const ID_MAX = 2 ** 31 - 1;
 /** A session that was not used for this long makes room for any other. */
@@ -23,6 +27,7 @@ const UNUSED_MAX = 3;
 const PAUSE_MS = 10_000;
 
 interface Slot {
+  readonly holder: string;
   session: FetchSession | undefined;
   usedMs: number;
   /** Sessions opened since the last incremental request. */
@@ -32,9 +37,7 @@ interface Slot {
 
 export class FetchSessions {
   readonly memory: MemoryBudget;
-  evictions = 0;
-  /** Sessions that were asked for, but found no room. */
-  refusals = 0;
+  readonly limits: readonly [count: LimitMeter, bytes: LimitMeter];
   readonly #countMax: number;
   readonly #sessionBytesMax: number;
   readonly #clock: Clock;
@@ -47,6 +50,34 @@ export class FetchSessions {
     this.#sessionBytesMax = SHARE_MAX * this.memory.limitBytes;
     this.#countMax = config['max.incremental.fetch.session.cache.slots'];
     this.#clock = clock;
+    const nameOf = ({ holder }: Slot): string => holder;
+    this.limits = [
+      new LimitMeter(FETCH_SESSIONS, clock, () => ({
+        used: this.count,
+        max: this.#countMax,
+        heaviest: () => heaviestOf(this.#occupied, nameOf),
+      })),
+      new LimitMeter(FETCH_SESSION_BYTES, clock, () => ({
+        used: this.memory.usedBytes,
+        max: this.memory.limitBytes,
+        heaviest: () => heaviestOf(this.#occupied, nameOf, ({ session }) => session!.sizeBytes),
+      })),
+    ];
+  }
+
+  get evictions(): number {
+    return this.limits.reduce((sum, { evictions }) => sum + evictions, 0);
+  }
+
+  /** Sessions that were asked for, but found no room. */
+  get refusals(): number {
+    return this.limits.reduce((sum, { rejections }) => sum + rejections, 0);
+  }
+
+  /** The limit to which a lack of room is due. */
+  get #reached(): LimitMeter {
+    const [count, bytes] = this.limits;
+    return this.count >= this.#countMax ? count : bytes;
   }
 
   get count(): number {
@@ -64,12 +95,12 @@ export class FetchSessions {
     const { direct } = context;
     const { sessionId, sessionEpoch } = request;
     if (direct === undefined || this.#countMax === 0 || (sessionId === 0 && sessionEpoch < 0)) return undefined;
-    const slot = this.#slotOf(direct);
+    const slot = this.#slotOf(direct, context);
     if (sessionEpoch === 0 || slot.session?.id === sessionId) this.#close(slot);
     const nowMs = this.#clock.monotonicMs();
     if (sessionEpoch < 0 || nowMs < slot.pausedUntilMs || request.topics.length === 0) return undefined;
     if (!this.#makeRoom(FetchSession.bytesFor(request))) {
-      this.refusals++;
+      this.#reached.rejected(slot.holder);
       slot.pausedUntilMs = nowMs + PAUSE_MS;
       return undefined;
     }
@@ -100,10 +131,11 @@ export class FetchSessions {
     return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
   }
 
-  #slotOf(connection: DirectConnection): Slot {
+  #slotOf(connection: DirectConnection, { clientId, clientHost, principal }: RequestContext): Slot {
     const known = this.#slots.get(connection);
     if (known !== undefined) return known;
-    const slot: Slot = { session: undefined, usedMs: 0, unused: 0, pausedUntilMs: 0 };
+    const holder = clientName({ clientId: namePattern(clientId ?? ''), clientHost, principal });
+    const slot: Slot = { holder, session: undefined, usedMs: 0, unused: 0, pausedUntilMs: 0 };
     this.#slots.set(connection, slot);
     connection.whenClosed(() => this.#close(slot));
     return slot;
@@ -135,7 +167,7 @@ export class FetchSessions {
   }
 
   #evict(slot: Slot): void {
-    this.evictions++;
+    this.#reached.evicted();
     this.#close(slot);
   }
 
