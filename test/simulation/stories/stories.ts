@@ -4,6 +4,7 @@
  */
 
 import { carelessClients } from './careless-clients.ts';
+import { abandonedGroups } from './abandoned-groups.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
@@ -216,6 +217,7 @@ export const STORIES = {
   slowEndings,
   smallProposalLimit,
   staleCoordinator,
+  abandonedGroups,
   staleLeader,
   staleConfigs,
   staleMetadata,
