@@ -3,9 +3,9 @@
  * them. Each replaces text that must occur exactly once in a source file.
  */
 
-import { CARELESS_CANARIES } from './careless-canaries.ts';
 import type { Feature } from '../simulation/cluster/seed-features.ts';
 import type { StoryName } from '../simulation/stories/stories.ts';
+import { CARELESS_CANARIES } from './careless-canaries.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';

@@ -1,6 +1,7 @@
 /** The chaos scenarios. Each runs the full workload and all checks. */
-import { CARELESS_CONNECTIONS_MAX, killBesideCarelessClients } from './nemesis/careless-clients.ts';
+
 import type { LakeKind } from './lake/chaos-lake.ts';
+import { CARELESS_CONNECTIONS_MAX, killBesideCarelessClients } from './nemesis/careless-clients.ts';
 import { jumpClocks } from './nemesis/clock-faults.ts';
 import { stayAwayAndLead } from './nemesis/compaction-faults.ts';
 import {

@@ -148,7 +148,11 @@ golden(
   ],
   [{ isDone: true }, '{"isDone":true}'],
 );
-golden(VETO, [{ transactionalId: 't', number: 6 }, '{"transactionalId":"t","number":6}'], [{ isDurable: true }, '{"isDurable":true}']);
+golden(
+  VETO,
+  [{ transactionalId: 't', number: 6 }, '{"transactionalId":"t","number":6}'],
+  [{ isDurable: true }, '{"isDurable":true}'],
+);
 golden(
   ABORT,
   [{ producerId: 8, number: 6, shards: [1] }, '{"producerId":8,"number":6,"shards":[1]}'],

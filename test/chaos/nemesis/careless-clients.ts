@@ -67,7 +67,10 @@ async function run(context: NemesisContext, program: Program, forgotten: Produce
   const repeat = async (): Promise<void> => {
     while (context.hasTime) {
       const value = `${clientId}-${attempts++}`;
-      const producer = kafka.producer({ idempotent: !isForgetful, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+      const producer = kafka.producer({
+        idempotent: !isForgetful,
+        createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+      });
       const isSent = await send(producer, value);
       longestPauseMs = Math.max(longestPauseMs, Math.round(performance.now() - acknowledgedMs));
       if (isSent) {

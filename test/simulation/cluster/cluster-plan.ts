@@ -2,11 +2,12 @@
  * The plan that a seed draws before its run: cluster, properties, clients, and the kinds and rate of faults. Seeds thus
  * differ in kind and not only in order (swarm testing).
  */
-import { CARELESS_PROPERTIES } from './careless/careless-plan.ts';
+
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { fleetProperties } from '../consumers/consumer-fleet.ts';
 import { drawFleet, type FleetPlan } from '../consumers/fleet-plan.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
+import { CARELESS_PROPERTIES } from './careless/careless-plan.ts';
 import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
 import { type Draw, drawFaults, drawsOf } from './draw.ts';
 import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
@@ -260,7 +261,7 @@ export function drawPlan(seed: number): ClusterPlan {
     budgetBytes: draw('budgetBytes').pick([64 * KIB, 2_048 * KIB]),
     faults: faults.filter((fault) => fault !== 'crowdedDisks' || (combined ?? compaction) !== undefined),
     endsCarelessly,
- heldFault: holdsFault ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
+    heldFault: holdsFault ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
     faultEveryMs: draw('faultEveryMs').pick([80, 200, 500]),
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,
     calmMs: isLong ? draw('calmMs').between(240_000, 900_000) : 0,

@@ -4,8 +4,6 @@
  * checked.
  */
 
-import { drawsOf } from './draw.ts';
-import { CarelessCheck } from './careless/careless-check.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
@@ -22,6 +20,7 @@ import { SimulatedTime } from '../simulated-clock.ts';
 import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { AppliedBatches } from './applied-batches.ts';
 import { BackupOracle } from './backup-oracle.ts';
+import { CarelessCheck } from './careless/careless-check.ts';
 import { ClusterFaults } from './cluster-faults.ts';
 import { ClusterOracle } from './cluster-oracle.ts';
 import { type ClusterPlan, drawPlan } from './cluster-plan.ts';
@@ -30,6 +29,7 @@ import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import { addCoverage, type Coverage, isDamageLine, noteLine, noteResumption } from './coverage.ts';
+import { drawsOf } from './draw.ts';
 import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';

@@ -8,7 +8,11 @@ import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const BOUND_MS = 5_000;
-const CULPRITS = { 'connection-limit': 'client forgetful', 'producer-limit': 'client function', 'group-limit': 'group abandoned' };
+const CULPRITS = {
+  'connection-limit': 'client forgetful',
+  'producer-limit': 'client function',
+  'group-limit': 'group abandoned',
+};
 
 export async function carelessClients(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, CARELESS_PROPERTIES);

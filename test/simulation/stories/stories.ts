@@ -3,11 +3,11 @@
  * timing. Each story runs production code, and catches a canary (test/canaries) that other harnesses are slow to find.
  */
 
-import { carelessClients } from './careless-clients.ts';
 import { abandonedGroups } from './abandoned-groups.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
+import { carelessClients } from './careless-clients.ts';
 import { changedPolicies } from './changed-policies.ts';
 import { compactedAbort } from './compacted-abort.ts';
 import { compactedReplicas } from './compacted-replicas.ts';

@@ -59,7 +59,10 @@ export class CarelessCheck {
     await Promise.all([
       this.#overuse(() => clients.forgetProducer('forgetful'), connections * nodes.length),
       this.#overuse(() => clients.invoke('function'), 0.9 * producerStates),
-      this.#overuse(() => clients.abandonGroup('abandoned', OFFSET_METADATA_BYTES), (2 * groupBytes) / OFFSET_METADATA_BYTES),
+      this.#overuse(
+        () => clients.abandonGroup('abandoned', OFFSET_METADATA_BYTES),
+        (2 * groupBytes) / OFFSET_METADATA_BYTES,
+      ),
     ]);
     const bystanders: Record<string, Probe> = {
       'a new idempotent producer of the crowded partition': () => clients.invoke('shop'),
@@ -100,7 +103,9 @@ export class CarelessCheck {
 
   async #complete(name: string, probe: Probe, boundMs = this.#options.boundMs): Promise<void> {
     const { time, broken } = this.#client;
-    const timer = time.after(boundMs, () => broken(new Violation(`Beside careless clients, ${name} makes no progress for ${boundMs} ms`)));
+    const timer = time.after(boundMs, () =>
+      broken(new Violation(`Beside careless clients, ${name} makes no progress for ${boundMs} ms`)),
+    );
     while (!(await probe())) await sleep(time, RETRY_MS);
     timer.cancel();
   }

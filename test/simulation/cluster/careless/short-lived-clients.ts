@@ -46,7 +46,12 @@ export class ShortLivedClients {
     const client = new VirtualClient(this.#client);
     const groupId = `${prefix}-${this.#client.random.uint32()}`;
     const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: 'x'.repeat(metadataBytes) }];
-    const commit = { groupId, memberId: '', generationIdOrMemberEpoch: -1, topics: [{ name: this.#topic, partitions }] };
+    const commit = {
+      groupId,
+      memberId: '',
+      generationIdOrMemberEpoch: -1,
+      topics: [{ name: this.#topic, partitions }],
+    };
     const response = await askAt(client, await client.coordinatorOf(groupId), offsetCommitApi, 7, commit);
     client.close();
     return response?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE;
@@ -70,6 +75,14 @@ export class ShortLivedClients {
     const bootstrap = random.shuffle(this.#client.bootstrap);
     // The callers try again with a new client.
     const settings = { ...DEFAULT_SETTINGS, retries: 1 };
-    return new ClientProcess({ ...this.#client, random, bootstrap, clientId, address, settings, losesResponse: () => false });
+    return new ClientProcess({
+      ...this.#client,
+      random,
+      bootstrap,
+      clientId,
+      address,
+      settings,
+      losesResponse: () => false,
+    });
   }
 }

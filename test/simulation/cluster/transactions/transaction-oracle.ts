@@ -157,7 +157,8 @@ export class TransactionOracle {
     const { transactionalId, kind } = command;
     const last = this.#unsettled.get(transactionalId);
     if (kind === 'init' && outcome.kind === 'unsettled' && last !== undefined) last.decision ??= 'abort';
-    const isFailedCommit = kind === 'end' && outcome.kind === 'refused' && outcome.errorCode === ErrorCode.INVALID_TXN_STATE;
+    const isFailedCommit =
+      kind === 'end' && outcome.kind === 'refused' && outcome.errorCode === ErrorCode.INVALID_TXN_STATE;
     if (isFailedCommit && last?.isVetoed) last.decision ??= 'abort';
     if (outcome.kind !== 'done') return undefined;
     if ('identity' in command) this.#succeeded(transactionalId, command.identity, outcome.identity);
