@@ -141,7 +141,7 @@ export abstract class Coordinator<
     };
   }
 
-  /** When this broker took the key over, on the monotonic clock. Undefined if it is not the coordinator, or the first. */
+  /** The monotonic time when this broker took the key over. Undefined on other brokers, and in the first term. */
   takenOverMs(key: string): number | undefined {
     const last = this.#successions.get(this.#placementOf(key)?.partition ?? -1);
     return last?.leader === this.core.cluster.brokerId && last.term > 1 ? last.sinceMs : undefined;

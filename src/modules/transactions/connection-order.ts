@@ -3,7 +3,7 @@
  * epoch for many transactions, so a delayed EndTxn or offset commit looks like part of the next one. But by then the
  * client has used a newer connection.
  *
- * This state is in the broker's memory, and survives leadership changes. It lacks what other coordinators saw in between.
+ * This state is in the broker's memory, and survives leadership changes. It lacks what other coordinators saw.
  */
 import { isKafkajs } from '../../broker/gateway/kafkajs-fingerprint.ts';
 import type { RequestContext } from '../../broker/network/dispatch.ts';

@@ -1,6 +1,6 @@
 /**
- * Two careless kafkajs programs run while brokers are killed. One never disconnects its producers, and the other creates
- * an idempotent producer for each record. A bystander keeps connecting, and writes to the same partition.
+ * Two careless kafkajs programs run while brokers are killed. One never disconnects its producers, and the other
+ * creates an idempotent producer for each record. A bystander keeps connecting, and writes to the same partition.
  */
 import kafkajs, { type Kafka, type Producer } from 'kafkajs';
 import { readTopics } from '../../../src/local/demo/read-topics.ts';

@@ -126,6 +126,7 @@ function printCoverage({ data }: RunTotals): void {
       HELD_FAULT_NAMES.map((name) => `held ${name}`),
       coverage,
     ),
+    overuse: some(['careless clients'], coverage),
     'observed role changes': some(ROLE_CHANGES, coverage),
     'recovery paths': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),
     'broker counters': counters,

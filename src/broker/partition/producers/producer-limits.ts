@@ -1,7 +1,7 @@
 /**
  * Bounds a partition's producer state. The leader expires idle producers, and evicts the least recently used when the
- * partition, or a broker with one of its replicas, has too many. Producers that may still retry are not evicted, and can
- * take a broker's whole budget.
+ * partition, or a broker with one of its replicas, has too many. Producers that may still retry are not evicted,
+ * and can take a broker's whole budget.
  */
 
 import type { RaftGroup } from '../../../raft/raft-group.ts';

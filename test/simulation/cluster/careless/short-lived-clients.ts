@@ -1,4 +1,4 @@
-/** Clients that are created for one operation. Careless programs differ from bystanders only in how often they do it. */
+/** Clients that are created for one operation. Careless programs differ from bystanders only in their rate. */
 import type { TopicImage } from '../../../../src/broker/cluster/metadata/metadata-image.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { offsetCommitApi } from '../../../../src/kafka-protocol/messages/offset-commit.ts';
