@@ -7,8 +7,10 @@
  * Exclusive creation decides between concurrent writers. Timing keeps that safe although old versions are deleted: a
  * version is kept for at least half an hour, and no writer commits on a state that it checked over ten minutes ago.
  */
+
 import type { Environment } from '../std/environment.ts';
 import { bytesEqual } from '../std/hex.ts';
+import { IdleCache } from '../std/idle-cache.ts';
 import type { ObjectStore, StoredObject } from '../std/object-store.ts';
 import {
   type Catalog,
@@ -37,6 +39,8 @@ export interface FolderCatalogOptions {
 /** Must be well below {@link OLD_VERSION_AGE_MIN_MS}. */
 const STATE_AGE_MAX_MS = 10 * 60_000;
 const OLD_VERSION_AGE_MIN_MS = 30 * 60_000;
+/** A table that is unused for this long may belong to a deleted topic, or to another broker by now. */
+const CACHED_MS = 15 * 60_000;
 /** As many as other engines keep. */
 const VERSIONS_MIN = 100;
 const ATTEMPTS_MAX = 3;
@@ -59,15 +63,17 @@ export class FolderCatalog implements Catalog {
   readonly #files: TableFiles;
   readonly #encoder = new MetadataEncoder();
   /** Caches the newest version by folder, because parsing a day of snapshots stalls the event loop. */
-  readonly #known = new Map<string, KnownVersion>();
+  readonly #known: IdleCache<string, KnownVersion>;
   /** By folder, the last version for which this catalog wrote the hint. */
-  readonly #hinted = new Map<string, number>();
+  readonly #hinted: IdleCache<string, number>;
 
   constructor({ store, warehouse, environment }: FolderCatalogOptions) {
     this.#store = store;
     this.#warehouse = warehouse;
     this.#environment = environment;
     this.#files = new TableFiles(store);
+    this.#known = new IdleCache(environment.clock, CACHED_MS);
+    this.#hinted = new IdleCache(environment.clock, CACHED_MS);
   }
 
   async load(identifier: TableIdentifier): Promise<LoadedTable | undefined> {
@@ -173,7 +179,12 @@ export class FolderCatalog implements Catalog {
     folder: string,
     { key, content, metadata }: { key: string; content: Uint8Array; metadata: TableMetadata },
   ): void {
-    this.#known.set(folder, { key, sizeBytes: content.length, head: content.slice(0, HEAD_BYTES), metadata });
+    this.#known.set(folder, {
+      key,
+      sizeBytes: content.length,
+      head: Uint8Array.from(content.subarray(0, HEAD_BYTES)),
+      metadata,
+    });
   }
 
   async #lastVersion(folder: string): Promise<StoredObject | undefined> {

@@ -1,5 +1,7 @@
 /** A client for Iceberg's REST catalog protocol. */
+
 import type { Clock } from '../std/environment.ts';
+import { IdleCache } from '../std/idle-cache.ts';
 import type { ObjectStore } from '../std/object-store.ts';
 import {
   type Catalog,
@@ -57,19 +59,24 @@ interface NewestState extends Pick<TableMetadata, 'table-uuid' | 'last-sequence-
 
 /** An older state that lasts this long is the real one, as after the reset of a Nessie branch. */
 const STALE_MS_MAX = 60_000;
+/** A table that is unused for this long may belong to a deleted topic, or to another broker by now. */
+const CACHED_MS = 2 * 86_400_000;
 
 export class RestCatalog implements Catalog {
   readonly #client: RestClient;
   readonly #options: RestCatalogOptions;
-  readonly #files = new Map<string, { readonly source: string; readonly files: TableFiles }>();
+  readonly #files: IdleCache<string, { readonly source: string; readonly files: TableFiles }>;
   /** The newest state seen of each table. */
-  readonly #newest = new Map<string, NewestState>();
+  readonly #newest: IdleCache<string, NewestState>;
   /** Tokens that the catalog has issued for single tables. */
-  readonly #tokens = new Map<string, string | undefined>();
+  readonly #tokens: IdleCache<string, string | undefined>;
 
   constructor(options: RestCatalogOptions) {
     this.#options = options;
     this.#client = new RestClient(options);
+    this.#files = new IdleCache(options.clock, CACHED_MS);
+    this.#newest = new IdleCache(options.clock, CACHED_MS);
+    this.#tokens = new IdleCache(options.clock, CACHED_MS);
   }
 
   async load(identifier: TableIdentifier, snapshots: 'all' | 'refs'): Promise<LoadedTable | undefined> {

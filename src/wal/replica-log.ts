@@ -12,6 +12,7 @@ import type { TableRow } from './table-row.ts';
 export interface LiveBytes {
   add(sequence: number, log: ReplicaLog, index: number, bytes: number): void;
   removeBytes(sequence: number, bytes: number): void;
+  forget(log: ReplicaLog): void;
 }
 
 /** An entry's share of its frame, counted on top of its payload. */
@@ -173,6 +174,7 @@ export class ReplicaLog {
   /** Releases all entries of a removed replica. */
   clear(): void {
     this.#voidAll(1);
+    this.#usage.forget(this);
   }
 
   /** For recovery: drops the checkpoint and all entries, and continues at `index`. See {@link lacksBeginning}. */

@@ -170,4 +170,9 @@ export class SegmentChain implements LiveBytes {
     const segment = this.#segments.get(sequence);
     if (segment !== undefined) segment.liveBytes -= bytes;
   }
+
+  /** On a quiet broker, a segment would otherwise keep a removed replica in memory for months. */
+  forget(log: ReplicaLog): void {
+    for (const segment of this.#segments.values()) segment.ranges.delete(log);
+  }
 }

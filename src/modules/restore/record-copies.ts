@@ -77,12 +77,24 @@ export class RecordCopies {
     // Failing replicas go last, and in turns, or they could take every slot.
     const turnOf = ({ groupId }: RestoredReplica): number =>
       this.#problems.has(groupId) ? this.#pausedUntilMs.get(groupId)! : 0;
-    for (const replica of [...this.#options.replicas()].sort((some, other) => turnOf(some) - turnOf(other))) {
+    const replicas = [...this.#options.replicas()];
+    this.#forgetRemoved(replicas);
+    for (const replica of replicas.sort((some, other) => turnOf(some) - turnOf(other))) {
       const { groupId, stateMachine, isLeftInBucket } = replica;
       if (stateMachine.hasAllRecords || stateMachine.log.isClosed || this.#busy.has(groupId)) continue;
       if (nowMs < (this.#pausedUntilMs.get(groupId) ?? Number.NEGATIVE_INFINITY)) continue;
       if (stateMachine.log.localStartOffset <= stateMachine.log.commonStartOffset) this.#secure(groupId);
       else if (!isLeftInBucket && this.#busy.size < COPIES_MAX) this.#begin(replica);
+    }
+  }
+
+  #forgetRemoved(replicas: readonly RestoredReplica[]): void {
+    if (this.#pausedUntilMs.size === 0) return;
+    const present = new Set(replicas.map(({ groupId }) => groupId));
+    for (const groupId of this.#pausedUntilMs.keys()) {
+      if (present.has(groupId)) continue;
+      this.#pausedUntilMs.delete(groupId);
+      this.#problems.delete(groupId);
     }
   }
 
