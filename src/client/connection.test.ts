@@ -27,13 +27,14 @@ class FakeSocket implements Socket {
   }
 }
 
-function open() {
+function open(firstCorrelationId = 0) {
   const time = new SimulatedTime();
   const socket = new FakeSocket();
   const broken: string[] = [];
   const connection = new Connection(socket, {
     timers: time,
     clientId: 'test',
+    firstCorrelationId,
     broken: (error) => broken.push(error.message),
   });
   const ask = (timeoutMs?: number): Promise<number | string> =>
@@ -45,6 +46,14 @@ function open() {
 }
 
 describe('Connection', () => {
+  it('wraps its correlation ids', async () => {
+    const { socket, ask } = open(2 ** 31 - 1);
+    const responses = [ask(), ask()];
+    socket.answer(2 ** 31 - 1);
+    socket.answer(0);
+    expect(await Promise.all(responses)).toEqual([0, 0]);
+  });
+
   it('matches responses to pipelined requests in order', async () => {
     const { socket, ask } = open();
     const answers = [ask(), ask(), ask()];

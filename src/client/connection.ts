@@ -29,6 +29,7 @@ interface Pending {
 export interface ConnectionOptions {
   readonly timers: Timers;
   readonly clientId: string;
+  readonly firstCorrelationId?: number;
   /** Called after a malformed or unexpected response. The connection is already closed. */
   readonly broken?: (error: Error) => void;
 }
@@ -38,7 +39,7 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #parser = new FrameParser();
   readonly #pending: Pending[] = [];
-  #correlationId = 0;
+  #correlationId: number;
   #failure: Error | undefined;
   #silence: TimerHandle | undefined;
   #isHeard = false;
@@ -46,6 +47,7 @@ export class Connection {
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#correlationId = options.firstCorrelationId ?? 0;
     socket.handlers = {
       data: (chunk) => this.#receive(chunk),
       closed: () => this.#fail(CLOSED),
@@ -65,7 +67,7 @@ export class Connection {
     failed: (error: Error) => void,
   ): void {
     if (this.#failure !== undefined) return failed(this.#failure);
-    const correlationId = this.#correlationId++;
+    const correlationId = this.#takeCorrelationId();
     const settle = (frame: Uint8Array): void => {
       const response = decodeResponse(api, version, frame).body;
       // Dequeue after decoding, so that a malformed response fails its request, but before `done`, which may close the
@@ -81,7 +83,7 @@ export class Connection {
   /** Sends a request that has no response (Produce with acks 0). False if the connection is gone. */
   sendOneWay<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>): boolean {
     if (this.#failure !== undefined) return false;
-    this.#write(api, version, this.#correlationId++, body);
+    this.#write(api, version, this.#takeCorrelationId(), body);
     return true;
   }
 
@@ -112,6 +114,13 @@ export class Connection {
   close(): void {
     this.#socket.destroy();
     this.#fail(CLOSED_HERE);
+  }
+
+  /** The id is an int32, which a busy queue worker uses up within weeks. */
+  #takeCorrelationId(): number {
+    const id = this.#correlationId;
+    this.#correlationId = (id + 1) % 2 ** 31;
+    return id;
   }
 
   #write<A extends AnyApi>(api: A, version: number, correlationId: number, body: EncodableRequestOf<A>): void {
