@@ -117,14 +117,13 @@ export class TierUploads {
       this.#queue.delete(partition);
       this.#busy.add(partition);
       this.#usedBytes += wantedBytes;
-      this.#copy(partition)
-        .then(
-          (isDone) => isDone && this.#hasWork(partition) && this.#queue.add(partition),
-          (error: unknown) => this.#copyFailed(partition, error),
-        )
-        .finally(() => {
+      void this.#copy(partition)
+        .catch((error: unknown) => this.#copyFailed(partition, error))
+        .then((isDone) => {
           this.#usedBytes -= wantedBytes;
           this.#busy.delete(partition);
+          // Not earlier: a partition that is both queued and busy would upload the same records twice.
+          if (isDone && this.#hasWork(partition)) this.#queue.add(partition);
           this.#copyNext();
         });
     }

@@ -418,3 +418,19 @@ describe('Tier', () => {
     expect(bucket.keys().length).toBeLessThan(keys.length);
   });
 });
+
+it('uploads each extent once when several partitions commit in the same turn', async () => {
+  const fixture = new Fixture({ partitions: 4 });
+  const committing: (() => void)[] = [];
+  for (const partition of fixture.partitions) {
+    fixture.fill(partition);
+    partition.outcome = () => new Promise((resolve) => committing.push(() => resolve('applied')));
+  }
+  fixture.start();
+  for (let round = 0; round < 20; round++) {
+    await fixture.time.runFor(2_000);
+    for (const commit of committing.splice(0)) commit();
+  }
+  expect(fixture.named().length).toBeGreaterThan(12);
+  expect(fixture.bucket.keys()).toEqual(fixture.named());
+});
