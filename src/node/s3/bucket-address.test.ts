@@ -12,6 +12,7 @@ it('puts the bucket before the host or into the path', () => {
   );
   expect(summary({ bucket: 'my.lake' })).toContain(' /my.lake');
   expect(summary({ region: 'cn-north-1' })).toContain('lake.s3.cn-north-1.amazonaws.com.cn');
+  expect(summary({ region: 'eusc-de-east-1' })).toContain('lake.s3.eusc-de-east-1.amazonaws.eu');
   expect(summary({ endpoint: 'http://minio:9000/' })).toBe('http://minio:9000 minio:9000 /lake');
   expect(summary({ endpoint: 'https://host/storage/s3' })).toBe('https://host: host /storage/s3/lake');
   expect(summary({ endpoint: 'http://[::1]:9000' })).toBe('http://::1:9000 [::1]:9000 /lake');

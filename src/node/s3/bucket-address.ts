@@ -18,8 +18,19 @@ export interface BucketAddress {
   readonly path: string;
 }
 
+/** The regions outside amazonaws.com, by the start of their names. */
+const DOMAINS = [
+  ['cn-', 'amazonaws.com.cn'],
+  ['eusc-', 'amazonaws.eu'],
+  ['eu-isoe-', 'cloud.adc-e.uk'],
+  ['us-iso-', 'c2s.ic.gov'],
+  ['us-isob-', 'sc2s.sgov.gov'],
+  ['us-isof-', 'csp.hci.ic.gov'],
+] as const;
+
 function awsDomain(region: string): string {
-  return `${region}.${region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'}`;
+  const domain = DOMAINS.find(([start]) => region.startsWith(start))?.[1] ?? 'amazonaws.com';
+  return `${region}.${domain}`;
 }
 
 export function bucketAddress({ bucket, region, endpoint, pathStyle }: BucketLocation): BucketAddress {

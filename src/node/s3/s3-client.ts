@@ -90,8 +90,23 @@ export class S3Error extends ObjectStoreError {
 }
 
 const TRANSIENT_STATUSES = [0, 408, 409, 429, 500, 502, 503, 504, 507];
+/** They can come with the status 400, as when KMS throttles an encrypted bucket. */
+const THROTTLING_CODES = [
+  'BandwidthLimitExceeded',
+  'KMS.ThrottlingException',
+  'LimitExceededException',
+  'PriorRequestNotComplete',
+  'RequestLimitExceeded',
+  'RequestThrottled',
+  'RequestThrottledException',
+  'SlowDown',
+  'ThrottledException',
+  'Throttling',
+  'ThrottlingException',
+  'TooManyRequestsException',
+];
 /** Retriable despite their status, for example because the body arrived too slowly or corrupted. */
-const TRANSIENT_CODES = ['RequestTimeout', 'BadDigest', 'SlowDown'];
+const TRANSIENT_CODES = ['RequestTimeout', 'RequestTimeoutException', 'BadDigest', ...THROTTLING_CODES];
 const STALE_CREDENTIALS = [
   'ExpiredToken',
   'ExpiredTokenException',

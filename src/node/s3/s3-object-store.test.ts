@@ -134,7 +134,7 @@ describe('S3ObjectStore', () => {
       code: 'RequestTimeout',
     });
     expect(await store.create('a', CONTENT)).toBe('created');
-    fail('GET', { status: 500 }, { status: 429 }, 'cut');
+    fail('GET', { status: 500 }, { status: 429 }, { status: 400, code: 'ThrottlingException' }, 'cut');
     expect(Buffer.from((await store.read('a'))!).toString()).toBe('content');
     fail('PUT', ...Array<FakeS3Fault>(9).fill({ status: 503, code: 'SlowDown' }));
     server.requests.length = 0;
