@@ -61,6 +61,8 @@ export interface PartitionRecovery extends GroupRecovery {
   readonly stableOffset: number | null;
   /** Brokers whose replicas are too damaged to serve. Their files are deleted. */
   readonly damagedOn: readonly number[];
+  /** No replica had written a file when the WALs were lost, so the partition was unused or new. */
+  readonly hasNoFiles?: boolean;
 }
 
 export interface EndedTransactions {

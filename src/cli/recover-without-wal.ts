@@ -28,9 +28,13 @@ export async function recoverWithoutWal(
 function paragraphs(salvaged: SalvagedBroker): string[] {
   const { broker, clusterId, directory, wasStoppedGracefully, metadataTimeMs, partitions } = salvaged;
   const lossIf = (loss: string): string => (wasStoppedGracefully ? 'nothing' : loss);
-  const rows = mergeInternal(partitions.toSorted(byName), ({ problem }) => `${problem}`).map((each) => {
+  const fateOf = ({ problem, lastWriteMs }: (typeof partitions)[number]): string =>
+    `${problem} ${lastWriteMs === null}`;
+  const rows = mergeInternal(partitions.toSorted(byName), fateOf).map((each) => {
     const { name, problem, topic, lastWriteMs } = each;
     if (problem !== null) return { name, content: 'corrupt', loss: `everything. ${problem}` };
+    if (isInternalTopic(topic) && lastWriteMs === null)
+      return { name, content: 'no state yet', loss: lossIf('nothing, unless its first writes were still in the WAL') };
     if (isInternalTopic(topic))
       return { name, content: 'the state', loss: lossIf(`what was written${afterText(lastWriteMs)}`) };
     return { name, content: offsetsText(each), loss: lossIf(lossText(each) + unusableText(each)) };

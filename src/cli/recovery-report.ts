@@ -27,9 +27,10 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
     ...(metadata === null
       ? []
       : [{ ...metadata, name: '(cluster metadata)', endOffset: null, stableOffset: null, damagedOn: [] }]),
-    ...mergeInternal(partitions.toSorted(byName), (each) => `${planOf(each)} ${each.isComplete} ${each.damagedOn}`).map(
-      (each) => (isInternalTopic(each.topic) ? { ...each, endOffset: null } : each),
-    ),
+    ...mergeInternal(
+      partitions.toSorted(byName),
+      (each) => `${planOf(each)} ${each.isComplete} ${each.damagedOn} ${each.hasNoFiles}`,
+    ).map((each) => (isInternalTopic(each.topic) ? { ...each, endOffset: null } : each)),
   ];
   if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
     return [`Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`];
@@ -92,7 +93,7 @@ export function mergeInternal<Each extends Pick<PartitionRecovery, 'topic' | 'pa
 }
 
 type Row = GroupRecovery &
-  Pick<PartitionRecovery, 'endOffset' | 'stableOffset' | 'damagedOn'> & { readonly name: string };
+  Pick<PartitionRecovery, 'endOffset' | 'stableOffset' | 'damagedOn' | 'hasNoFiles'> & { readonly name: string };
 
 function planOf({ action, broker, waitsFor }: GroupRecovery): string {
   if (action === 'continue') return `continues from broker ${broker}`;
@@ -100,7 +101,8 @@ function planOf({ action, broker, waitsFor }: GroupRecovery): string {
   return action === 'blocked' ? `waits for ${brokers(waitsFor)}` : 'elects a leader';
 }
 
-function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, damagedOn }: Row): string {
+function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, damagedOn, hasNoFiles }: Row): string {
+  if (hasNoFiles) return 'nothing, unless its first writes were still in the WAL';
   if (action === 'empty') {
     return damagedOn.length === 0 ? 'everything' : `everything, and the corrupt files on ${brokers(damagedOn)}`;
   }

@@ -27,6 +27,8 @@ export interface GroupPlan extends GroupRecovery {
   readonly stableOffset: number | null;
   /** Replicas that have no usable state. */
   readonly unusable: readonly Member[];
+  /** The unusable replicas that lost their WAL before they had written a file. */
+  readonly withoutFiles: readonly Member[];
   /** The unusable replicas whose ids must never act again. */
   readonly voteForgotten: readonly Member[];
   /** If there are any, they come first, and the next plan has the appointment. */
@@ -45,6 +47,7 @@ const NOTHING = {
   stableOffset: null,
   waitsFor: [],
   unusable: [],
+  withoutFiles: [],
   voteForgotten: [],
   adoptions: [],
   hasAcknowledged: false,
@@ -65,6 +68,9 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   const stateLost = reports.flatMap((each) => (each.kind === 'stateLost' ? each.member : [])).filter(isMember);
   const voteForgotten = reports.flatMap((each) => (each.kind === 'voteForgotten' ? each.member : [])).filter(isMember);
   const unusable = [...stateLost, ...voteForgotten];
+  const withoutFiles = reports
+    .flatMap((each) => (each.kind === 'stateLost' && each.hasNoFiles ? each.member : []))
+    .filter(isMember);
   const isComing = ({ replicaId, storeId }: Member): boolean =>
     !isLost(storeId) && [...survivors, ...unusable].every((each) => each.replicaId !== replicaId);
   if (reports.some(({ kind }) => kind === 'busy') || expected.some(isComing) || canElect(survivors)) {
@@ -85,7 +91,7 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
     const { brokerId: broker, endOffset, lastWriteMs } = adoptions[0]!;
     return { ...NOTHING, action: 'continue', broker, endOffset, lastWriteMs, adoptions, hasAcknowledged };
   }
-  if (chosen === undefined) return { ...NOTHING, action: 'empty', unusable, voteForgotten };
+  if (chosen === undefined) return { ...NOTHING, action: 'empty', unusable, withoutFiles, voteForgotten };
 
   const { survivor, voters: possible, isComplete } = chosen;
   // The two halves of a joint configuration can have different brokers of one host.
@@ -109,6 +115,7 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
     stableOffset,
     waitsFor: [],
     unusable,
+    withoutFiles,
     voteForgotten,
     adoptions,
     hasAcknowledged,

@@ -394,12 +394,14 @@ function describeGroup(plan: GroupPlan): GroupRecovery {
 }
 
 function describePartition({ topic, placement, plan }: PlannedPartition): PartitionRecovery {
+  const damaged = plan.unusable.filter((member) => !plan.withoutFiles.includes(member));
   return {
     topic: topic.name,
     partition: placement.partition,
     ...describeGroup(plan),
     endOffset: plan.endOffset,
     stableOffset: plan.stableOffset,
-    damagedOn: plan.unusable.map((member) => member.brokerId),
+    damagedOn: damaged.map((member) => member.brokerId),
+    ...(plan.action === 'empty' && plan.withoutFiles.length === placement.replicas.length && { hasNoFiles: true }),
   };
 }

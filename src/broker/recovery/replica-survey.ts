@@ -35,7 +35,11 @@ interface SurveyRequest {
 }
 
 export type SurveyedReplica = ReplicaReport &
-  ReplicaExtent & { readonly groupId: GroupId; readonly files?: SalvagedFiles | undefined };
+  ReplicaExtent & {
+    readonly groupId: GroupId;
+    readonly files?: SalvagedFiles | undefined;
+    readonly hasNoFiles?: boolean;
+  };
 
 export interface Survey {
   /** The data directories that responded. */
@@ -120,6 +124,9 @@ export class ReplicaSurvey {
       const report = raft.reportReplica(groupId);
       if (report === undefined) return [];
       const files = report.kind === 'stateLost' ? this.#salvaged.filesOf(report.member.replicaId) : undefined;
+      if (report.kind === 'stateLost' && this.#salvaged.hasNoFiles(report.member.replicaId)) {
+        return [{ ...report, groupId, hasNoFiles: true, ...NO_EXTENT }];
+      }
       if (report.kind !== 'survivor') return [{ ...report, groupId, files, ...NO_EXTENT }];
       const unapplied = readsLog ? raft.unappliedCommands(groupId) : undefined;
       return [{ ...report, groupId, ...(await extentOf(raft.get(groupId)?.stateMachine, unapplied)) }];

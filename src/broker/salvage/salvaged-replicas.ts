@@ -33,6 +33,7 @@ export class SalvagedReplicas {
   readonly #disk: Disk;
   readonly #rows = new Map<ReplicaId, CopiedReplica>();
   readonly #files = new Map<ReplicaId, SalvagedFiles>();
+  readonly #withoutFiles = new Set<ReplicaId>();
   /** Replicas with lower ids may have run on the lost WAL. Zero without a salvage. */
   #idLimit = 0;
 
@@ -65,6 +66,11 @@ export class SalvagedReplicas {
     return this.#files.get(replicaId);
   }
 
+  /** Whether the replica was unused, or so new that all its writes were still in the lost WAL. */
+  hasNoFiles(replicaId: ReplicaId): boolean {
+    return this.#withoutFiles.has(replicaId);
+  }
+
   checkpointAt(replicaId: ReplicaId, index: LogIndex): StateCheckpoint | undefined {
     if (!this.#files.has(replicaId)) return undefined;
     const checkpoint = { ...decodePartitionCheckpoint(this.#rows.get(replicaId)!.payload), index };
@@ -86,6 +92,7 @@ export class SalvagedReplicas {
     this.#idLimit = 0;
     this.#rows.clear();
     this.#files.clear();
+    this.#withoutFiles.clear();
   }
 
   async #load(copy: CheckpointCopy): Promise<void> {
@@ -95,7 +102,10 @@ export class SalvagedReplicas {
     for (const row of copy.partitions) this.#rows.set(row.replicaId, row);
     for (const { topic, replicaId, directory } of await foldersOf(this.#disk, copy, image)) {
       const payload = this.#rows.get(replicaId)?.payload;
-      if (!payload?.length) continue;
+      if (!payload?.length) {
+        if ((await this.#disk.list(directory)).length === 0) this.#withoutFiles.add(replicaId);
+        continue;
+      }
       const checkpoint = decodePartitionCheckpoint(payload);
       const state = await checkedState(this.#disk, directory, checkpoint);
       if (state instanceof Error) continue;
