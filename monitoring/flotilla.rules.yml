@@ -194,6 +194,16 @@ groups:
             The alert resolves an hour after the last detection.
           runbook_url: docs/alerts/FlotillaDamageFound.md
 
+      - alert: FlotillaScrubOverdue
+        expr: max by (job, instance) (flotilla_scrub_age_seconds) > 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A broker has not checked all its files for two weeks
+          description: >-
+            Corruption on {{ $labels.instance }} can go unnoticed. Raise `scrub.bytes.per.second`.
+          runbook_url: docs/alerts/FlotillaScrubOverdue.md
+
       - alert: FlotillaRestarts
         expr: changes(process_start_time_seconds{job=~"flotilla.*"}[15m]) >= 3
         labels:

@@ -280,6 +280,24 @@ tests:
               runbook_url: docs/alerts/FlotillaClocksDisagree.md
       - { alertname: FlotillaClocksDisagree, eval_time: 15m, exp_alerts: [] }
 
+  # Broker 1 passes two weeks after minute 5, and finishes in minute 11. Broker 2 is at four days.
+  - name: A scrub is overdue
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_scrub_age_seconds{job="flotilla", instance="1"}', values: '1209300+60x10 0+60x5' }
+      - { series: 'flotilla_scrub_age_seconds{job="flotilla", instance="2"}', values: '345600+60x16' }
+    alert_rule_test:
+      - { alertname: FlotillaScrubOverdue, eval_time: 4m, exp_alerts: [] }
+      - alertname: FlotillaScrubOverdue
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: flotilla, instance: 1, severity: warning }
+            exp_annotations:
+              summary: A broker has not checked all its files for two weeks
+              description: Corruption on 1 can go unnoticed. Raise `scrub.bytes.per.second`.
+              runbook_url: docs/alerts/FlotillaScrubOverdue.md
+      - { alertname: FlotillaScrubOverdue, eval_time: 13m, exp_alerts: [] }
+
   # Broker 1 repairs a range between two scrapes. Broker 2 has quarantined replicas until minute 5.
   - name: Corruption is found
     interval: 1m

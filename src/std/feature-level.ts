@@ -52,6 +52,10 @@ export const LEVEL = {
   schemaChoices: 15,
   /** Share groups (KIP-932), with dead letters and backoff. */
   shareGroups: 15,
+  /** New topics expire records with future timestamps, and retention.future.timestamps can be set. */
+  futureTimestamps: 16,
+  /** The data directory has the position of an unfinished scrub. */
+  scrubPosition: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -8,7 +8,7 @@ import type { RaftGroup } from '../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';
 import type { BrokerId, GroupId, LogIndex, ReplicaId } from '../../src/std/brands.ts';
 import type { Timers } from '../../src/std/environment.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { Wal } from '../../src/wal/wal.ts';
@@ -239,6 +239,7 @@ export class SimulatedBroker {
         log: SILENT_LOG,
         bytesPerSecond: 1_000_000,
         intervalMs: 20_000,
+        featureLevel: () => LEVEL.scrubPosition,
         targets: () => this.#targets(),
         targetOf: (group) => [...this.#targets()].find((target) => target.group.groupId === group),
         checkpointAgain: (group) => driver.checkpointAgain(group),

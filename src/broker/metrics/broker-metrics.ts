@@ -269,7 +269,11 @@ function registerScrub(registry: Registry, { scrub }: MetricSources): void {
   );
   registerGauge(
     registry,
-    { name: 'scrub_age_seconds', help: 'Time since the last complete scrub, or since startup' },
+    {
+      name: 'scrub_age_seconds',
+      help: 'Running time since the last complete scrub. A restart resets it only if no scrub was in progress',
+      watch: 'above 14 days',
+    },
     () => (scrub()?.ageMs ?? 0) * SECONDS_PER_MS,
   );
   const counters = {

@@ -104,8 +104,10 @@ export class PartitionRepair {
     target: ScrubTarget,
     segment: LogSegment,
     visit: (bytes: Uint8Array) => Promise<void> | void,
+    fromOffset = 0,
   ): Promise<Walk> {
-    return this.walk(target, segment, visit, await firstKept(this.#options.resources, target.log, segment));
+    const offset = Math.max(fromOffset, target.log.commonStartOffset);
+    return this.walk(target, segment, visit, await startAt(this.#options.resources, segment, offset));
   }
 
   /** Visits the batches from `start` to `toOffset` and repairs corruption. Not whole if that fails or is stopped. */
@@ -294,16 +296,15 @@ function intact(
   return { end, nextOffset };
 }
 
-/** The first batch that the log still needs. Undefined means the whole segment, also if corruption hides the batch. */
-async function firstKept(
+/** The batch that has `offset`. Undefined means the whole segment, also if corruption hides the batch. */
+async function startAt(
   resources: Pick<PartitionResources, 'files' | 'indexes'>,
-  log: SegmentedLog,
   segment: LogSegment,
+  offset: number,
 ): Promise<BatchStart | undefined> {
-  const { commonStartOffset } = log;
-  if (segment.baseOffset >= commonStartOffset || commonStartOffset >= segment.nextOffset) return undefined;
+  if (segment.baseOffset >= offset || offset >= segment.nextOffset) return undefined;
   try {
-    return await findBatch(resources, segment, commonStartOffset);
+    return await findBatch(resources, segment, offset);
   } catch (error) {
     if (error instanceof PartitionDamageError) return undefined;
     throw error;

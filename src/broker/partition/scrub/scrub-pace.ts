@@ -34,6 +34,11 @@ export class ScrubPace {
     if (waitMs >= WAIT_MS_MIN) await this.pause(waitMs);
   }
 
+  /** Counts `bytes`, and leaves the wait to the next {@link spend}. */
+  charge(bytes: number): void {
+    this.#pace.charge(bytes);
+  }
+
   /** Resolves after `waitMs`, or at {@link stop}. */
   pause(waitMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve();

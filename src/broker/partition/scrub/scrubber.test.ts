@@ -1,11 +1,14 @@
 /** Tests the scrubber in isolation. For whole clusters, see test/simulation/damaged-partition.test.ts. */
+
 import { describe, expect, it } from 'vitest';
 import { batchesCommand, PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import type { Member } from '../../../raft/core/types.ts';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../../std/brands.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { stampStoredBatch, storedSizeBytes } from '../log/stored-batch.ts';
 import type { ScrubTarget } from './partition-repair.ts';
+import { SCRUB_POSITION_FILE } from './scrub-position.ts';
 import { Scrubber, type ScrubberOptions } from './scrubber.ts';
 
 type Handler = (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>;
@@ -28,7 +31,7 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
   const membership = { voters, votersOutgoing: [], learners: members.slice(count - learnerCount) };
   const dead = new Set<number>();
   const again: number[] = [];
-  const scrubbers: Scrubber[] = [];
+  const options: ScrubberOptions[] = [];
   const targets: ScrubTarget[] = [];
   for (const [at, fixture] of fixtures.entries()) {
     await fixture.start();
@@ -58,29 +61,29 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
     };
     const { resources } = fixture;
     const { clock, timers } = resources;
-    scrubbers.push(
-      new Scrubber({
-        brokerId: id,
-        raft,
-        resources,
-        clock,
-        timers,
-        log: SILENT_LOG,
-        bytesPerSecond,
-        intervalMs: 10_000,
-        targets: () => [target],
-        targetOf: () => target,
-        checkpointAgain: () => again.push(id),
-        fail: (error) => {
-          throw error;
-        },
-      }),
-    );
+    options.push({
+      brokerId: id,
+      raft,
+      resources,
+      clock,
+      timers,
+      log: SILENT_LOG,
+      bytesPerSecond,
+      intervalMs: 10_000,
+      featureLevel: () => LEVEL.scrubPosition,
+      targets: () => [target],
+      targetOf: () => target,
+      checkpointAgain: () => again.push(id),
+      fail: (error) => {
+        throw error;
+      },
+    });
   }
+  const scrubbers = options.map((each) => new Scrubber(each));
   const logPaths = (at: number): string[] => fixtures[at]!.platter.paths().filter((path) => path.endsWith('.log'));
   const contents = (at: number): Buffer =>
     Buffer.concat(logPaths(at).map((path) => fixtures[at]!.platter.readBytes(path)));
-  return { time, fixtures, scrubbers, targets, logPaths, contents, dead, again };
+  return { time, fixtures, scrubbers, targets, logPaths, contents, dead, again, options };
 }
 
 describe('The scrubber', () => {
@@ -265,8 +268,8 @@ describe('The scrubber', () => {
     await time.runUntilTrue(() => scrubbers[1]!.metrics.bytes > 0, 60_000);
     scrubbers[1]!.start();
     await time.runUntilTrue(() => scrubbers[0]!.metrics.passes === 1 && !scrubbers[0]!.report.isRunning, 300_000);
-    // The leader's own reading, then the follower's, range by range.
-    expect(time.now - startedMs).toBeGreaterThan(10_000 + 2 * seconds * 1_000 * 0.9);
+    // The leader and the follower each keep the rate, at the same time.
+    expect(time.now - startedMs).toBeGreaterThan(10_000 + seconds * 1_000 * 0.9);
     expect(scrubbers[1]!.metrics.bytes).toBe(contents(0).length);
     await time.runUntilTrue(() => scrubbers[0]!.report.isRunning, 60_000);
     const hurriedMs = time.now;
@@ -274,5 +277,63 @@ describe('The scrubber', () => {
     expect(time.now - hurriedMs).toBeLessThan(1.2 * seconds * 1_000);
     expect(scrubbers[0]!.metrics.passes).toBe(3);
     for (const scrubber of scrubbers) scrubber.stop();
+  });
+});
+
+describe('A pass that restarts interrupt', () => {
+  /** Broker 1 has four minutes of reading, and runs for one minute at a time. */
+  async function restarting(count: number, featureLevel: number = LEVEL.scrubPosition) {
+    const all = await replicas(count, 50_000, 0, 200);
+    const run = async (): Promise<Scrubber> => {
+      const scrubber = new Scrubber({ ...all.options[0]!, featureLevel: () => featureLevel });
+      scrubber.start();
+      await all.time.runFor(60_000);
+      scrubber.stop();
+      await all.time.runFor(10_000);
+      return scrubber;
+    };
+    return { ...all, platter: all.fixtures[0]!.platter, run };
+  }
+
+  it('reaches the last segment, and keeps its age until then', async () => {
+    const { platter, logPaths, contents, run } = await restarting(2);
+    platter.flipBit(logPaths(0).at(-1)!, 100, 3);
+    await run();
+    expect((await run()).ageMs).toBeGreaterThan(110_000);
+    for (let i = 0; i < 5; i++) await run();
+    expect(contents(0).equals(contents(1))).toBe(true);
+    expect((await run()).ageMs).toBeLessThan(240_000);
+  });
+
+  it('finds unrepaired corruption again', async () => {
+    const { platter, logPaths, run } = await restarting(1);
+    platter.flipBit(logPaths(0)[0]!, 200_000, 3);
+    await run();
+    expect((await run()).damagedReplicas).toBe(1);
+  });
+
+  it('starts over if its file is corrupt', async () => {
+    const { platter, logPaths, run } = await restarting(1);
+    await run();
+    platter.flipBit(SCRUB_POSITION_FILE, 24, 3);
+    platter.flipBit(logPaths(0)[0]!, 100, 3);
+    expect((await run()).damagedReplicas).toBe(1);
+  });
+
+  it('leaves a follower to check what its leader did not reach', async () => {
+    const { time, fixtures, options, logPaths, run } = await restarting(2);
+    fixtures[1]!.platter.flipBit(logPaths(1).at(-1)!, 100, 3);
+    const follower = new Scrubber({ ...options[1]!, intervalMs: 3_600_000 });
+    await run();
+    follower.start();
+    await time.runFor(300_000);
+    follower.stop();
+    expect(follower.damagedReplicas).toBe(1);
+  });
+
+  it('writes no file below its feature level', async () => {
+    const { platter, run } = await restarting(1, LEVEL.scrubPosition - 1);
+    await run();
+    expect(platter.paths()).not.toContain(SCRUB_POSITION_FILE);
   });
 });

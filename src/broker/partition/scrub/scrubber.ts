@@ -2,16 +2,18 @@
  * Finds and repairs corruption before a consumer needs the data.
  *
  * Rate-limited background passes verify every batch on this broker, and repair it from peers (partition-repair.ts). A
- * leader also compares digests with its followers. That verifies their files, so their own passes skip those replicas.
+ * leader also compares digests with its followers. That verifies their files, so their own passes skip those ranges.
  * Operators can start a full-speed pass. Corruption found by a read is repaired at once, and failed repairs are
  * retried.
  */
+
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { assert } from '../../../std/assert.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { DiskError } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import type { Log } from '../../../std/log.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
@@ -30,6 +32,7 @@ import {
   RESTORE,
   ScrubPeers,
 } from './scrub-peers.ts';
+import { FINISHED, ScrubPosition } from './scrub-position.ts';
 
 /** Limits on the range that one digest covers. */
 const RANGE_BYTES_MAX = 4 * 1024 * 1024;
@@ -38,6 +41,8 @@ const RANGE_SECONDS_MAX = 10;
 const FIRST_PASS_MS = 30_000;
 /** Each replica has a fixed cost that the byte rate ignores. The pause keeps thousands of small ones cheap. */
 const REPLICA_PAUSE_MS = 30;
+/** A pass saves its position this often, if the interval is not shorter. */
+const SAVE_MS = 30_000;
 /** Delay before a failed repair is retried. */
 const RETRY_MS = 5_000;
 
@@ -81,6 +86,7 @@ export interface ScrubberOptions {
   readonly bytesPerSecond: number;
   /** Time between the starts of two passes. */
   readonly intervalMs: number;
+  featureLevel(): number;
   targets(): Iterable<ScrubTarget>;
   targetOf(group: GroupId): ScrubTarget | undefined;
   /** Writes a new checkpoint, even if nothing changed. */
@@ -95,13 +101,11 @@ export class Scrubber {
   readonly #peers: ScrubPeers;
   readonly #repair: PartitionRepair;
   readonly #counts = { bytes: 0, rangesVerified: 0, mismatches: 0, passes: 0 };
-  /** When each replica last got a digest request. */
-  readonly #askedMs = new Map<GroupId, number>();
+  readonly #position: ScrubPosition;
   /** Files under repair because a read found corruption. */
   readonly #healing = new Set<string>();
   #report: ScrubReport = { pass: 0, isRunning: false, rows: [] };
-  #startedMs: number;
-  #completedMs: number | undefined;
+  #savedMs = 0;
   #running: Promise<ScrubReport> | undefined;
   /** A requested pass that is waiting for the running one. */
   #asked: Promise<ScrubReport> | undefined;
@@ -111,7 +115,7 @@ export class Scrubber {
   constructor(options: ScrubberOptions) {
     this.#options = options;
     const { clock, timers, brokerId, raft, resources, log } = options;
-    this.#startedMs = clock.monotonicMs();
+    this.#position = new ScrubPosition(resources.disk, clock);
     this.#pace = new ScrubPace(clock, timers, options.bytesPerSecond);
     this.#peers = new ScrubPeers(raft);
     const isStopped = (): boolean => this.#pace.isStopped;
@@ -133,9 +137,8 @@ export class Scrubber {
     return this.#repair.damagedReplicas;
   }
 
-  /** Time since the last completed pass, or since startup. */
   get ageMs(): number {
-    return this.#options.clock.monotonicMs() - (this.#completedMs ?? this.#startedMs);
+    return this.#position.ageMs;
   }
 
   get report(): ScrubReport {
@@ -187,6 +190,7 @@ export class Scrubber {
 
   async #inBackground(): Promise<void> {
     const { clock, intervalMs } = this.#options;
+    await this.#position.load().catch((error: unknown) => this.#failed(error));
     await this.#pace.pause(Math.min(FIRST_PASS_MS, intervalMs));
     while (!this.#pace.isStopped) {
       const beganMs = clock.monotonicMs();
@@ -211,11 +215,11 @@ export class Scrubber {
   }
 
   async #walkAll({ rows }: ScrubReport, isFullSpeed: boolean): Promise<void> {
-    const { clock, intervalMs } = this.#options;
+    this.#savedMs = this.#options.clock.monotonicMs();
     const ledFirst = [...this.#options.targets()].sort((some, other) => Number(isLed(other)) - Number(isLed(some)));
     for (const target of ledFirst) {
-      const askedMs = this.#askedMs.get(target.group.groupId) ?? Number.NEGATIVE_INFINITY;
-      if (!isFullSpeed && !isLed(target) && clock.monotonicMs() - askedMs < intervalMs) continue;
+      const from = this.#uncheckedOffset(target, isFullSpeed);
+      if (from > 0 && from >= target.log.endOffset) continue;
       const row: ScrubRow = {
         name: target.name,
         role: target.group.role,
@@ -234,12 +238,25 @@ export class Scrubber {
         row.state = 'unfinished';
       }
       if (!isFullSpeed && !this.#isHurried) await this.#pace.pause(REPLICA_PAUSE_MS);
+      await this.#saveIfDue();
       if (this.#pace.isStopped) return;
     }
-    this.#completedMs = clock.monotonicMs();
-    for (const group of this.#askedMs.keys()) {
-      if (this.#options.targetOf(group) === undefined) this.#askedMs.delete(group);
-    }
+    await this.#position.completePass().catch((error: unknown) => this.#failed(error));
+  }
+
+  /** An operator's pass checks everything. So does that of a corrupt replica, which a partial walk would declare intact. */
+  #uncheckedOffset(target: ScrubTarget, isFullSpeed: boolean): number {
+    return isFullSpeed || this.#repair.isDamaged(target) ? 0 : this.#position.offsetOf(target);
+  }
+
+  async #saveIfDue(): Promise<void> {
+    const { clock, intervalMs, featureLevel, fail } = this.#options;
+    const isDue = clock.monotonicMs() - this.#savedMs >= Math.min(SAVE_MS, intervalMs);
+    if (!isDue || this.#pace.isStopped || featureLevel() < LEVEL.scrubPosition) return;
+    await this.#position.save().catch((error: unknown) => {
+      if (!this.#pace.isStopped) fail(error);
+    });
+    this.#savedMs = clock.monotonicMs();
   }
 
   async #replica(target: ScrubTarget, row: ScrubRow, isFullSpeed: boolean): Promise<void> {
@@ -249,20 +266,26 @@ export class Scrubber {
     if (isLed(target)) await log.writeOutNow();
     let isWhole = true;
     for (const segment of [...log.segments]) {
-      if (segment.isDropped || segment.writtenBytes === 0) continue;
+      const from = this.#uncheckedOffset(target, isFullSpeed);
+      if (segment.isDropped || segment.writtenBytes === 0 || segment.nextOffset <= from) continue;
       const comparison = new Comparison(rangeBytes, (range, own) =>
         this.#compare(target, row, range, own, isFullSpeed),
       );
       // Replicas compact at different times, so compacted segments only get their checksums verified. A leader change
       // during the comparison is harmless, because the range is committed.
       const isCompared = isLed(target) && segment.gapsTo === 0;
-      const walk = await this.#repair.walkKept(target, segment, async (bytes) => {
+      const visit = async (bytes: Uint8Array): Promise<void> => {
         row.bytes += bytes.length;
         this.#counts.bytes += bytes.length;
         if (isCompared) await comparison.add(bytes);
+        // The position stays before unrepaired corruption, so that a restart finds it again.
+        if (isWhole) this.#position.advance(target, storedBaseOffset(bytes, 0));
+        await this.#saveIfDue();
         if (!isFullSpeed && !this.#isHurried) await this.#pace.spend(bytes.length);
-      });
+      };
+      const walk = await this.#repair.walkKept(target, segment, visit, from);
       if (walk.isWhole) await comparison.finish(walk.nextOffset);
+      if (walk.isWhole && isWhole) this.#position.advance(target, walk.nextOffset);
       if (this.#pace.isStopped || log.isClosed) {
         row.state = 'unfinished';
         return;
@@ -286,6 +309,7 @@ export class Scrubber {
     row.found += found;
     row.repaired += repaired;
     row.state = isWhole ? 'whole' : 'damaged';
+    if (isWhole) this.#position.advance(target, FINISHED);
   }
 
   /** Compares a locally intact range with the other replicas, and repairs the minority. */
@@ -384,11 +408,12 @@ export class Scrubber {
   }
 
   async #digest(group: GroupId, range: OffsetRange, isFullSpeed: boolean): Promise<RangeDigest | undefined> {
+    // Waiting only for earlier reads keeps the rate, and lets the leader read its next range meanwhile.
+    if (!isFullSpeed) await this.#pace.spend(0);
     const target = this.#targetOf(group);
     if (target === undefined) return undefined;
     const { log } = target;
     if (!hasRange(log, range)) return undefined;
-    this.#askedMs.set(group, this.#options.clock.monotonicMs());
     await log.writeOutNow();
     const digest = { sizeBytes: 0, checksum: 0 };
     try {
@@ -401,11 +426,11 @@ export class Scrubber {
         const walk = await this.#repair.walk(
           target,
           segment,
-          async (bytes) => {
+          (bytes) => {
             digest.sizeBytes += bytes.length;
             digest.checksum = crc32c(bytes, digest.checksum);
             this.#counts.bytes += bytes.length;
-            if (!isFullSpeed) await this.#pace.spend(bytes.length);
+            if (!isFullSpeed) this.#pace.charge(bytes.length);
           },
           start,
           range.to,
@@ -421,6 +446,7 @@ export class Scrubber {
       this.repairNow(target, error);
       return undefined;
     }
+    this.#position.noteCompared(target, range);
     return digest;
   }
 
