@@ -11,6 +11,7 @@ import { dirname, resolve } from 'node:path';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
+import { budgetShare, fitToMemory, memoryShortage } from '../broker/config/memory-budgets.ts';
 import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { EXIT } from '../host/exit-codes.ts';
@@ -31,10 +32,11 @@ import { makePrivate } from '../node/disk/private-files.ts';
 import { THREAD_POOL_SIZE, threadPoolSize } from '../node/disk/thread-pool-gate.ts';
 import { LogFile } from '../node/log-file.ts';
 import { LogOutput } from '../node/log-output.ts';
-import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
+import { descriptorsMax, memoryBytesMax, nodeProcessFacts } from '../node/node-process.ts';
 import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
 import { startScavenging } from '../node/tuning/buffer-scavenger.ts';
+import { limitHeapGrowth } from '../node/tuning/garbage-collector.ts';
 import { DirectoryError, IdentityError } from '../raft/identity/identity-error.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
@@ -210,6 +212,7 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   if (open.length > 0)
     log.warn({ paths: open.slice(0, 10) }, 'Other users of this machine may have access to the data');
   startScavenging();
+  limitHeapGrowth(budgetShare(config));
   const machine = await openNodeMachine(config, {
     descriptors,
     log,
@@ -292,7 +295,12 @@ function readConfig(path: string, index = supervisedIndex()): { config: BrokerCo
   } catch (error) {
     throw new RefusedStartError(`Cannot read the properties file: ${messageOf(error)}`);
   }
-  return parseBrokerConfig(file, { readFile: (name) => readFileSync(name, 'utf8'), environment: process.env }, index);
+  const elsewhere = { readFile: (name: string) => readFileSync(name, 'utf8'), environment: process.env };
+  const { config: parsed, warnings } = parseBrokerConfig(file, elsewhere, index);
+  const config = fitToMemory(parsed, memoryBytesMax());
+  const shortage = memoryShortage(config);
+  if (shortage !== undefined) warnings.push(`${shortage.problem}. ${shortage.remedy}`);
+  return { config, warnings };
 }
 
 function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger): DescriptorShares {

@@ -1,21 +1,9 @@
 import { counted } from '../std/counted.ts';
 
-/** What a broker under load needs, without the page cache. */
-const BROKER_MEGABYTES = 350;
-
-export interface HostCapacity {
-  readonly cores: number;
-  readonly memoryBytes: number;
-}
-
-/** Why a machine is too small for `count` brokers. */
-export function capacityWarnings(count: number, { cores, memoryBytes }: HostCapacity): string[] {
-  if (count === 1) return [];
-  const megabytes = Math.floor(memoryBytes / 1e6);
-  const reasons = [
-    count > cores && `this machine has ${counted(cores, 'core')}, and brokers that share a core only add overhead`,
-    count * BROKER_MEGABYTES > megabytes &&
-      `the brokers need about ${count * BROKER_MEGABYTES} MB of memory under load, and the limit is ${megabytes} MB`,
+/** Whether a machine has too few cores for `count` brokers. Each broker checks its own share of the memory. */
+export function capacityWarnings(count: number, cores: number): string[] {
+  if (count <= cores) return [];
+  return [
+    `Property brokers.per.host=${count} is too high: this machine has ${counted(cores, 'core')}, and brokers that share a core only add overhead`,
   ];
-  return reasons.flatMap((reason) => (reason ? [`Property brokers.per.host=${count} is too high: ${reason}`] : []));
 }

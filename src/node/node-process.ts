@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { totalmem } from 'node:os';
 
 export interface NodeProcessFacts {
   readonly residentBytes: number;
@@ -57,4 +58,9 @@ export function descriptorsMax(): number {
 
 interface DiagnosticReport {
   readonly userLimits?: { readonly open_files?: { readonly soft: number | string } };
+}
+
+/** The limit of this process's container or service, or else the machine's memory. */
+export function memoryBytesMax(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }

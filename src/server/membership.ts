@@ -2,6 +2,7 @@
 
 import { introduceToAll, type PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import type { StoreClaims } from '../broker/cluster/membership/store-claims.ts';
+import { budgetShare } from '../broker/config/memory-budgets.ts';
 import { dropIndexes } from '../broker/partition/log/drop-indexes.ts';
 import { SalvagedReplicas } from '../broker/salvage/salvaged-replicas.ts';
 import type { VoterAddress } from '../raft/identity/cluster-identity.ts';
@@ -19,7 +20,7 @@ import type { BrokerId } from '../std/brands.ts';
 import { brokerId } from '../std/brands.ts';
 import { fromHex } from '../std/hex.ts';
 import { firstSegmentBytes, usualSegmentBytes } from '../wal/segment-size.ts';
-import { Wal, type WalOptions } from '../wal/wal.ts';
+import { DEFAULT_CACHE_BYTES, Wal, type WalOptions } from '../wal/wal.ts';
 import { replaceLostWal } from './replace-lost-wal.ts';
 import type { StartContext } from './start-context.ts';
 
@@ -123,6 +124,7 @@ export class Membership {
       segmentBytes,
       firstSegmentBytes: firstSegmentBytes(segmentBytes),
       bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
+      cacheBytes: Math.floor(DEFAULT_CACHE_BYTES * Math.max(0.5, budgetShare(config))),
       otherStallMs: walVolume && (() => walVolume.dataStallMs()),
     };
     await replaceLostWal(disk, walMarker, options);

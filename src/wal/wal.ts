@@ -40,7 +40,7 @@ import { takeUnflushedEntries, type UnflushedEntries } from './unflushed-entries
 
 const DEFAULT_SEGMENT_BYTES = 32 * 1024 * 1024;
 const DEFAULT_BYTES_LIMIT = 256 * 1024 * 1024;
-const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
+export const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
 const DEFAULT_IDLE_MS = 100;
 const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 const REASON_CHARACTERS_MAX = 500;

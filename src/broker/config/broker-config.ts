@@ -13,4 +13,6 @@ export interface BrokerConfig extends BrokerProperties {
   readonly advertised: readonly NamedEndpoint[];
   /** Address given to other brokers. */
   readonly raftAdvertised: Endpoint;
+  /** This broker's share of the memory of its container or machine, if known. */
+  readonly memoryBytes?: number;
 }

@@ -15,6 +15,7 @@ type Sources = Pick<
   | 'disk'
   | 'walDisk'
   | 'process'
+  | 'memoryShortage'
   | 'time'
   | 'scrub'
   | 'quarantinedReplicas'
@@ -36,6 +37,7 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
     diskFindings,
     walDiskFindings,
     volatileFindings,
+    memoryFindings,
     damageFindings,
     clockFindings,
     certificateFindings,
@@ -133,6 +135,17 @@ function waysToSpace(cluster: Sources['cluster']): Advice {
   return canMove
     ? advise(`${ways}, or move its partitions away`, `flotilla drain ${brokerId}`)
     : { remedy: `${ways}, or add a broker` };
+}
+
+function* memoryFindings({ memoryShortage }: Sources): Generator<Finding> {
+  if (memoryShortage === undefined) return;
+  yield {
+    code: 'memory-small',
+    severity: 'warning',
+    ...memoryShortage,
+    cause: 'The budgets for requests and responses do not fit into the memory of the container, service or machine',
+    consequence: 'The kernel may kill the broker during a burst of traffic',
+  };
 }
 
 function* damageFindings({ scrub, quarantinedReplicas }: Sources, broker: number): Generator<Finding> {

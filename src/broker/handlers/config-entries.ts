@@ -9,6 +9,7 @@ import type { ConfigDefinition } from '../config/config-definition.ts';
 import { whyNoEffect } from '../config/config-effects.ts';
 import { boundedTime, GROUP_CONFIGS, isGroupTime } from '../config/group-config.ts';
 import { outOfBounds } from '../config/group-config-rules.ts';
+import { defaultBudget, isBudget } from '../config/memory-budgets.ts';
 import { PER_BROKER_CONFIGS } from '../config/per-broker-configs.ts';
 import { defaultReplicationFactor, isReplicationFactor } from '../config/replication-factor.ts';
 import { isInheritedShareConfig } from '../config/share-configs.ts';
@@ -98,11 +99,17 @@ function propertyCandidates(
   if (changed !== undefined) candidates.push({ name, value: changed, source: CONFIG_SOURCE.dynamicClusterDefault });
   const set = writtenValue(config, name);
   if (set !== undefined) candidates.push({ name, value: set, source: CONFIG_SOURCE.brokerFile });
-  const inherited = isReplicationFactor(name)
-    ? `${defaultReplicationFactor(config, hostCount(cluster.image))}`
-    : BROKER_PROPERTIES[name].defaultText;
+  const inherited = defaultText({ cluster, config }, name);
   if (inherited !== null) candidates.push({ name, value: inherited, source: CONFIG_SOURCE.default });
   return candidates;
+}
+
+function defaultText(
+  { cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>,
+  name: BrokerPropertyName,
+): string | null {
+  if (isReplicationFactor(name)) return `${defaultReplicationFactor(config, hostCount(cluster.image))}`;
+  return isBudget(name) ? `${defaultBudget(name, config)}` : BROKER_PROPERTIES[name].defaultText;
 }
 
 /** Shows references unresolved, because a referenced value may be a secret, whichever property uses it. */

@@ -1,4 +1,4 @@
-import { availableParallelism, totalmem } from 'node:os';
+import { availableParallelism } from 'node:os';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { capacityWarnings } from '../capacity-warnings.ts';
 import { refuseFormerBrokers } from './refuse-former-brokers.ts';
@@ -6,6 +6,5 @@ import { refuseFormerBrokers } from './refuse-former-brokers.ts';
 /** Checks brokers.per.host against this machine. Throws a BrokerConfigError, or returns warnings. */
 export function checkHost(first: BrokerConfig): string[] {
   refuseFormerBrokers(first);
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-  return capacityWarnings(first['brokers.per.host'], { cores: availableParallelism(), memoryBytes });
+  return capacityWarnings(first['brokers.per.host'], availableParallelism());
 }

@@ -5,9 +5,12 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
+const GROWTH_PERCENT = 500;
+const GROWTH_PERCENT_MIN = 100;
+
 const FLAGS = [
   // Buffers count as heap growth, which would otherwise trigger a full mark for every 20 MB of traffic.
-  '--heap-growing-percent=500',
+  `--heap-growing-percent=${GROWTH_PERCENT}`,
   // Buffers that another thread has freed still count against the 64 MB for a while.
   '--no-concurrent-array-buffer-sweeping',
   // Little survives a scavenge, and on a busy machine it would wait for helper threads to be scheduled.
@@ -26,4 +29,10 @@ const KEEP_CODE = '--no-memory-reducer-favors-memory';
 export function tuneGarbageCollector(): void {
   for (const flag of FLAGS) setFlagsFromString(flag);
   if (process.versions.v8.startsWith('13.6.')) setFlagsFromString(KEEP_CODE);
+}
+
+/** Collects sooner in a broker that can afford only `share` of the usual memory. Call it after the other tuning. */
+export function limitHeapGrowth(share: number): void {
+  if (share >= 1) return;
+  setFlagsFromString(`--heap-growing-percent=${Math.max(GROWTH_PERCENT_MIN, Math.round(GROWTH_PERCENT * share))}`);
 }
