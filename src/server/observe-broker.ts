@@ -7,6 +7,7 @@ import { serve } from '../admin-api/serve.ts';
 import { isController } from '../broker/cluster/cluster.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
+import { memoryShortage } from '../broker/config/memory-budgets.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
 import { raftReport } from '../broker/events/raft-report.ts';
@@ -138,6 +139,8 @@ function countersOf(
     memoryPools: () => memoryPools(front, assembly),
     isDiskFull: (broker) => driver.isDiskFullOn(broker),
     scrub: () => partitions.scrubber,
+    memoryShortage: memoryShortage(config),
+    blockedRetention: () => partitions.blockedRetention(),
     degradedBy: () => driver.degradedBy,
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,

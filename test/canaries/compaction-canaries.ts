@@ -136,8 +136,8 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'restoredCompactedTopic',
     file: 'src/broker/partition/partition-retention.ts',
-    find: 'this.#sized(this.#aged(parts))',
-    replace: 'this.#aged(parts)',
+    find: 'this.#sized(this.#aged(dated))',
+    replace: 'this.#aged(dated)',
   },
   {
     name: 'incomplete-point-called-consistent',

@@ -99,6 +99,10 @@ async function declareTable(topic: string): Promise<void> {
   await cluster.cli('topics', 'alter', topic, ...configs.map((config) => `iceberg.${config}`));
 }
 
+async function keepFutureTimestamps(topic: string): Promise<void> {
+  if (level >= SINCE.futureTimestamps) await cluster.cli('topics', 'alter', topic, 'retention.future.timestamps=keep');
+}
+
 /** Once for the checkpoint and once for the WAL. */
 const digested: SentBatch[] = [];
 async function sendDigested(): Promise<void> {
@@ -110,6 +114,7 @@ const sent = await writeFirst(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'first' });
 await loseBroker(2);
 await declareTable('recovered-2');
+await keepFutureTimestamps('recovered-2');
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
 await cluster.broker(1).end('SIGTERM');
@@ -118,6 +123,7 @@ await writeLast(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'last' });
 await loseBroker(3);
 await declareTable('recovered-3');
+await keepFutureTimestamps('recovered-3');
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
 if (level >= SINCE.bucket) await cluster.cli('backup', 'now');

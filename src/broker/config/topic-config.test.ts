@@ -75,6 +75,7 @@ describe('resolveTopicSettings()', () => {
   test("has Kafka's defaults", () => {
     expect(resolveTopicSettings(NONE, NONE, brokerConfig())).toEqual({
       cleanupPolicy: 'delete',
+      futureTimestamps: 'auto',
       compaction: {
         dirtyShareMin: 0.5,
         deleteRetentionMs: 86_400_000,

@@ -206,6 +206,15 @@ export const TOPIC_CONFIGS = {
     }),
   ),
   'retention.bytes': topic(RETENTION_BYTES, 'log.retention.bytes'),
+  'retention.future.timestamps': since(
+    LEVEL.futureTimestamps,
+    oneOf({
+      words: ['auto', 'expire', 'keep'],
+      default: 'auto',
+      documentation:
+        'How retention.ms treats a segment with a timestamp more than an hour in the future. `expire` ages it from its last write. `keep` waits for that timestamp, which also keeps all later segments. `auto` is `expire`, except for topics created below feature level 16.',
+    }),
+  ),
   'retention.ms': topic(
     long({ default: 604_800_000, min: -1, documentation: 'Age at which records are deleted; -1: never.' }),
     'log.retention.ms',
@@ -316,6 +325,7 @@ export function resolveTopicSettings(
     },
     retentionMs: policy === 'none' ? -1 : value('retention.ms'),
     retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
+    futureTimestamps: value('retention.future.timestamps'),
     segmentBytes: value('segment.bytes'),
     segmentMs: value('segment.ms'),
     indexIntervalBytes: value('index.interval.bytes'),

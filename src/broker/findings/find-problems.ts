@@ -6,11 +6,13 @@ import { clusterFindings } from './cluster-findings.ts';
 import { placementFindings } from './placement-findings.ts';
 import { producerFindings } from './producer-findings.ts';
 import { recompressionFindings } from './recompression-findings.ts';
+import { retentionFindings } from './retention-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &
   Parameters<typeof producerFindings>[0] &
   Parameters<typeof recompressionFindings>[0] &
+  Parameters<typeof retentionFindings>[0] &
   Parameters<typeof activityFindings>[0];
 
 type Finders = readonly (() => Iterable<Finding>)[];
@@ -25,5 +27,5 @@ export function findProblems(sources: ProblemSources, ofModules: Finders = []): 
  */
 export function* findProblemsInSteps(sources: ProblemSources, ofModules: Finders = []): Generator<readonly Finding[]> {
   const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, producerFindings];
-  for (const find of [...finders, recompressionFindings, ...ofModules]) yield [...find(sources)];
+  for (const find of [...finders, recompressionFindings, retentionFindings, ...ofModules]) yield [...find(sources)];
 }

@@ -8,10 +8,12 @@ import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { MemoryShortage } from '../config/memory-budgets.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
+import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import type { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
@@ -68,7 +70,7 @@ export interface ScrubFacts {
   readonly metrics: ScrubMetrics;
   /** Replicas with unrepaired corruption. */
   readonly damagedReplicas: number;
-  /** Time since the last complete pass, or since startup. */
+  /** Time since the last complete pass. An unfinished pass carries it across restarts. */
   readonly ageMs: number;
 }
 
@@ -153,6 +155,8 @@ export interface MetricSources extends ProcessSources {
   degradedBy(): DegradedBy | undefined;
   lastMinute(): Activity;
   /** Undefined until there are partitions. */
+  readonly memoryShortage?: MemoryShortage | undefined;
+  blockedRetention?(): Iterable<BlockedRetention>;
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
   readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;

@@ -3,11 +3,13 @@
 import { offset } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
+import { withWriteTimes } from './future-timestamps.ts';
 import type { PartitionLog } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { RestoredRecords } from './restored-records.ts';
-import { type RetainedSegment, retentionLogStart } from './retention.ts';
+import { type RetainedSegment, type RetentionSettings, retentionLogStart } from './retention.ts';
 import type { RetentionHold } from './retention-hold.ts';
+import type { StoredPart } from './tier/stored-parts.ts';
 
 export interface PartitionRetentionOptions {
   readonly log: PartitionLog;
@@ -17,24 +19,38 @@ export interface PartitionRetentionOptions {
   /** Undefined if retention never waits for the export. */
   readonly hold: RetentionHold | undefined;
   readonly restored: RestoredRecords | undefined;
+  /** What retention.future.timestamps=auto means for this topic. */
+  readonly expiresFutureTimestamps: boolean;
 }
 
 export class PartitionRetention {
   readonly #options: PartitionRetentionOptions;
   #isMoving = false;
+  #blockedBy: StoredPart | undefined;
 
   constructor(options: PartitionRetentionOptions) {
     this.#options = options;
   }
 
+  /** The part whose future timestamp stopped the last {@link maintain}, unless that has been cured since. */
+  get blockedBy(): StoredPart | undefined {
+    const { isReady, logStartOffset } = this.#options.log;
+    const part = this.#blockedBy;
+    return part && isReady && !this.#expiresFuture && part.nextOffset > logStartOffset ? part : undefined;
+  }
+
   /** If `nowMs` is undefined, time-based retention is skipped. `adjust` changes retention.ms for this round. */
   maintain(nowMs: number | undefined, adjust = (retentionMs: number): number => retentionMs): void {
-    const { log, stateMachine, settings, confirmSettings } = this.#options;
+    const { log, settings, confirmSettings } = this.#options;
+    this.#blockedBy = undefined;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
-    const counted = this.#sized(this.#aged(parts));
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(settings().retentionMs) };
-    const wanted = this.#heldStart(parts, retentionLogStart(counted, limits, nowMs, stateMachine.timeMs));
+    const start = this.#start(parts, limits, nowMs, this.#expiresFuture);
+    if (!this.#expiresFuture && start !== this.#start(parts, limits, nowMs, true)) {
+      this.#blockedBy = parts.find(({ nextOffset }) => nextOffset > (start ?? 0));
+    }
+    const wanted = this.#heldStart(parts, start);
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
@@ -46,16 +62,32 @@ export class PartitionRetention {
 
   /** Where the log would start if retention kept only this fraction of its time and size. */
   startAt(fraction: number, nowMs: number): number {
-    const { log, stateMachine, settings } = this.#options;
+    const { log, settings } = this.#options;
     const { cleanupPolicy, retentionMs, retentionBytes } = settings();
     if (cleanupPolicy === 'compact') return 0;
     const limits = { retentionMs: fraction * retentionMs, retentionBytes: fraction * retentionBytes };
-    return retentionLogStart(this.#sized(this.#aged(log.parts)), limits, nowMs, stateMachine.timeMs) ?? 0;
+    return this.#start(log.parts, limits, nowMs, this.#expiresFuture) ?? 0;
   }
 
   /** Releases this partition's retention hold. */
   release(): void {
     this.#options.hold?.release(this.#options.log);
+  }
+
+  get #expiresFuture(): boolean {
+    const { futureTimestamps = 'auto' } = this.#options.settings();
+    return futureTimestamps === 'auto' ? this.#options.expiresFutureTimestamps : futureTimestamps === 'expire';
+  }
+
+  #start(
+    parts: readonly StoredPart[],
+    limits: RetentionSettings,
+    nowMs: number | undefined,
+    expiresFuture: boolean,
+  ): number | undefined {
+    const { timeMs } = this.#options.stateMachine;
+    const dated = expiresFuture && nowMs !== undefined ? withWriteTimes(parts, nowMs, timeMs) : parts;
+    return retentionLogStart(this.#sized(this.#aged(dated)), limits, nowMs, timeMs);
   }
 
   /**

@@ -78,6 +78,8 @@ export interface PartitionOptions {
   readonly featureLevel?: () => number;
   /** Without it, retention does not wait for the Iceberg export. */
   readonly hold?: RetentionHold;
+  /** What retention.future.timestamps=auto means for this topic. */
+  readonly expiresFutureTimestamps?: boolean | undefined;
   /** Without it, only local records are readable. */
   readonly records?: TieredLog;
   /** Without it, the settings count as current. */
@@ -158,6 +160,7 @@ export class Partition implements PartitionLog {
     });
     const { confirmSettings = (done) => done(true) } = options;
     this.retention = new PartitionRetention({
+      expiresFutureTimestamps: options.expiresFutureTimestamps === true,
       log: this,
       confirmSettings,
       stateMachine: options.stateMachine,

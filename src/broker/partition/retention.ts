@@ -40,10 +40,17 @@ export function retentionLogStart(
     excessBytes -= sizeBytes;
     const isTooMuch = retentionBytes >= 0 && excessBytes >= 0;
     // Records without timestamps age from the end of their segment.
-    const newestMs = maxTimestampMs >= 0 ? maxTimestampMs : (segments[index + 1]?.createdTimeMs ?? writtenMs);
+    const newestMs = maxTimestampMs >= 0 ? maxTimestampMs : (nextCreatedMs(segments, index) ?? writtenMs);
     const isTooOld = nowMs !== undefined && retentionMs >= 0 && newestMs >= 0 && nowMs - newestMs > retentionMs;
     if (!isTooMuch && !isTooOld) break;
     newStart = nextOffset;
   }
   return newStart;
+}
+
+/** Skips salvaged segments, whose creation time is unknown. Returns -1 if only such segments follow. */
+function nextCreatedMs(segments: readonly RetainedSegment[], index: number): number | undefined {
+  let next = index + 1;
+  while (next < segments.length - 1 && segments[next]!.createdTimeMs < 0) next++;
+  return segments[next]?.createdTimeMs;
 }

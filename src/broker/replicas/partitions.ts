@@ -21,6 +21,7 @@ import type { TopicSettings } from '../config/topic-settings.ts';
 import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
 import type { AdjustLimits } from '../partition/compaction/partition-compaction.ts';
+import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
 import { Partition } from '../partition/partition.ts';
@@ -142,6 +143,7 @@ export class Partitions {
       log: machine.log,
       bytesPerSecond: config['scrub.bytes.per.second'],
       intervalMs: config['scrub.interval.ms'],
+      featureLevel: () => this.#options.image().featureLevel,
       targets: () => this.#targets.values(),
       targetOf: (group) => this.#targets.get(group),
       checkpointAgain: (group) => driver.checkpointAgain(group),
@@ -274,6 +276,7 @@ export class Partitions {
       records: local.records,
       confirmTiered: this.#hooks.confirmTiered,
       isSpaceShort: this.#options.isSpaceShort,
+      expiresFutureTimestamps: topic.expiresFutureTimestamps,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
       recompressor: this.recompressor,
@@ -312,6 +315,14 @@ export class Partitions {
     if (this.#targets.get(groupId)?.log === local?.stateMachine.log) this.#targets.delete(groupId);
     this.#byStateMachine.delete(log.group.stateMachine);
     this.#options.coordinatorOf(log.topic)?.removeShard(log.partition);
+  }
+
+  /** The partitions led here whose retention waits for a future timestamp. */
+  *blockedRetention(): Generator<BlockedRetention> {
+    for (const { topic, partition, retention } of this.#open) {
+      const { blockedBy } = retention;
+      if (blockedBy !== undefined) yield { topic, partition, part: blockedBy };
+    }
   }
 
   *tierable(): Generator<TierablePartition> {

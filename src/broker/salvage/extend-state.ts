@@ -38,13 +38,15 @@ export async function extendState(
     if (!isActive && file.baseOffset < base.logEndOffset) continue;
     const segment = isActive
       ? segments.at(-1)!
-      : new LogSegment(directory, { baseOffset: file.baseOffset, createdTimeMs: base.timeMs });
+      : new LogSegment(directory, { baseOffset: file.baseOffset, createdTimeMs: -1 });
     // A compaction after the checkpoint wrote this file, and its sources are still here.
     if (segment.logPath !== file.path) continue;
     for await (const batch of intactBatches(disk, file, segment.sizeBytes)) {
       if (!tail.add(batch)) break;
       segment.didAppend(batch.sizeBytes, tail.endOffset, batch.maxTimestamp, NO_INDEX_ENTRIES);
       paths.add(file.path);
+      // Only the WAL knew when the batch was written. An earlier time could make retention delete it early.
+      segment.createdTimeMs = -1;
     }
     if (!isActive && segment.sizeBytes > 0) segments.push(segment);
     unusableBytes += file.sizeBytes - segment.sizeBytes;

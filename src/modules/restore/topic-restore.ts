@@ -32,7 +32,7 @@ import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, importSchemas, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
-import { inheritedConfigs } from './inherited-configs.ts';
+import { inheritedConfigs, keptFutureTimestamps } from './inherited-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
@@ -86,7 +86,10 @@ export class TopicRestore {
       decodeMetadataState(found.point.metadata),
       skipsDamaged,
     );
-    const configsAdded = inheritedConfigs(topic, { captured, own: image }, this.#options.config);
+    const configsAdded = [
+      ...inheritedConfigs(topic, { captured, own: image }, this.#options.config),
+      ...keptFutureTimestamps(topic, image.featureLevel),
+    ];
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
     const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
     await executeRestore(controller.changes, change);

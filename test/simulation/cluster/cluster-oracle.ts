@@ -278,7 +278,10 @@ export class ClusterOracle {
     const markers = MARKERS.map(([from, to]) => bytes.subarray(from, to)).filter((marker) => marker.length > 0);
     // Client clocks are exact, but a leader's can be off by some seconds.
     const earlierMs = storedHasLogAppendTime(batches, 0) ? STAMP_OFF_MAX_MS : 0;
-    const madeMs = (sinceMs ?? storedMaxTimestampMs(batches, 0) - earlierMs) - this.#options.wallOffsetMs();
+    const stampMs = storedMaxTimestampMs(batches, 0);
+    // A timestamp in microseconds tells the time of sending just as well.
+    const sentMs = stampMs > 100 * this.#options.wallMs() ? stampMs / 1000 : stampMs;
+    const madeMs = (sinceMs ?? sentMs - earlierMs) - this.#options.wallOffsetMs();
     const { voters, votersOutgoing } = group.membership;
     for (const members of [voters, votersOutgoing]) {
       if (members.length === 0) continue;

@@ -23,6 +23,7 @@ import { expiredNeighbour } from './expired-neighbour.ts';
 import { FETCH_STORIES } from './fetch/fetch-stories.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
+import { futureTimestamps, tieredFutureTimestamp } from './future-timestamps.ts';
 import { GROUP_STORIES } from './groups/group-stories.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { holeInBackup } from './hole-in-backup.ts';
@@ -143,6 +144,8 @@ export const STORIES = {
   formerHome,
   frozenLeader,
   fullVolume,
+  futureTimestamps,
+  tieredFutureTimestamp,
   gatewayFaults,
   gentleRestarts,
   guardedGateway,

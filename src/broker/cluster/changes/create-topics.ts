@@ -1,5 +1,6 @@
 import { ZERO_UUID } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
@@ -142,6 +143,7 @@ export const createTopics: CommandDefinition<CreateTopics> &
         isInternal: topic.isInternal,
         partitions: placed.placements,
         configs: sortedConfigs(topic.configs),
+        ...(state.featureLevel >= LEVEL.futureTimestamps && { expiresFutureTimestamps: true }),
       });
       ids.set(topic.topicId, topic.name);
       outcomes.push('done');

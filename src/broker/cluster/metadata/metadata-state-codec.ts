@@ -53,6 +53,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writer.uuid(topic.topicId);
     writer.bool(topic.isInternal);
     writeConfigs(writer, [...topic.configs]);
+    if (state.featureLevel >= LEVEL.futureTimestamps) writer.bool(topic.expiresFutureTimestamps === true);
     writeList(writer, topic.partitions, (partition) => {
       writer.int64(partition.groupId);
       writer.uvarint(partition.version);
@@ -128,6 +129,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     const topicId = reader.uuid();
     const isInternal = reader.bool();
     const configs = new Map(readConfigs(reader));
+    const expiresFutureTimestamps = featureLevel >= LEVEL.futureTimestamps && reader.bool();
     let next = 0;
     const partitions = readList(
       reader,
@@ -140,7 +142,14 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
         movedFrom: featureLevel < LEVEL.reassignment ? undefined : readMovedFrom(reader),
       }),
     );
-    return { name, topicId, isInternal, configs, partitions };
+    return {
+      name,
+      topicId,
+      isInternal,
+      configs,
+      partitions,
+      ...(expiresFutureTimestamps && { expiresFutureTimestamps }),
+    };
   });
   const restored = featureLevel >= LEVEL.restore && reader.bool() ? readRestoredFrom(reader) : undefined;
   const restoredTopics =

@@ -94,6 +94,7 @@ export function restoredState(
   let next = 0;
   const topics = captures.map((topic) => ({
     ...topic,
+    ...(own.featureLevel < LEVEL.futureTimestamps && { expiresFutureTimestamps: undefined }),
     partitions: topic.partitions.map(({ partition }) => ({ ...placed.placements[next++]!, partition })),
   }));
   const restored: RestoredFrom = {

@@ -10,6 +10,10 @@ export interface StoredPart
     'baseOffset' | 'nextOffset' | 'sizeBytes' | 'maxTimestampMs' | 'createdTimeMs' | 'isSealed'
   > {
   readonly isTiered: boolean;
+  /** When a tiered extent was uploaded. */
+  readonly addedMs?: number;
+  /** The last offset of the batch with the largest timestamp. Only local segments know it. */
+  readonly maxTimestampOffset?: number;
 }
 
 export interface TieredReplica {
@@ -20,9 +24,10 @@ export interface TieredReplica {
 /** Oldest first: extents, then {@link untieredParts}. */
 export function storedParts(replica: TieredReplica, backedUp: readonly TieredExtent[] = []): readonly StoredPart[] {
   // Records without timestamps age from their upload.
-  const tiered = replica.tier.extents.map((extent) =>
-    partOf(extent, extent.maxTimestampMs >= 0 ? extent.maxTimestampMs : extent.addedMs),
-  );
+  const tiered = replica.tier.extents.map((extent) => ({
+    ...partOf(extent, extent.maxTimestampMs >= 0 ? extent.maxTimestampMs : extent.addedMs),
+    addedMs: extent.addedMs,
+  }));
   return [...tiered, ...untieredParts(replica, backedUp)];
 }
 
@@ -41,6 +46,7 @@ export function untieredParts(
       nextOffset: segment.nextOffset,
       sizeBytes: bytesFrom(segment, end),
       maxTimestampMs: segment.maxTimestampMs,
+      maxTimestampOffset: segment.maxTimestampOffset,
       createdTimeMs: segment.createdTimeMs,
       isSealed: segment.isSealed,
       isTiered: false,

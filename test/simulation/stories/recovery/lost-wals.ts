@@ -8,7 +8,7 @@ import { TransactionalProducer, toRecords } from '../../cluster/transactions/tra
 import { whyUnsettled } from '../../cluster/why-unsettled.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { TRANSACTION_PROPERTIES } from '../transaction-stage.ts';
-import { clientOf, expectSame, GROUP, recoverAll, STEP_MS, TOPIC, valuesIn, write } from './recovery-stage.ts';
+import { clientOf, dryRun, expectSame, GROUP, recoverAll, STEP_MS, TOPIC, valuesIn, write } from './recovery-stage.ts';
 
 const COMMITTED = [{ topic: TOPIC, partition: 0, offset: 2 }];
 /** Longer than a round of checkpoints. */
@@ -229,4 +229,27 @@ export async function walsFoundAgain(seed: number): Promise<void> {
     node.start();
   }
   await expectWhole(cluster, expected);
+}
+
+/** A partition without files is not called corrupt, and a salvaged record does not age from an old checkpoint. */
+export async function walsLostWhileQuiet(seed: number): Promise<void> {
+  const cluster = await formCluster(seed);
+  const { time, random, nodes } = cluster;
+  await cluster.createTopic('unused');
+  const future = encodeRecordBatch([{ timestamp: 2 ** 50, value: Buffer.from('future') }]);
+  await cluster.appendBatch(TOPIC, future, STEP_MS, 'A batch is not acknowledged');
+  await time.runFor(4 * CHECKPOINTED_MS);
+  const late = await write(cluster, 'late', 1);
+  await time.runFor(200);
+  await cluster.step(random.pick(cluster.machinesOf(TOPIC)).log.writeOutNow());
+  for (const node of nodes) node.crash(random, false);
+
+  await startWithoutWal(cluster, nodes);
+  const { partitions } = await cluster.step(dryRun(clientOf(cluster), []));
+  const unused = partitions.find(({ topic }) => topic === 'unused');
+  expectSame('The plan of an unused partition', [unused?.damagedOn, unused?.hasNoFiles], [[], true]);
+  await recoverAll(cluster, []);
+  await cluster.configure(TOPIC, { 'retention.ms': `${3 * CHECKPOINTED_MS}` });
+  await time.runFor(5_000);
+  await expectWhole(cluster, ['future', ...late]);
 }
