@@ -12,6 +12,7 @@ import type { MemoryShortage } from '../config/memory-budgets.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
+import type { LimitMeter } from '../limits/limit-meter.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
@@ -130,6 +131,7 @@ export interface ProcessSources {
 
 export interface MetricSources extends ProcessSources {
   findProblemsInSteps(): Iterable<readonly Finding[]>;
+  readonly limits: readonly LimitMeter[];
   readonly requests: RequestMetrics;
   readonly logins: LoginMetrics;
   readonly listeners: ListenerSources;
@@ -159,7 +161,7 @@ export interface MetricSources extends ProcessSources {
   blockedRetention?(): Iterable<BlockedRetention>;
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
-  readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
+  readonly producerBudget?: Pick<ProducerBudget, 'count'> | undefined;
   readonly recompressor?: Pick<Recompressor, 'metrics' | 'waitingBytes' | 'behindMs' | 'recentFailure'> | undefined;
   /** The values in this broker's properties file. */
   readonly fileValues?: ReadonlyMap<string, string>;

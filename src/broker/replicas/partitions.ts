@@ -158,6 +158,7 @@ export class Partitions {
       clock: machine.clock,
       timers: machine.timers,
       limit: config['max.producer.states'],
+      featureLevel: () => this.#options.image().featureLevel,
       partitions: () => this.#open,
     });
   }
@@ -279,7 +280,10 @@ export class Partitions {
       expiresFutureTimestamps: topic.expiresFutureTimestamps,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
+      vetoCommit: this.#hooks.vetoCommit,
+      producerBudget: this.#producerBudget,
       recompressor: this.recompressor,
+      validatesCompressed: this.#options.config['compression.validation.enable'],
       onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);

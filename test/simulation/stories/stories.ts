@@ -3,6 +3,7 @@
  * timing. Each story runs production code, and catches a canary (test/canaries) that other harnesses are slow to find.
  */
 
+import { carelessClients } from './careless-clients.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
@@ -14,6 +15,7 @@ import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
 import { CUT_STORIES } from './cuts/cut-stories.ts';
+import { delayedTransactions } from './delayed-transactions.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -123,11 +125,13 @@ export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
+  carelessClients,
   changedPolicies,
   copiedNodeId,
   crowdedCompaction,
   crowdedFetch,
   damageBelowLogStart,
+  delayedTransactions,
   deletedObject,
   deletedUser,
   diskStaysFull,
