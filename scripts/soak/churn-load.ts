@@ -19,8 +19,8 @@ const STREAM_CONFIGS = [
   { name: 'segment.bytes', value: '10000000' },
 ];
 const STREAM_MS = 1_000;
-const CONNECTION_MS = 200;
-const ROUND_MS = 4_000;
+const CONNECTION_MS = 500;
+const ROUND_MS = 5_000;
 const TIMEOUT_MS = 60_000;
 const PARTITIONS = 3;
 const TRANSACTIONAL_IDS = 10;

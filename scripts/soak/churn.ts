@@ -12,8 +12,8 @@ import { ProcessCluster } from '../../test/support/process-cluster.ts';
 import { ChurnLoad } from './churn-load.ts';
 
 const SAMPLES = 120;
-/** Each end of the comparison is the median of so many samples, because one sample includes the work in progress. */
-const WINDOW = 9;
+/** Each end of the comparison is the highest of so many samples, because a change of leader empties caches for minutes. */
+const WINDOW = 12;
 const GROWTH_MAX = 0.05;
 /** The default of wal.max.bytes. */
 const WAL_BYTES = 256 * 2 ** 20;
@@ -59,7 +59,7 @@ async function soak(): Promise<boolean> {
   for (const [index, id] of cluster.ids.entries()) {
     for (const part of PARTS) {
       const values = samples.map((brokers) => brokers[index]![part]);
-      const [half, last] = [medianBefore(values, SAMPLES / 2), medianBefore(values, SAMPLES)];
+      const [half, last] = [highestBefore(values, SAMPLES / 2), highestBefore(values, SAMPLES)];
       const growth = last / half - 1;
       console.log(`Broker ${id}, ${part}: ${half.toFixed(1)} to ${last.toFixed(1)} MB, ${(100 * growth).toFixed(1)}%`);
       if (growth >= GROWTH_MAX) problems.push(`The ${part} of broker ${id} grew too much`);
@@ -96,6 +96,6 @@ async function liveMemory(broker: BrokerProcess): Promise<LiveMemory> {
   return { heap: Number(heap) / 1e6, buffers: Number(buffers) / 1e6 };
 }
 
-function medianBefore(values: readonly number[], end: number): number {
-  return values.slice(end - WINDOW, end).sort((some, other) => some - other)[(WINDOW - 1) / 2]!;
+function highestBefore(values: readonly number[], end: number): number {
+  return Math.max(...values.slice(end - WINDOW, end));
 }
