@@ -18,6 +18,7 @@ import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
+import type { Holder } from '../limits/holders.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
@@ -36,7 +37,7 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import { NewProducers } from './producers/new-producers.ts';
-import { ProducerLimits } from './producers/producer-limits.ts';
+import { type MeteredBudget, ProducerLimits } from './producers/producer-limits.ts';
 import type { SequencedBatch } from './producers/producer-states.ts';
 import { type ArrivedBatch, RecompressionLine } from './recompression/recompression-line.ts';
 import type { Recompressor } from './recompression/recompressor.ts';
@@ -49,12 +50,15 @@ import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
 import { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
-import type { AskTransaction, TransactionEnd, TransactionIdentity } from './transaction.ts';
+import {
+  type AskTransaction,
+  JOINING_SINCE_VERSION,
+  type TransactionEnd,
+  type TransactionIdentity,
+  type VetoCommit,
+} from './transaction.ts';
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
-
-/** From this Produce version on, clients do not send AddPartitionsToTxn first. */
-const JOINING_SINCE_VERSION = 12;
 
 export interface PartitionMetrics extends ProduceMetrics {
   bytesOut: number;
@@ -74,10 +78,13 @@ export interface PartitionOptions {
   readonly settings: () => TopicSettings;
   /** producer.id.expiration.ms */
   readonly producerIdExpirationMs?: number;
+  readonly producerBudget?: MeteredBudget | undefined;
   /** The committed feature level. Defaults to 1. */
   readonly featureLevel?: () => number;
   /** Without it, retention does not wait for the Iceberg export. */
   readonly hold?: RetentionHold;
+  /** What retention.future.timestamps=auto means for this topic. */
+  readonly expiresFutureTimestamps?: boolean | undefined;
   /** Without it, only local records are readable. */
   readonly records?: TieredLog;
   /** Without it, the settings count as current. */
@@ -89,7 +96,10 @@ export interface PartitionOptions {
   readonly restored?: RestoredRecords | undefined;
   /** Without it, transactional batches are rejected. */
   readonly askTransaction?: AskTransaction | undefined;
-  /** Without it, batches keep their compression. */
+  readonly vetoCommit?: VetoCommit | undefined;
+  /** compression.validation.enable. Defaults to true. */
+  readonly validatesCompressed?: boolean;
+  /** Without it, batches keep their compression, and are all inspected on the event loop. */
   readonly recompressor?: Recompressor | undefined;
   readonly onLeadershipChanged?: (() => void) | undefined;
 }
@@ -124,7 +134,8 @@ export class Partition implements PartitionLog {
   readonly #transactions: LedTransactions;
   readonly #queue: ProduceQueue;
   readonly #recompressor: Recompressor | undefined;
-  /** Created for the first batch of a topic with a codec. */
+  readonly #validatesCompressed: boolean;
+  /** Created for the first batch. */
   #line: RecompressionLine | undefined;
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
@@ -145,6 +156,7 @@ export class Partition implements PartitionLog {
     this.#featureLevel = options.featureLevel ?? (() => 1);
     this.#restored = options.restored;
     this.#recompressor = options.recompressor;
+    this.#validatesCompressed = options.validatesCompressed ?? true;
     const { clock, timers } = options.resources;
     this.#records = options.records ?? new TieredLog(options.stateMachine, options);
     this.#reader = new PartitionReader({
@@ -158,6 +170,7 @@ export class Partition implements PartitionLog {
     });
     const { confirmSettings = (done) => done(true) } = options;
     this.retention = new PartitionRetention({
+      expiresFutureTimestamps: options.expiresFutureTimestamps === true,
       log: this,
       confirmSettings,
       stateMachine: options.stateMachine,
@@ -166,6 +179,7 @@ export class Partition implements PartitionLog {
       restored: options.restored,
     });
     this.#producerLimits = new ProducerLimits({
+      budget: options.producerBudget,
       group: options.group,
       stateMachine: options.stateMachine,
       clock,
@@ -206,6 +220,7 @@ export class Partition implements PartitionLog {
       group: options.group,
       producers: () => this.#stateMachine.producers,
       ask: options.askTransaction,
+      vetoCommit: options.vetoCommit,
       topicId: options.topicId,
       partition: options.partition,
       clock,
@@ -329,7 +344,7 @@ export class Partition implements PartitionLog {
     const arrived: ArrivedBatch = { records, limits, options, done };
     const { compression } = settings;
     const target = compression && this.#featureLevel() >= LEVEL.recompression ? compression : undefined;
-    if (target !== undefined && this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
+    if (this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
     if (this.#line === undefined) this.#enqueue(arrived, inspectBatch(records, limits));
     else this.#line.add(arrived, target);
   }
@@ -345,6 +360,7 @@ export class Partition implements PartitionLog {
       logAppendTime: settings.timestampType === 'LogAppendTime',
       timestampMinMs: isTimeLimited ? timestampMin(nowMs, timestampBeforeMaxMs) : undefined,
       timestampMaxMs: isTimeLimited ? timestampMax(nowMs, timestampAfterMaxMs) : undefined,
+      validatesCompressed: this.#validatesCompressed,
       needsKeys: settings.cleanupPolicy !== 'delete',
     };
   }
@@ -373,11 +389,11 @@ export class Partition implements PartitionLog {
     }
     if (
       sequence !== undefined &&
-      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
+      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId, options.client))
     ) {
       return refuse(
         ErrorCode.NOT_ENOUGH_REPLICAS,
-        'Too many producers are tracked; retry after the oldest are evicted',
+        'A broker is near max.producer.states; retry later, and reuse one producer instead of creating many',
       );
     }
     const { maxTimestamp } = inspection;
@@ -390,7 +406,7 @@ export class Partition implements PartitionLog {
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
-      done: sequence === undefined ? done : this.#notingFailure(sequence, done),
+      done: sequence === undefined ? done : this.#notingFailure(sequence, options, done),
     };
     if (!batch.isTransactional) return this.#queue.add(queued);
     const { transactionalId, apiVersion, waitingSinceMs = this.#resources.clock.monotonicMs() } = options;
@@ -404,7 +420,12 @@ export class Partition implements PartitionLog {
       if (!isJoining && this.#stateMachine.producers.hasAbortedSince(producerId, waitingSinceMs)) {
         return refuse(ErrorCode.REQUEST_TIMED_OUT, 'The producer aborted a transaction while this request was waiting');
       }
-      this.#queue.add({ ...queued, transaction: found });
+      const vetoing = this.#transactions.vetoingConflict(
+        producerId,
+        { transactionalId, number: found.number },
+        queued.done,
+      );
+      this.#queue.add({ ...queued, transaction: found, done: vetoing });
     });
   }
 
@@ -441,6 +462,11 @@ export class Partition implements PartitionLog {
     return verdict.kind === 'duplicate';
   }
 
+  /** The client that creates the most producers. */
+  heaviestClient(): Holder | undefined {
+    return this.#producerLimits.heaviestClient();
+  }
+
   /** See {@link ProducerLimits.shrinkTo}. */
   shrinkProducersTo(count: number, isFull: boolean): void {
     this.#producerLimits.shrinkTo(count, isFull);
@@ -473,10 +499,11 @@ export class Partition implements PartitionLog {
     this.#transactions.proposeExtension(transaction, pieces, done);
   }
 
-  #notingFailure(sequence: SequencedBatch, done: QueuedBatch['done']): QueuedBatch['done'] {
+  #notingFailure(sequence: SequencedBatch, { client }: ProduceOptions, done: QueuedBatch['done']): QueuedBatch['done'] {
     if (this.#stateMachine.producers.has(sequence.producerId)) return done;
     return (result) => {
       if (result.errorCode !== ErrorCode.NONE) this.#newProducers.failed(sequence);
+      if (result.errorCode === ErrorCode.INVALID_TIMESTAMP) this.#producerLimits.noteDoubtfulBatch(client);
       done(result);
     };
   }

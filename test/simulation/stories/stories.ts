@@ -7,6 +7,7 @@ import { abandonedGroups } from './abandoned-groups.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
+import { carelessClients } from './careless-clients.ts';
 import { changedPolicies } from './changed-policies.ts';
 import { compactedAbort } from './compacted-abort.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
@@ -15,6 +16,7 @@ import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
 import { CUT_STORIES } from './cuts/cut-stories.ts';
+import { delayedTransactions } from './delayed-transactions.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -24,6 +26,7 @@ import { expiredNeighbour } from './expired-neighbour.ts';
 import { FETCH_STORIES } from './fetch/fetch-stories.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
+import { futureTimestamps, tieredFutureTimestamp } from './future-timestamps.ts';
 import { GROUP_STORIES } from './groups/group-stories.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { holeInBackup } from './hole-in-backup.ts';
@@ -123,11 +126,13 @@ export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
+  carelessClients,
   changedPolicies,
   copiedNodeId,
   crowdedCompaction,
   crowdedFetch,
   damageBelowLogStart,
+  delayedTransactions,
   deletedObject,
   deletedUser,
   diskStaysFull,
@@ -144,6 +149,8 @@ export const STORIES = {
   formerHome,
   frozenLeader,
   fullVolume,
+  futureTimestamps,
+  tieredFutureTimestamp,
   gatewayFaults,
   gentleRestarts,
   guardedGateway,
