@@ -76,10 +76,7 @@ test('every limit has a meter, which counts its rejections', async () => {
   expect(await metric('limit_rejections_total', 'partitions')).toBe(1);
   expect((await flotilla('doctor')).output).toContain('the limit rejected client flotilla');
   const metered = await cluster.metric(1, 'limit_rejections_total');
-  // This cluster has no schema registry.
-  expect(LIMITS.map(({ name }) => name).filter((name) => !metered.has(`limit="${name}"`))).toEqual([
-    'registry-connections',
-  ]);
+  expect(LIMITS.map(({ name }) => name).filter((name) => !metered.has(`limit="${name}"`))).toEqual([]);
 });
 
 async function openAs(cluster: InspectedCluster, clientId: string): Promise<Connection> {
