@@ -6,6 +6,7 @@ import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
+import { memoryShortage } from '../broker/config/memory-budgets.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
 import { raftReport } from '../broker/events/raft-report.ts';
@@ -52,12 +53,12 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const http = new HttpMeter(HTTP_CONNECTIONS, machine.clock);
   http.watch(observed.http.connections);
   const limits = [
-    partitions.producerBudget!.meter,
     ...cluster.limits,
     ...context.front.fetchSessions.limits,
     http.meter,
     quotaRatesMeter(observed.quotas, machine.clock),
     ...observed.listener.limits,
+    partitions.producerBudget!.meter,
     ...parts.flatMap((each) => each.limits ?? []),
   ];
   finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));
@@ -150,6 +151,8 @@ function countersOf(
     memoryPools: () => memoryPools(front, assembly),
     isDiskFull: (broker) => driver.isDiskFullOn(broker),
     scrub: () => partitions.scrubber,
+    memoryShortage: memoryShortage(config),
+    blockedRetention: () => partitions.blockedRetention(),
     degradedBy: () => driver.degradedBy,
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,
