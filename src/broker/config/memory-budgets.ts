@@ -18,6 +18,7 @@ const SMALLEST = {
   'fetch.session.cache.bytes': 16 * MIB,
   'log.cleaner.dedupe.buffer.size': 16 * MIB,
   'remote.fetch.cache.bytes': 24 * MIB,
+  'max.group.state.bytes': 32 * MIB,
   'max.producer.states': 100_000,
 } as const;
 
