@@ -17,7 +17,8 @@ const WINDOW = 12;
 const GROWTH_MAX = 0.05;
 /** The default of wal.max.bytes. */
 const WAL_BYTES = 256 * 2 ** 20;
-const PARTS = ['heap', 'buffers'] as const;
+/** Compiled code is a part of the heap. It is shown separately, because it grows without a leak while V8 warms up. */
+const PARTS = ['heap', 'code', 'buffers'] as const;
 
 /** In MB. */
 type LiveMemory = Readonly<Record<(typeof PARTS)[number], number>>;
@@ -62,7 +63,7 @@ async function soak(): Promise<boolean> {
       const [half, last] = [highestBefore(values, SAMPLES / 2), highestBefore(values, SAMPLES)];
       const growth = last / half - 1;
       console.log(`Broker ${id}, ${part}: ${half.toFixed(1)} to ${last.toFixed(1)} MB, ${(100 * growth).toFixed(1)}%`);
-      if (growth >= GROWTH_MAX) problems.push(`The ${part} of broker ${id} grew too much`);
+      if (part !== 'code' && growth >= GROWTH_MAX) problems.push(`The ${part} of broker ${id} grew too much`);
     }
   }
   console.log(problems.length === 0 ? 'Memory has levelled off' : `FAILED: ${problems.join('. ')}`);
@@ -73,7 +74,7 @@ async function soak(): Promise<boolean> {
 async function watch(load: ChurnLoad): Promise<LiveMemory[][]> {
   const samples: LiveMemory[][] = [];
   const startMs = performance.now();
-  console.log('minute\ttopics\terrors\theap + buffers of each broker, in MB');
+  console.log('minute\ttopics\terrors\theap (code) + buffers of each broker, in MB');
   while (samples.length < SAMPLES) {
     const minute = (minutes * (samples.length + 1)) / SAMPLES;
     await sleep(Math.max(0, startMs + minute * 60_000 - performance.now()));
@@ -81,19 +82,19 @@ async function watch(load: ChurnLoad): Promise<LiveMemory[][]> {
     for (const id of cluster.ids) brokers.push(await liveMemory(cluster.broker(id)));
     samples.push(brokers);
     const errors = [...load.failures.values()].reduce((sum, count) => sum + count, 0);
-    const cells = brokers.map(({ heap, buffers }) => `${heap.toFixed(1)} + ${buffers.toFixed(1)}`);
+    const cells = brokers.map(({ heap, code, buffers }) => `${heap.toFixed(1)} (${code.toFixed(1)}) + ${buffers.toFixed(1)}`);
     console.log([minute.toFixed(1), load.counts.topics, errors, ...cells].join('\t'));
   }
   return samples;
 }
 
 async function liveMemory(broker: BrokerProcess): Promise<LiveMemory> {
-  const line = /live-memory (\d+) (\d+)\n/;
+  const line = /live-memory (\d+) (\d+) (\d+)\n/;
   broker.output = '';
   broker.signal('SIGUSR2');
   await broker.until(() => line.test(broker.output));
-  const [, heap, buffers] = line.exec(broker.output)!;
-  return { heap: Number(heap) / 1e6, buffers: Number(buffers) / 1e6 };
+  const [, heap, buffers, code] = line.exec(broker.output)!;
+  return { heap: Number(heap) / 1e6, code: Number(code) / 1e6, buffers: Number(buffers) / 1e6 };
 }
 
 function highestBefore(values: readonly number[], end: number): number {

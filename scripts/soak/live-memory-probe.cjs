@@ -5,6 +5,8 @@ if (require('node:worker_threads').isMainThread) {
     globalThis.gc();
     globalThis.gc();
     const { heapUsed, external } = process.memoryUsage();
-    process.stderr.write(`live-memory ${heapUsed} ${external}\n`);
+    const code = require('node:v8').getHeapCodeStatistics();
+    const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+    process.stderr.write(`live-memory ${heapUsed} ${external} ${codeBytes}\n`);
   });
 }
