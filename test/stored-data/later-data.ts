@@ -11,6 +11,7 @@ import { writeConsumerGroup } from './consumer-group-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeSchemas } from './schema-data.ts';
 import { writeShareGroup } from './share-group-data.ts';
+import { writeVetoedTransaction } from './vetoed-transaction.ts';
 
 /** The feature level that introduced each kind of data. */
 export const SINCE = {
@@ -29,6 +30,8 @@ export const SINCE = {
   schemaChoices: 15,
   checkpointCopy: 15,
   shareGroups: 15,
+  futureTimestamps: 16,
+  commitVetoes: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -58,6 +61,7 @@ export async function writeLater(
   if (level >= SINCE.eviction) for (let count = 0; count < 20; count++) await sendIdempotent(port, 'kept');
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
+  if (level >= SINCE.commitVetoes) await writeVetoedTransaction(port, `vetoed-${part}`);
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
   if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
@@ -120,7 +124,7 @@ async function transact(kafka: Kafka, transactionalId: string): Promise<void> {
 
 /** Restarts the producers, which aborts their open transactions. */
 export async function endTransactions(kafka: Kafka): Promise<void> {
-  for (const transactionalId of ['first', 'last']) {
+  for (const transactionalId of ['first', 'last', 'vetoed-first', 'vetoed-last']) {
     const producer = kafka.producer({ ...PRODUCER, transactionalId, retry: { retries: 20 } });
     await producer.connect();
     await producer.transaction();
