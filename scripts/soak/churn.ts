@@ -12,7 +12,7 @@ import { ProcessCluster } from '../../test/support/process-cluster.ts';
 import { ChurnLoad } from './churn-load.ts';
 
 const SAMPLES = 120;
-/** Each end of the comparison is the highest of so many samples, because a change of leader empties caches for minutes. */
+/** The highest of so many samples counts, because a change of leader empties caches for minutes. */
 const WINDOW = 12;
 const GROWTH_MAX = 0.05;
 /** The default of wal.max.bytes. */

@@ -8,7 +8,6 @@ import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { MemoryShortage } from '../config/memory-budgets.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
@@ -157,7 +156,7 @@ export interface MetricSources extends ProcessSources {
   degradedBy(): DegradedBy | undefined;
   lastMinute(): Activity;
   /** Undefined until there are partitions. */
-  readonly memoryShortage?: MemoryShortage | undefined;
+  readonly memoryShortage?: { readonly problem: string; readonly remedy: string } | undefined;
   blockedRetention?(): Iterable<BlockedRetention>;
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;

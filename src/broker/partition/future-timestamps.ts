@@ -1,5 +1,5 @@
 /**
- * Keeps one wrong timestamp, such as one in microseconds, from ending a partition's retention. The times of writing come
+ * Keeps one wrong timestamp, such as one in microseconds, from ending retention. The times of writing come
  * from committed commands. They are upper bounds, so a new leader may delete later than the old one, but never early.
  */
 import type { StoredPart } from './tier/stored-parts.ts';

@@ -49,8 +49,8 @@ export interface TopicImage {
   /** Only what was set on the topic; effective values come from TopicConfig (broker/config/topic-config.ts). */
   readonly configs: ReadonlyMap<string, string>;
   /**
-   * What retention.future.timestamps=auto means. Older topics lack it, because an upgrade must delete nothing. It is not
-   * stored as a config, which tools would report as drift, remove, or copy to Kafka.
+   * What retention.future.timestamps=auto means. Older topics lack it, because an upgrade must delete nothing. It is
+   * not stored as a config, which tools would report as drift, remove, or copy to Kafka.
    */
   readonly expiresFutureTimestamps?: true | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * How far the current pass has checked each replica. A pass can take days, so a long one saves its position, and resumes
- * there after a restart. The file exists only until the pass ends. Without an intact file, the pass starts over.
+ * How far the current pass has checked each replica. A pass can take days, so a long one saves its position, and
+ * resumes there after a restart. The file exists only until the pass ends. If it is corrupt, the pass starts over.
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';

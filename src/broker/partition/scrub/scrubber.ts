@@ -244,7 +244,7 @@ export class Scrubber {
     await this.#position.completePass().catch((error: unknown) => this.#failed(error));
   }
 
-  /** An operator's pass checks everything. So does that of a corrupt replica, which a partial walk would declare intact. */
+  /** An operator's pass skips nothing. Nor is a corrupt replica resumed, as a partial walk would declare it intact. */
   #uncheckedOffset(target: ScrubTarget, isFullSpeed: boolean): number {
     return isFullSpeed || this.#repair.isDamaged(target) ? 0 : this.#position.offsetOf(target);
   }
