@@ -53,12 +53,12 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const http = new HttpMeter(HTTP_CONNECTIONS, machine.clock);
   http.watch(observed.http.connections);
   const limits = [
-    partitions.producerBudget!.meter,
     ...cluster.limits,
     ...context.front.fetchSessions.limits,
     http.meter,
     quotaRatesMeter(observed.quotas, machine.clock),
     ...observed.listener.limits,
+    partitions.producerBudget!.meter,
     ...parts.flatMap((each) => each.limits ?? []),
   ];
   finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));
