@@ -1,6 +1,6 @@
 /**
- * Two careless kafkajs programs run while brokers are killed. One never disconnects its producers, and the other creates
- * an idempotent producer for each record. A bystander keeps connecting, and writes to the same partition.
+ * Two careless kafkajs programs run while brokers are killed. One never disconnects its producers, and the other
+ * creates an idempotent producer for each record. A bystander keeps connecting, and writes to the same partition.
  */
 import kafkajs, { type Kafka, type Producer } from 'kafkajs';
 import { readTopics } from '../../../src/local/demo/read-topics.ts';
@@ -67,7 +67,10 @@ async function run(context: NemesisContext, program: Program, forgotten: Produce
   const repeat = async (): Promise<void> => {
     while (context.hasTime) {
       const value = `${clientId}-${attempts++}`;
-      const producer = kafka.producer({ idempotent: !isForgetful, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+      const producer = kafka.producer({
+        idempotent: !isForgetful,
+        createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+      });
       const isSent = await send(producer, value);
       longestPauseMs = Math.max(longestPauseMs, Math.round(performance.now() - acknowledgedMs));
       if (isSent) {
