@@ -194,6 +194,16 @@ groups:
             The alert resolves an hour after the last detection.
           runbook_url: docs/alerts/FlotillaDamageFound.md
 
+      - alert: FlotillaScrubOverdue
+        expr: max by (job, instance) (flotilla_scrub_age_seconds) > 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A broker has not checked all its files for two weeks
+          description: >-
+            Corruption on {{ $labels.instance }} can go unnoticed. Raise `scrub.bytes.per.second`.
+          runbook_url: docs/alerts/FlotillaScrubOverdue.md
+
       - alert: FlotillaRestarts
         expr: changes(process_start_time_seconds{job=~"flotilla.*"}[15m]) >= 3
         labels:
@@ -203,6 +213,18 @@ groups:
           description: >-
             {{ $labels.instance }} started {{ $value }} times in 15 minutes. Check its last log lines before each start.
           runbook_url: docs/alerts/FlotillaRestarts.md
+
+      - alert: FlotillaLimitNear
+        expr: max by (job, limit) (flotilla_limit_warning) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients are using up a limit
+          description: >-
+            The limit on {{ $labels.limit }} in {{ $labels.job }} is nearly used up, or was reached lately.
+            `flotilla doctor` names the heaviest user.
+          runbook_url: docs/alerts/FlotillaLimitNear.md
 
       - alert: FlotillaCertificateExpires
         expr: min by (job, instance, listener) (flotilla_certificate_expiry_seconds) < 14 * 86400

@@ -4,16 +4,16 @@ import type { Registry } from 'prom-client';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
-import { isController } from '../broker/cluster/cluster.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
+import { memoryShortage } from '../broker/config/memory-budgets.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
 import { raftReport } from '../broker/events/raft-report.ts';
 import { findProblems, findProblemsInSteps } from '../broker/findings/find-problems.ts';
-import { limitFindings } from '../broker/findings/limit-findings.ts';
 import { activityOf, RecentActivity } from '../broker/findings/recent-activity.ts';
 import { AdminHttp } from '../broker/http/admin-http.ts';
+import { HTTP_CONNECTIONS, HttpMeter } from '../broker/http/http-limits.ts';
 import { brokerLoad } from '../broker/metrics/broker-load.ts';
 import { createMetricsRegistry } from '../broker/metrics/broker-metrics.ts';
 import type { ListenerSources, MetricSources } from '../broker/metrics/metric-sources.ts';
@@ -22,6 +22,7 @@ import { sumOf } from '../broker/metrics/sum-of.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import type { ClientListener } from '../broker/network/client-listener.ts';
 import type { MemoryBudget } from '../broker/network/memory-budget.ts';
+import { quotaRatesMeter } from '../broker/network/quota-limits.ts';
 import { COMMIT_BUCKETS_MS } from '../raft/driver/raft-driver-metrics.ts';
 import type { Clock } from '../std/environment.ts';
 import type { MemoryPool } from '../std/memory-pool.ts';
@@ -49,10 +50,22 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const cluster = services.controller;
   const anonymous = openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : []));
   const finders = parts.flatMap(({ findings }) => findings ?? []);
-  finders.push(() => (isController(driver) ? limitFindings(cluster.image, config) : []));
+  const http = new HttpMeter(HTTP_CONNECTIONS, machine.clock);
+  http.watch(observed.http.connections);
+  const limits = [
+    ...cluster.limits,
+    ...context.front.fetchSessions.limits,
+    http.meter,
+    quotaRatesMeter(observed.quotas, machine.clock),
+    ...observed.listener.limits,
+    partitions.producerBudget!.meter,
+    ...parts.flatMap((each) => each.limits ?? []),
+  ];
+  finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));
   const activity = new RecentActivity(() => activityOf(sources), machine.timers);
   const sources: MetricSources = {
     ...countersOf(context, observed),
+    limits,
     listeners: listenerSources(observed, anonymous.length, machine.clock),
     findProblemsInSteps: () => findProblemsInSteps(sources, finders),
     lastMinute: () => activity.lastMinute(),
@@ -114,7 +127,7 @@ export function memoryPools(
 function countersOf(
   { config, front, processSources }: StartContext,
   assembly: Assembly,
-): Omit<MetricSources, 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
+): Omit<MetricSources, 'limits' | 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
   const { driver, partitions, services, quotas, time } = assembly;
   const wal = assembly.wal.stats;
   return {
@@ -138,6 +151,8 @@ function countersOf(
     memoryPools: () => memoryPools(front, assembly),
     isDiskFull: (broker) => driver.isDiskFullOn(broker),
     scrub: () => partitions.scrubber,
+    memoryShortage: memoryShortage(config),
+    blockedRetention: () => partitions.blockedRetention(),
     degradedBy: () => driver.degradedBy,
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,

@@ -5,6 +5,7 @@
 
 import type { Feature } from '../simulation/cluster/seed-features.ts';
 import type { StoryName } from '../simulation/stories/stories.ts';
+import { CARELESS_CANARIES } from './careless-canaries.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
@@ -596,7 +597,7 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'largeRecord',
     file: 'src/raft/driver/message-parts.ts',
-    find: 'if (totalBytes <= 2 * partBytes) return [message];',
+    find: 'if (totalBytes <= 2 * partBytes || isPart(message[0]!)) return [message];',
     replace: 'if (totalBytes > 0) return [message];',
   },
   {
@@ -714,6 +715,33 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/retention.ts',
     find: 'if (!isTooMuch && !isTooOld) break;',
     replace: 'if ((!isTooMuch && !isTooOld) || index === segments.length - 1) break;',
+  },
+  {
+    name: 'future-timestamp-ends-retention',
+    bug: 'One timestamp in microseconds keeps all later records for ever',
+    harness: 'story',
+    story: 'futureTimestamps',
+    file: 'src/broker/partition/future-timestamps.ts',
+    find: 'if (!parts.some(isFuture)) return parts;',
+    replace: 'if (parts.length > 0) return parts;',
+  },
+  {
+    name: 'future-timestamp-expires-early',
+    bug: 'A segment with a future timestamp ages from its first write, and takes newer records with it',
+    harness: 'story',
+    story: 'futureTimestamps',
+    file: 'src/broker/partition/future-timestamps.ts',
+    find: '? -1 : commandMs;',
+    replace: '? -1 : createdTimeMs;',
+  },
+  {
+    name: 'upgrade-expires-future-timestamps',
+    bug: 'An upgrade deletes the records that a future timestamp had kept',
+    harness: 'story',
+    story: 'futureTimestamps',
+    file: 'src/broker/replicas/partitions.ts',
+    find: 'topic.expiresFutureTimestamps',
+    replace: 'true',
   },
   {
     name: 'full-disk-stops-everybody',
@@ -1753,6 +1781,7 @@ export const CANARIES: readonly Canary[] = [
   ...TRANSACTION_CANARIES,
   ...PROGRESS_CANARIES,
   ...FETCH_CANARIES,
+  ...CARELESS_CANARIES,
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,

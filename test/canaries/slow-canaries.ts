@@ -79,8 +79,8 @@ export const SLOW_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'oneStarvedBroker',
     file: 'src/raft/driver/raft-driver.ts',
-    find: 'this.#time.lateMs',
-    replace: '0',
+    find: 'realMs, this.#time.lateMs',
+    replace: 'realMs, 0',
   },
   {
     name: 'balanced-onto-degraded',

@@ -27,6 +27,7 @@ import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
 import { SKIP } from '../../src/modules/restore/restore-damage.ts';
 import { LEFT } from '../../src/modules/restore/restore-progress.ts';
+import { VETO } from '../../src/modules/transactions/commit-vetoes.ts';
 import { ABORT } from '../../src/modules/transactions/forced-aborts.ts';
 import * as orphans from '../../src/modules/transactions/orphaned-transactions.ts';
 import { END, HOLD, JOIN, RELEASE } from '../../src/modules/transactions/transaction-messages.ts';
@@ -159,6 +160,11 @@ golden(
     '[{"producerId":8,"producerEpoch":1,"number":6,"groupId":7,"isCommitted":true,"coordinatorTerm":0}]',
   ],
   [{ isDone: true }, '{"isDone":true}'],
+);
+golden(
+  VETO,
+  [{ transactionalId: 't', number: 6 }, '{"transactionalId":"t","number":6}'],
+  [{ isDurable: true }, '{"isDurable":true}'],
 );
 golden(
   ABORT,

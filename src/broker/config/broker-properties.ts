@@ -260,6 +260,11 @@ export const BROKER_PROPERTIES = {
     min: 0,
     documentation: "How much later than the leader's clock a record's timestamp may be.",
   }),
+  'compression.validation.enable': boolean({
+    default: true,
+    documentation:
+      "Decompresses produced batches to validate their records, as Kafka does. Without it, a faulty producer can store a batch that makes consumers fail, or skip other producers' records.",
+  }),
   'producer.id.expiration.ms': int({
     default: 86_400_000,
     min: 1,
@@ -288,7 +293,7 @@ export const BROKER_PROPERTIES = {
     default: 600_000,
     min: 1000,
     documentation:
-      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open.',
+      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open, up to half of max.connections.',
   }),
   ...CONNECTION_PROPERTIES,
   ...FETCH_PROPERTIES,

@@ -68,6 +68,7 @@ function setUp() {
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
+    limits: [],
     findProblemsInSteps: () => findProblemsInSteps(sources),
     gateway: new GatewayMetrics({ monotonicMs: () => 0 }),
     fetchSessions: broker.services.fetchSessions,
@@ -130,7 +131,7 @@ function setUp() {
     disk: () => disk,
     isReady: () => !disk.refusesProduce,
     isDiskFull: (broker) => broker === 2,
-    producerBudget: { count: 12, limit: 1_000, crowding: undefined },
+    producerBudget: { count: 12 },
     cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500, waitingForRoom: [] }),
     scrub: () => ({
       metrics: {

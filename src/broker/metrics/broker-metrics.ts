@@ -7,6 +7,7 @@ import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
 import { registerFetchMetrics } from './register-fetch-metrics.ts';
 import { registerGatewayMetrics } from './register-gateway-metrics.ts';
+import { registerLimitMetrics } from './register-limit-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
 import { registerProblemMetrics } from './register-problem-metrics.ts';
@@ -21,6 +22,7 @@ const SECONDS_PER_MS = 0.001;
 export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources: MetricSources) => void>> = {
   'Broker and process': registerProcessMetrics,
   Problems: registerProblemMetrics,
+  Limits: registerLimitMetrics,
   Cluster: registerClusterMetrics,
   Partitions: registerPartitionMetrics,
   Clients: registerRequests,
@@ -269,7 +271,11 @@ function registerScrub(registry: Registry, { scrub }: MetricSources): void {
   );
   registerGauge(
     registry,
-    { name: 'scrub_age_seconds', help: 'Time since the last complete scrub, or since startup' },
+    {
+      name: 'scrub_age_seconds',
+      help: 'Running time since the last complete scrub. A restart resets it only if no scrub was in progress',
+      watch: 'above 14 days',
+    },
     () => (scrub()?.ageMs ?? 0) * SECONDS_PER_MS,
   );
   const counters = {

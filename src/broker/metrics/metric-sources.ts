@@ -11,7 +11,9 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { FetchSessions } from '../handlers/fetch/fetch-sessions.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
+import type { LimitMeter } from '../limits/limit-meter.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
+import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import type { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
@@ -68,7 +70,7 @@ export interface ScrubFacts {
   readonly metrics: ScrubMetrics;
   /** Replicas with unrepaired corruption. */
   readonly damagedReplicas: number;
-  /** Time since the last complete pass, or since startup. */
+  /** Time since the last complete pass. An unfinished pass carries it across restarts. */
   readonly ageMs: number;
 }
 
@@ -128,6 +130,7 @@ export interface ProcessSources {
 
 export interface MetricSources extends ProcessSources {
   findProblemsInSteps(): Iterable<readonly Finding[]>;
+  readonly limits: readonly LimitMeter[];
   readonly requests: RequestMetrics;
   readonly logins: LoginMetrics;
   readonly listeners: ListenerSources;
@@ -153,9 +156,11 @@ export interface MetricSources extends ProcessSources {
   degradedBy(): DegradedBy | undefined;
   lastMinute(): Activity;
   /** Undefined until there are partitions. */
+  readonly memoryShortage?: { readonly problem: string; readonly remedy: string } | undefined;
+  blockedRetention?(): Iterable<BlockedRetention>;
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
-  readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
+  readonly producerBudget?: Pick<ProducerBudget, 'count'> | undefined;
   readonly recompressor?: Pick<Recompressor, 'metrics' | 'waitingBytes' | 'behindMs' | 'recentFailure'> | undefined;
   /** The values in this broker's properties file. */
   readonly fileValues?: ReadonlyMap<string, string>;

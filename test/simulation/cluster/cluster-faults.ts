@@ -160,6 +160,7 @@ export class ClusterFaults {
     const { nodes, network, random, plan, log, isFormed } = this.#options;
     this.#isActive = false;
     this.#wire.stop();
+    network.bandwidth.lift();
     // Until a lost data directory is re-replicated, one more offline broker would cost a majority.
     const isWhole = this.#losses.isWhole();
     // A new cluster forms when all of its voters are there.

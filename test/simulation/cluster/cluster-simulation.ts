@@ -21,6 +21,7 @@ import { ResendCheck } from '../resend-check.ts';
 import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { AppliedBatches } from './applied-batches.ts';
 import { BackupOracle } from './backup-oracle.ts';
+import { CarelessCheck } from './careless/careless-check.ts';
 import { ClusterFaults } from './cluster-faults.ts';
 import { ClusterOracle } from './cluster-oracle.ts';
 import { type ClusterPlan, drawPlan } from './cluster-plan.ts';
@@ -29,6 +30,7 @@ import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import { addCoverage, type Coverage, isDamageLine, noteLine, noteResumption } from './coverage.ts';
+import { drawsOf } from './draw.ts';
 import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
@@ -39,7 +41,7 @@ import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { ProgressCheck } from './progress/progress-check.ts';
-import { drawProgress } from './progress/progress-plan.ts';
+import { BOUND_MS, canHoldFault, drawProgress } from './progress/progress-plan.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
@@ -461,6 +463,7 @@ export class ClusterSimulation {
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
     await this.#progressDuringFault(core);
+    await this.#progressBesideCarelessClients(core);
     for (const node of this.#nodes) this.#collect(node);
     const parts = [
       this.#lake,
@@ -629,6 +632,19 @@ export class ClusterSimulation {
     });
     await this.#settle(check.run(), PROGRESS_MS, 'The check of progress');
     this.#coverage[`held ${drawn.fault}`] = 1;
+  }
+
+  /** Takes the place of the held fault. */
+  async #progressBesideCarelessClients(core: readonly SimulatedNode[]): Promise<void> {
+    const { plan } = this;
+    const nodes = core.filter((node) => !this.#faults.isDamaged(node));
+    if (!plan.endsCarelessly || !canHoldFault(plan, nodes) || plan.kafkajs?.turnsSwitch === true) return;
+    this.#faults.restartsCore = false;
+    this.#network.breakMutedLinks();
+    const client = { ...this.#clientOptions(), user: ADMIN_USER, random: drawsOf(this.#seed)('careless.clients') };
+    const check = new CarelessCheck({ client, oracle: this.#oracle, nodes, boundMs: BOUND_MS });
+    await this.#settle(check.run(), PROGRESS_MS, 'The check with careless clients');
+    this.#coverage['careless clients'] = 1;
   }
 
   async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {

@@ -418,3 +418,20 @@ describe('Tier', () => {
     expect(bucket.keys().length).toBeLessThan(keys.length);
   });
 });
+
+it('uploads each extent once when several partitions commit in the same turn', async () => {
+  const fixture = new Fixture({ partitions: 2 });
+  const committing: (() => void)[] = [];
+  for (const partition of fixture.partitions) {
+    fixture.fill(partition, 1);
+    partition.outcome = () => new Promise((resolve) => committing.push(() => resolve('applied')));
+  }
+  fixture.start();
+  for (let round = 0; round < 3; round++) {
+    // This includes a poll, which must skip the partitions that wait for their commits.
+    await fixture.time.runFor(35_000);
+    expect(committing).toHaveLength(2);
+    for (const partition of fixture.partitions) fixture.fill(partition, 1);
+    for (const commit of committing.splice(0)) commit();
+  }
+});
