@@ -3,6 +3,7 @@
  * consumers replay a topic. Exits with 1 above the goal. It needs Linux.
  */
 import { randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -51,6 +52,7 @@ try {
   await createTopic(cluster.endpoints[0]!, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
   await produce(() => bytes.written >= HISTORY_RECORDS * SEND_BYTES);
   const end = AbortSignal.timeout(options.seconds * 1000);
+  setMaxListeners(CONSUMERS, end);
   await Promise.all([
     ...Array.from({ length: PRODUCERS }, () => produce(() => end.aborted)),
     ...Array.from({ length: CONSUMERS }, (_, index) =>
@@ -60,7 +62,9 @@ try {
   const peaks = cluster.ids.map((id) => peakMegabytes(cluster.broker(id).pid));
   console.log(`${Math.round(bytes.written / 1e6)} MB written, ${Math.round(bytes.read / 1e6)} MB read`);
   console.log(`Peak resident memory: ${peaks.join(', ')} MB (goal ${options.goalMb})`);
-  process.exitCode = Math.max(...peaks) <= options.goalMb && bytes.read > 0 ? 0 : 1;
+  const hasReplayed = bytes.read >= HISTORY_RECORDS * SEND_BYTES;
+  if (!hasReplayed) console.log('The consumers read too little for a result. Raise --seconds');
+  process.exitCode = hasReplayed && Math.max(...peaks) <= options.goalMb ? 0 : 1;
 } finally {
   await cluster.close();
 }
