@@ -82,7 +82,9 @@ async function watch(load: ChurnLoad): Promise<LiveMemory[][]> {
     for (const id of cluster.ids) brokers.push(await liveMemory(cluster.broker(id)));
     samples.push(brokers);
     const errors = [...load.failures.values()].reduce((sum, count) => sum + count, 0);
-    const cells = brokers.map(({ heap, code, buffers }) => `${heap.toFixed(1)} (${code.toFixed(1)}) + ${buffers.toFixed(1)}`);
+    const cells = brokers.map(
+      ({ heap, code, buffers }) => `${heap.toFixed(1)} (${code.toFixed(1)}) + ${buffers.toFixed(1)}`,
+    );
     console.log([minute.toFixed(1), load.counts.topics, errors, ...cells].join('\t'));
   }
   return samples;
