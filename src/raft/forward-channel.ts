@@ -20,6 +20,8 @@ export interface ForwardChannel {
   send(to: BrokerId, pieces: readonly Uint8Array[]): boolean;
   /** Bytes that wait because the peer does not take them. */
   backlogBytes(to: BrokerId): number;
-  /** How much more a congested link takes without making later messages wait for long. Otherwise Infinity. */
+  /** How much more the link takes without making later messages wait for long. */
   roomBytes(to: BrokerId): number;
+  /** Messages have lately been queuing up in the network. */
+  isCongested(to: BrokerId): boolean;
 }

@@ -12,6 +12,7 @@ import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { LINK_CANARIES } from './link-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
@@ -1789,5 +1790,6 @@ export const CANARIES: readonly Canary[] = [
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,
   ...SLOW_CANARIES,
+  ...LINK_CANARIES,
   ...VOLUME_CANARIES,
 ];

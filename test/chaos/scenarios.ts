@@ -1,6 +1,7 @@
 /** The chaos scenarios. Each runs the full workload and all checks. */
 
 import type { LakeKind } from './lake/chaos-lake.ts';
+import { copyOverFullLink, fillAllLinks, slowOneNetwork } from './nemesis/bandwidth-faults.ts';
 import { CARELESS_CONNECTIONS_MAX, killBesideCarelessClients } from './nemesis/careless-clients.ts';
 import { jumpClocks } from './nemesis/clock-faults.ts';
 import { stayAwayAndLead } from './nemesis/compaction-faults.ts';
@@ -317,6 +318,31 @@ export const SCENARIOS: readonly Scenario[] = [
     shim: true,
     packets: true,
     namespaces: true,
+  },
+  {
+    name: 'full-links',
+    proves: 'Clients keep going beside a backfill that fills all links, and entries are sent once',
+    act: fillAllLinks,
+    shim: true,
+    packets: true,
+    namespaces: true,
+  },
+  {
+    name: 'slow-link',
+    proves: 'A broker whose network slows down hands its work over, once',
+    act: slowOneNetwork,
+    shim: true,
+    packets: true,
+    namespaces: true,
+  },
+  {
+    name: 'snapshot-over-full-link',
+    proves: 'An empty broker gets its replicas back over a link that the transfers fill',
+    act: copyOverFullLink,
+    shim: true,
+    packets: true,
+    namespaces: true,
+    properties: smallFiles.properties,
   },
   {
     name: 'clients-from-leader',

@@ -103,7 +103,8 @@ export function leaderService(
         isAllowed: () => true,
         get fetchBytesMax() {
           const { channel } = options;
-          return Math.min(channel.roomBytes(from), Math.max(0, BACKLOG_BYTES_MAX - channel.backlogBytes(from)));
+          const bytesMax = Math.max(0, BACKLOG_BYTES_MAX - channel.backlogBytes(from));
+          return channel.isCongested(from) ? Math.min(channel.roomBytes(from), bytesMax) : bytesMax;
         },
       },
       options.timers,

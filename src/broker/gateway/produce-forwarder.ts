@@ -15,7 +15,7 @@ const STUCK_MS = 2_000;
 /** The share of the request memory that may be in flight to one leader. Further batches wait at the gateway. */
 const LEADER_SHARE = 1 / 8;
 /** A producer that waits for no more than this passes those that fill a link, within twice that share. */
-const LIGHT_BYTES_MAX = 64 * 1024;
+const LIGHT_BYTES_MAX = 16 * 1024;
 /** Above this, a connection's pipelines are cleared. Only pipelines of deleted topics can add up to so many. */
 const PIPELINES_MAX = 100_000;
 

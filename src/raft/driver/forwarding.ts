@@ -55,8 +55,11 @@ export class Forwarding implements ForwardChannel {
 
   roomBytes(to: BrokerId): number {
     const window = this.#outboxes.get(to)?.peer.forwardWindow;
-    if (window?.isCongested !== true) return Number.POSITIVE_INFINITY;
-    return Math.max(0, window.roomBytes - this.backlogBytes(to));
+    return window === undefined ? Number.POSITIVE_INFINITY : Math.max(0, window.roomBytes - this.backlogBytes(to));
+  }
+
+  isCongested(to: BrokerId): boolean {
+    return this.#outboxes.get(to)?.peer.forwardWindow.isCongested === true;
   }
 
   received(peer: Peer, bytes: Uint8Array): void {

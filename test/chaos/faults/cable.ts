@@ -7,7 +7,7 @@ const WORD_BYTES = 8;
 const WORDS_PER_LINK = 10;
 const SETTINGS = { loss: 0, duplicate: 1, corrupt: 2, delayMs: 3, jitterMs: 4 } as const;
 const COUNTERS = { passed: 5, lost: 6, duplicated: 7, corrupted: 8, overtaken: 9 } as const;
-const DEVICE = 'flotilla0';
+export const DEVICE = 'flotilla0';
 const START_TIMEOUT_MS = 5_000;
 
 /** Chances between 0 and 1. */

@@ -1,7 +1,7 @@
 /** Faults that leave a working majority, and last so long that clients must make progress before they end. */
 import type { NemesisContext, Role } from './nemesis.ts';
 
-const PAUSE_MS_MAX = 15_000;
+export const PAUSE_MS_MAX = 15_000;
 const SLOW_FLUSH_MS = 1_700;
 /** A transaction of kafkajs waits for about six commits in a row, and each takes up to four flushes. */
 const SLOW_PAUSE_MS_MAX = 24 * SLOW_FLUSH_MS;
@@ -52,7 +52,7 @@ async function heldDuring(context: NemesisContext, durationMs: number): Promise<
   return held > 0 ? `${held} pieces of data were held` : undefined;
 }
 
-function peersOf({ cluster }: NemesisContext, broker: number): number[] {
+export function peersOf({ cluster }: NemesisContext, broker: number): number[] {
   return cluster.ids.filter((id) => id !== broker);
 }
 

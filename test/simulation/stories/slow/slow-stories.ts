@@ -1,4 +1,5 @@
 import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
+import { fullGatewayLink, fullLinks, oneSlowNetwork, snapshotsOverFullLink } from './full-links.ts';
 import {
   busyRestart,
   longTurns,
@@ -22,4 +23,8 @@ export const SLOW_STORIES = {
   slowProducerIds,
   slowQuorums,
   slowTransactions,
+  fullGatewayLink,
+  fullLinks,
+  oneSlowNetwork,
+  snapshotsOverFullLink,
 };
