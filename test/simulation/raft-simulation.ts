@@ -12,10 +12,10 @@ import { RAFT_FAULTS, RaftFaults } from './raft-faults.ts';
 import { RaftOracle, Violation } from './raft-oracle.ts';
 import type { RaftStage } from './raft-stage.ts';
 import { RaftWorkload } from './raft-workload.ts';
+import { ResendCheck } from './resend-check.ts';
 import { type MachineKind, SimulatedBroker } from './simulated-broker.ts';
 import { SimulatedTime } from './simulated-clock.ts';
 import { type SimulatedGroup, SimulatedGroups } from './simulated-groups.ts';
-import { ResendCheck } from './resend-check.ts';
 import { SimulatedNetwork } from './simulated-network.ts';
 
 export interface SimulationResult {

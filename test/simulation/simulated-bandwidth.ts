@@ -14,7 +14,8 @@ export class SimulatedBandwidth {
   readonly #bottlenecks = { in: new Map<number, Bottleneck>(), out: new Map<number, Bottleneck>() };
 
   limit(broker: number, bytesPerSecond: number, directions: readonly Direction[] = ['in', 'out']): void {
-    for (const each of directions) this.#bottlenecks[each].set(broker, { bytesPerMs: bytesPerSecond / 1000, freeMs: 0 });
+    for (const each of directions)
+      this.#bottlenecks[each].set(broker, { bytesPerMs: bytesPerSecond / 1000, freeMs: 0 });
   }
 
   lift(): void {

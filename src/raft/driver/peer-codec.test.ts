@@ -103,6 +103,8 @@ const item = fc.oneof(
     payload: bytes,
   }),
   fc.record({ kind: fc.constant('health' as const), delayMs: id, isDegraded: fc.boolean() }),
+  fc.record({ kind: fc.constantFrom('receiptRequest' as const, 'receipt' as const), window: fc.nat(2) }),
+  fc.record({ kind: fc.constant('padding' as const), bytes }),
   fc.record({ kind: fc.constant('catchUpStart' as const), id, groupId: id, from: id, to: id, term: id }),
   fc.record({ kind: fc.constant('catchUpPosition' as const), id, position: bytes }),
   fc.record({ kind: fc.constant('catchUpOpen' as const), id, index: id, term: id, membership: bytes }),

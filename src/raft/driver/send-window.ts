@@ -116,7 +116,7 @@ export class SendWindow {
     this.#deliveredBytes = receipt.sentBytes;
     this.#deliveredMs = nowMs;
     const tookMs = nowMs - receipt.requestedMs;
-    const fittingBytes = receipt.inFlightBytes * Math.min(GROWTH, QUEUE_MS / tookMs);
+    const fittingBytes = receipt.inFlightBytes * Math.min(GROWTH, QUEUE_MS / Math.max(1, tookMs));
     // A timely receipt for a few bytes does not show that the link could carry no more.
     const floorBytes = tookMs <= QUEUE_MS ? this.#limitBytes : WINDOW_BYTES_MIN;
     this.#limitBytes = Math.min(WINDOW_BYTES_MAX, Math.max(floorBytes, Math.floor(fittingBytes)));

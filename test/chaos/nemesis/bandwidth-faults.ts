@@ -62,7 +62,8 @@ export async function fillAllLinks(context: NemesisContext): Promise<void> {
     backfill(context, Math.max(FAULT_MS, context.remainingMs)),
   );
   const sentBytes = await metricTotal(cluster, 'raft_append_bytes_sent_total');
-  const copies = sentBytes / 2 / (await metricTotal(cluster, 'raft_proposed_bytes_total'));
+  // Two of the three replicas that apply an entry are followers.
+  const copies = sentBytes / ((2 / 3) * (await metricTotal(cluster, 'raft_bytes_applied_total')));
   if (copies > COPIES_MAX) failures.push(`Followers got each entry ${copies.toFixed(2)} times`);
 }
 

@@ -25,8 +25,8 @@ import { Tempo } from '../cluster/tempo.ts';
 import type { UsersPlan } from '../cluster/users-plan.ts';
 import { VirtualClient } from '../cluster/virtual-client.ts';
 import { Violation } from '../raft-oracle.ts';
-import { SimulatedTime } from '../simulated-clock.ts';
 import { ResendCheck } from '../resend-check.ts';
+import { SimulatedTime } from '../simulated-clock.ts';
 import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { SimulatedBucket } from '../simulated-object-store.ts';
 
