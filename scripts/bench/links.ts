@@ -1,5 +1,5 @@
 /**
- * `npx tsx scripts/bench/links.ts full|slow`: a backfill and small sends of kafkajs, either with twice the load that all
+ * `npx tsx scripts/bench/links.ts full|slow`: a backfill and small sends, either with twice the load that all
  * links carry, or while one broker's link drops to 5 Mbit/s. It needs root, `tc` and a build.
  */
 import { spawnSync } from 'node:child_process';

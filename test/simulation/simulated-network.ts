@@ -1,6 +1,6 @@
 /**
  * The virtual network: a {@link Transport} for each simulated process. Links have latency and bandwidth, and can break,
- * stall in one direction, or be partitioned. As transport.ts requires, one connection (a `Life`) delivers each channel's
+ * stall in one direction, or be partitioned. As transport.ts asks, one connection (a `Life`) delivers each channel's
  * messages in order and exactly once, and both sides see it end before the next one begins.
  *
  * A dead process refuses connections, and a partitioned one does not respond. A paused one receives everything when it

@@ -28,7 +28,7 @@ class Backfill {
 
   async addSender(
     topic: string,
-    { restMs = 0, gateway }: { restMs?: number; gateway?: SimulatedNode } = {},
+    { restMs = 100, gateway }: { restMs?: number; gateway?: SimulatedNode } = {},
   ): Promise<void> {
     const cluster = this.#cluster;
     for (; !this.isStopped; await cluster.client.sleep(restMs)) {
@@ -77,13 +77,13 @@ export async function fullLinks(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, PROPERTIES);
   const { nodes, network, time } = cluster;
   await cluster.form();
-  const topics = await createTopics(cluster, 'bulk', new Array(8).fill(1));
+  const topics = await createTopics(cluster, 'bulk', new Array(12).fill(1));
   await createTopics(cluster, 'small', [1]);
   const lost = total(nodes, 'leadershipsLost');
   for (const { brokerId } of nodes) network.bandwidth.limit(brokerId, LINK_BYTES_PER_SECOND);
   const backfill = new Backfill(cluster);
   const startMs = time.now;
-  for (let turn = 0; turn < 4; turn++) for (const topic of topics) void backfill.addSender(topic);
+  for (let turn = 0; turn < 3; turn++) for (const topic of topics) void backfill.addSender(topic);
   await wait(cluster, 2_000);
   await expectSmallSends(cluster, new WireClient(cluster, nodes[0]!, DIRECT), 18_000, SMALL_SEND_MS);
   const share = (2 * backfill.acknowledgedBytes) / ((LINK_BYTES_PER_SECOND * (time.now - startMs)) / 1000);
