@@ -60,10 +60,15 @@ describe('Entries around the limits', () => {
     const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
     const followers = brokers.filter((broker) => broker !== leader);
     const lastIndex = leader.driver!.get(GROUP)!.lastIndex + 1;
-    for (const follower of followers) network.block(follower.brokerId, leader.brokerId);
     leader.driver!.get(GROUP)!.propose([encodeCommand(1, 1_000 * KIB)], () => undefined);
-    await time.runUntilTrue(() => followers.every(({ driver }) => driver!.get(GROUP)!.lastIndex === lastIndex), 5_000);
+    // The leader needs receipts to send the whole entry, but must get no acknowledgement.
+    await time.runUntilTrue(() => {
+      const having = followers.filter(({ driver }) => driver!.get(GROUP)!.lastIndex === lastIndex);
+      for (const follower of having) network.block(follower.brokerId, leader.brokerId);
+      return having.length === followers.length;
+    }, 5_000);
     await time.runFor(20);
+    expect(leader.driver!.get(GROUP)!.commitIndex).toBeLessThan(lastIndex);
     for (const broker of brokers) broker.crash(random, false);
     network.heal();
     for (const broker of brokers) broker.start();
