@@ -440,6 +440,15 @@ describe('ClientConnection on a SASL listener', () => {
     expect(it.handed[0]!.context.principal).toBe('User:alice');
   });
 
+  test('names a client that sends nothing after authenticating', async () => {
+    it.connection.onIdentified = () => undefined;
+    const header = { correlationId: 2, clientId: 'web-7' };
+    const login = encodeRequest(saslAuthenticateApi, 2, header, { authBytes: Buffer.from('\0alice\0secret') });
+    it.socket.handlers.data(Buffer.concat([handshake(1), ...login]));
+    await settle();
+    expect(it.connection.holder).toBe('client web-* of User:alice');
+  });
+
   test('exchanges raw tokens after SaslHandshake v0', async () => {
     it.socket.handlers.data(Buffer.concat([handshake(0), frame(Buffer.from('\0alice\0secret'))]));
     await settle();

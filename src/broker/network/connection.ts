@@ -381,12 +381,16 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
 
   /** Returns false if the client was rejected. */
   #identify(clientId: string | null): boolean {
-    const { onIdentified, principal } = this;
+    const { onIdentified } = this;
     this.onIdentified = undefined;
-    this.holder = clientName({ clientId: namePattern(clientId ?? ''), principal });
+    this.#nameHolder(clientId);
     this.isTool = clientId === TOOL_CLIENT_ID;
     onIdentified?.();
     return !this.#isForgotten;
+  }
+
+  #nameHolder(clientId: string | null): void {
+    this.holder = clientName({ clientId: namePattern(clientId ?? ''), principal: this.principal });
   }
 
   #fail(request: InFlightRequest, error: unknown): void {
@@ -418,6 +422,8 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     observer.answered(request.handler.api, response, nowMs - request.arrivedMs, request.sizeBytes);
     if (this.session !== undefined) {
       this.principal = this.session.principal ?? this.principal;
+      // A client may send nothing after authenticating, as kafkajs does on its bootstrap connection.
+      if (this.onIdentified !== undefined) this.#nameHolder(request.clientId);
       this.#isStopping ||= this.session.hasFailed;
     }
     this.#writeAnswers();
