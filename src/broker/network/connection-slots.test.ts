@@ -107,6 +107,15 @@ test('silent connections neither keep doctor out of the reserve nor stay in it',
   expect([doctor.state, closed(silent).length]).toEqual(['open', 20]);
 });
 
+test('the finding does not blame those who remain after a leak has ended', () => {
+  const { slots, connect } = setUp({ broker: 10 });
+  for (const leaked of many(11, () => connect('web', BUSY))) slots.release(leaked);
+  connect('billing');
+  const { problem } = slots.meters[0]!.finding(1)!;
+  expect(problem).toContain('the limit rejected web');
+  expect(problem).not.toContain('billing');
+});
+
 test('a banned address does not get into the reserve', () => {
   expect(setUp({ address: 0 }).arrive('flotilla', { isTool: true }).state).toBe('rejected');
 });

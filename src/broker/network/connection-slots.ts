@@ -183,7 +183,8 @@ export class ConnectionSlots<Connection extends SlotHolder> {
       Array.from(scopes, (scope) => ({
         used: scope.members.size,
         max: scope.max,
-        heaviest: () => heaviestClient(scope.members),
+        // Once most connections have closed, the heaviest of the rest is not the one that reached the limit.
+        heaviest: () => (2 * scope.members.size >= scope.max ? heaviestClient(scope.members) : undefined),
         ...(scope.subject !== undefined && { subject: scope.subject }),
         ...(scope === this.#broker && this.#options.limits.lacksDescriptors && { finding: FEW_DESCRIPTORS }),
       })),
