@@ -8,6 +8,7 @@ test.each([
   ['web-7d9f8c6b5-x2k4p', 'web-*'],
   ['cache_0.8374_reader', 'cache_*_reader'],
   ['worker17', 'worker*'],
+  ['web-v2', 'web-v2'],
 ])('%s has the pattern %s', (name, pattern) => {
   expect(namePattern(name)).toBe(pattern);
 });

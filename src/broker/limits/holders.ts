@@ -53,6 +53,7 @@ export function namePattern(name: string): string {
 }
 
 function wordPattern(word: string): string {
-  if (!/\d/.test(word)) return word;
+  const isVersion = /^v\d{1,2}$/i.test(word);
+  if (isVersion || !/\d/.test(word)) return word;
   return /^[a-z]{4,}\d+$/i.test(word) ? word.replace(/\d+/, '*') : '*';
 }
