@@ -156,22 +156,21 @@ export class AppendSender {
     return writer?.seal();
   }
 
-  /** Self-clocked fair queuing: the stream whose turn would end first goes first. */
+  /** Fair queuing: turns go in the order in which they would end if all streams were sending at once. */
   #buildFairly(peer: Peer): readonly Uint8Array[] | undefined {
     const { partitionQueue: queue, appendWindow } = peer;
     const bytesMax = Math.min(appendWindow.stepBytes, this.#context.config.appendMessageBytes);
     const turns = Array.from(queue.streams, (stream) => ({
       stream,
-      dueAtBytes: stream.queuedAtBytes + turnBytesOf(stream),
+      dueAtBytes: stream.startBytes + turnBytesOf(stream),
     }));
     let writer: WireWriter | undefined;
-    for (const { stream, dueAtBytes } of turns.sort((some, other) => some.dueAtBytes - other.dueAtBytes)) {
+    for (const { stream } of turns.sort((some, other) => some.dueAtBytes - other.dueAtBytes)) {
       const before = writer?.sizeBytes ?? 0;
       // A message is read only when it is complete, so small turns must not share one with a large turn.
       const isTooLarge = before > 0 && before + turnBytesOf(stream) > bytesMax;
       if (isTooLarge || peer.appendReads >= CONGESTED_READS_MAX) break;
       queue.streams.delete(stream);
-      queue.servedBytes = Math.max(queue.servedBytes, dueAtBytes);
       writer = this.#write(stream, writer, Math.min(TURN_BYTES, bytesMax - before));
     }
     return writer?.seal();

@@ -13,6 +13,9 @@ import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
 import type { ReplicaView } from './replica-view.ts';
 
+/** What a stream has sent above its share counts against it only up to here, as the link may have had room. */
+const AHEAD_BYTES_MAX = 2 ** 20;
+
 /** Entries that wait for one channel of a link. */
 export interface AppendQueue {
   /** Streams of groups led here that have something to send, the longest waiting first. */
@@ -43,8 +46,8 @@ export class AppendStream {
   reading = false;
   readonly #inFlight = new Fifo<{ readonly lastIndex: LogIndex; readonly bytes: number }>();
   inFlightBytes = 0;
-  /** The queue's `servedBytes` when this stream joined it. */
-  queuedAtBytes = 0;
+  /** The queue's `servedBytes` at which this stream's next turn may start. */
+  startBytes = 0;
   lastTurnBytes = 0;
 
   constructor(replica: ReplicaView, follower: ReplicaId, peer: AppendTarget) {
@@ -56,8 +59,10 @@ export class AppendStream {
 
   /** Asks for a turn at the end of the pass. */
   wake(): void {
-    if (!this.queue.streams.has(this)) this.queuedAtBytes = this.queue.servedBytes;
-    this.queue.streams.add(this);
+    const { streams, servedBytes } = this.queue;
+    if (streams.has(this)) return;
+    this.startBytes = Math.min(Math.max(this.startBytes, servedBytes), servedBytes + AHEAD_BYTES_MAX);
+    streams.add(this);
   }
 
   get range(): AppendRange | undefined {
@@ -102,6 +107,8 @@ export class AppendStream {
       this.#inFlight.push({ lastIndex: last.index, bytes });
       this.inFlightBytes += bytes;
       this.lastTurnBytes = bytes;
+      this.startBytes += bytes;
+      this.queue.servedBytes += bytes / (this.queue.streams.size + 1);
     }
     return { kind: 'appendEntries', from, to, term, prevIndex, prevTerm, entries, commitIndex, probe };
   }

@@ -10,7 +10,7 @@ import { expectFinding, total, wait } from './slow-stage.ts';
 const PROPERTIES = { 'wal.max.bytes': `${2 ** 30}`, 'min.insync.replicas': '2', 'replica.lag.time.max.ms': '4000' };
 const LINK_BYTES_PER_SECOND = 500_000;
 const VALUE = 'x'.repeat(60_000);
-const SMALL_SEND_MS = 2_000;
+const SMALL_SEND_MS = 1_500;
 const HAND_OVER_MS = 10_000;
 /** Unlike kafkajs, such a client gets no gateway. */
 const DIRECT = { apiVersions: 3 };
