@@ -24,8 +24,6 @@ export const LEVEL = {
   /** Older brokers close the connection when they are asked for a diagnosis. */
   doctor: 7,
   transactions: 8,
-  /** A partition that has seen a sequence conflict keeps the transaction from committing. */
-  commitVetoes: 16,
   /** kafkajs clients get a gateway, and their batches are deduplicated by content. */
   gateway: 9,
   /** Compaction keeps batches compressed and includes the last record. */
@@ -54,6 +52,8 @@ export const LEVEL = {
   schemaChoices: 15,
   /** Share groups (KIP-932), with dead letters and backoff. */
   shareGroups: 15,
+  /** A partition that has seen a sequence conflict keeps the transaction from committing. */
+  commitVetoes: 16,
   /** New topics expire records with future timestamps, and retention.future.timestamps can be set. */
   futureTimestamps: 16,
   /** The data directory has the position of an unfinished scrub. */
