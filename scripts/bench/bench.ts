@@ -29,7 +29,8 @@ import { type Cell, type Scale, sleep, type Workload } from './workload.ts';
 import { WORKLOADS } from './workloads/index.ts';
 
 const FSYNC_PORT_OFFSET = 200;
-const EARLIER_PORT_OFFSET = 50;
+/** Not 50, which is the distance from a broker's HTTP port to its schema registry. */
+const EARLIER_PORT_OFFSET = 20;
 /** The length of each warm-up run on a new cluster. */
 const HEAT_SECONDS = 5;
 const KAFKA_SCRIPT = fileURLToPath(new URL('comparison/kafka.sh', import.meta.url));
