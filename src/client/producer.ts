@@ -97,7 +97,10 @@ export class Producer {
     const stored = new Array<Stored>(records.length);
     while (waiting.size > 0) {
       const batches = [...waiting].map(([partition, indexes]) => this.#nextBatch(records, partition, indexes));
-      const outcomes = await askLeaders(this.#client, batches, { ask: (...request) => this.#produce(...request) });
+      const outcomes = await askLeaders(this.#client, batches, {
+        ask: (...request) => this.#produce(...request),
+        reusesLeaders: true,
+      });
       for (const [at, { partition, indexes, bytes }] of batches.entries()) {
         const outcome = outcomes[at]!;
         if (outcome instanceof Error) {
