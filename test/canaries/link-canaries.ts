@@ -65,6 +65,15 @@ export const LINK_CANARIES: readonly Canary[] = [
     replace: 'undefined',
   },
   {
+    name: 'rejected-writes-cross-slow-network',
+    bug: 'A broker with a slow network reads every write that clients had queued for its former partitions',
+    harness: 'story',
+    story: 'oneSlowNetwork',
+    file: 'src/broker/handlers/produce.ts',
+    find: "services.raft.degradedBy === 'network'",
+    replace: 'false',
+  },
+  {
     name: 'gateway-floods-link',
     bug: 'A gateway queues a backfill ahead of the batches of other producers',
     harness: 'story',

@@ -37,6 +37,8 @@ export class FakeConsumer implements DirectConnection {
     return this.answers.map(({ partitionIndex }) => partitionIndex);
   }
 
+  dropQueuedRequests(): void {}
+
   whenClosed(listener: () => void): void {
     this.#closedListeners.push(listener);
   }

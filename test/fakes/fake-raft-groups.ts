@@ -230,6 +230,8 @@ export class FakeRaftGroups implements RaftGroups {
     return undefined;
   }
 
+  readonly degradedBy = undefined;
+
   isBrokerDegraded(): boolean {
     return false;
   }

@@ -24,7 +24,10 @@ const INTERVAL_MS_MIN = 5_000;
 const INTERVAL_MS_MAX = 60_000;
 
 export interface NetworkComparisonOptions {
-  readonly raft: Pick<RaftDriver, 'brokerId' | 'links' | 'linkedBrokers' | 'fasterNetworks' | 'request' | 'serve'>;
+  readonly raft: Pick<
+    RaftDriver,
+    'brokerId' | 'links' | 'linkedBrokers' | 'fasterNetworks' | 'isBrokerDegraded' | 'request' | 'serve'
+  >;
   /** Totals of the client listeners. */
   clientBytes(): { readonly received: number; readonly sent: number };
   readonly clock: Clock;
@@ -55,12 +58,15 @@ export class NetworkComparison {
     return this.#slow;
   }
 
+  /** Without those to degraded brokers, which have their own finding. */
   get fullLinks(): readonly BrokerId[] {
-    return this.#options.raft.links.fullLinks;
+    const { raft } = this.#options;
+    return raft.links.fullLinks.filter((peer) => !raft.isBrokerDegraded(peer));
   }
 
   #check(): void {
-    if (this.#slow === undefined && this.fullLinks.length === 0) this.#intervalMs = INTERVAL_MS_MIN;
+    const { fullLinks } = this.#options.raft.links;
+    if (this.#slow === undefined && fullLinks.length === 0) this.#intervalMs = INTERVAL_MS_MIN;
     else if (this.#startRound(this.#intervalMs)) this.#intervalMs = Math.min(2 * this.#intervalMs, INTERVAL_MS_MAX);
   }
 

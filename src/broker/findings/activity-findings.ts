@@ -44,7 +44,7 @@ export function* activityFindings({
   const activity = lastMinute();
   const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled(), degradedBy(), walDisk?.())];
   const own = [
-    ...(ofMachine.length > 0 ? ofMachine : slowReplication(activity, brokerId)),
+    ...(ofMachine.length > 0 || degradedBy() === 'network' ? ofMachine : slowReplication(activity, brokerId)),
     ...lossFindings(activity, brokerId, process().isLogBlocked === true),
     ...clientFindings(activity, brokerId),
   ];

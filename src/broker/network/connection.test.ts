@@ -411,6 +411,22 @@ describe('ClientConnection', () => {
     expect(it.socket.correlationIds()).toEqual([1]);
     expect(it.socket.state).toBe('ended');
   });
+
+  test('drops queued requests only if one is arriving, and answers those in flight first', async () => {
+    it.socket.handlers.data(produceFrame(1));
+    it.connection.dropQueuedRequests();
+    it.socket.handlers.data(Buffer.concat([produceFrame(2), produceFrame(3).subarray(0, 20)]));
+    it.connection.dropQueuedRequests();
+    const time = it.environment.timers as SimulatedTime;
+    await time.runFor(5_000);
+    for (const { answer } of it.handed) answer(PRODUCED);
+    await settle();
+    expect(it.socket.correlationIds()).toEqual([1, 2]);
+    expect(it.socket.state).toBe('ended');
+    await time.runFor(5_000);
+    expect(it.socket.state).toBe('destroyed');
+    expect(it.environment.requestMemory.usedBytes).toBe(0);
+  });
 });
 
 describe('ClientConnection on a SASL listener', () => {

@@ -39,6 +39,8 @@ const FRAME_SIZE_FIELD_BYTES = 4;
 /** After the grace period, a client that reads more slowly than this is disconnected. */
 const READ_RATE_MIN_BYTES_PER_MS = 64;
 const READ_GRACE_MS = 60_000;
+/** The time for the last responses to arrive, because closing with unread requests resets the connection. */
+const LINGER_MS = 1_000;
 /** No request runs early while this many bytes of responses wait for their turn. */
 const EARLY_RESPONSE_BYTES_MAX = 64 * 1024;
 
@@ -116,6 +118,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #isClosed = false;
   #isForgotten = false;
   #isStopping = false;
+  #dropsQueue = false;
   #hasReceived = false;
   readonly #memoryFreed = (): void => this.#updateReading();
 
@@ -237,8 +240,21 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   stop(): void {
     if (this.#isClosed) return;
     this.#isStopping = true;
-    if (this.#inFlight.length === 0) this.#socket.end();
+    if (this.#inFlight.length === 0) this.#end();
     this.#updateReading();
+  }
+
+  dropQueuedRequests(): void {
+    if (this.pendingBytes === 0) return;
+    this.#dropsQueue = true;
+    this.stop();
+  }
+
+  #end(): void {
+    this.#socket.end();
+    if (!this.#dropsQueue) return;
+    const reason = 'The client has queued writes for partitions that this broker gave up because of its slow network';
+    this.#environment.timers.after(LINGER_MS, () => this.close(reason));
   }
 
   destroy(): void {
@@ -436,7 +452,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       this.#release(first.sizeBytes);
       this.#write(first.answer!);
     }
-    if (this.#isStopping && this.#inFlight.length === 0 && !this.#isClosed) this.#socket.end();
+    if (this.#isStopping && this.#inFlight.length === 0 && !this.#isClosed) this.#end();
     this.#advance();
   };
 

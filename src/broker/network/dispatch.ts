@@ -30,6 +30,8 @@ export interface DirectConnection {
   /** Set to keep it from counting as idle at a connection limit, because closing it releases record locks. */
   hasShareSession?: boolean;
   whenClosed(listener: () => void): void;
+  /** If more requests are arriving, closes once those in flight are answered. The client then sends the rest again. */
+  dropQueuedRequests(): void;
 }
 
 export interface RequestContext extends Client {

@@ -1,5 +1,8 @@
 /** Producers offer more than the links between brokers carry. */
+import { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { encodeRequest } from '../../../../src/kafka-protocol/headers.ts';
+import { apiVersionsApi } from '../../../../src/kafka-protocol/messages/api-versions.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
@@ -72,6 +75,20 @@ async function expectSmallSends(
   }
 }
 
+/** Sends some writes and the start of another to a follower, and returns whether it closes the connection. */
+async function dropsQueuedWrites(cluster: StoryCluster, follower: SimulatedNode, topic: string): Promise<boolean> {
+  const socket = await cluster.step(cluster.clients.connect(follower.port, undefined, 'wire'));
+  const connection = new Connection(socket, { timers: cluster.time, clientId: 'wire' });
+  await cluster.step(connection.request(apiVersionsApi, 0, {}));
+  let isClosed = false;
+  socket.handlers = { data: () => undefined, closed: () => (isClosed = true) };
+  const body = new WireClient(cluster, follower).produceRequest(topic, 'x', {});
+  const frame = Buffer.concat(encodeRequest(produceApi, 7, { correlationId: 1, clientId: 'wire' }, body));
+  socket.write([Buffer.concat([frame, frame, frame, frame.subarray(0, 20)])], () => undefined);
+  await wait(cluster, 2_000);
+  return isClosed;
+}
+
 /** All networks are equal, and one broker leads the whole backfill. Its links are used well, and nothing moves. */
 export async function fullLinks(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, PROPERTIES);
@@ -129,6 +146,10 @@ export async function oneSlowNetwork(seed: number): Promise<void> {
   await wait(cluster, 2_000);
   await expectSmallSends(cluster, new WireClient(cluster, nodes[1]!), 3_000, 1_000);
   await expectFinding(cluster, nodes[0]!, ['slow-network']);
+  if (!(await dropsQueuedWrites(cluster, nodes[0]!, topics[0]!)))
+    throw new Violation('Writes for moved partitions keep crossing a slow network');
+  if (await dropsQueuedWrites(cluster, nodes[1]!, topics[4]!))
+    throw new Violation('A healthy follower closes the connection of a producer');
   backfill.isStopped = true;
   await wait(cluster, 45_000);
   if (driver.metrics.leadershipsWon > won) throw new Violation('A leadership returns to a slow network');
