@@ -17,8 +17,10 @@ import type { Stamps } from './stamp.ts';
 
 /** For smaller frame bodies, reading them again for the flush's checksum is faster than combining checksums. */
 const CHECKSUM_REUSE_BYTES_MIN = 4096;
-/** Buffers kept for reuse; a stalled disk may need more for a while. */
-const IDLE_BUFFERS_MAX = 3;
+/** One buffer fills while another is written. A stalled disk may need more for a while. */
+const USUAL_BUFFERS = 2;
+/** One more is kept for this long after it was last needed. */
+const SPARE_BUFFER_MS = 5_000;
 /** A buffer above this multiple of the usual size is not kept. */
 const IDLE_BUFFER_SIZES_MAX = 2;
 
@@ -54,6 +56,7 @@ export class Flusher {
   #openedMs = 0;
   readonly #closed: { buffer: FlushBuffer; segment: Segment; openedMs: number }[] = [];
   readonly #idle: FlushBuffer[] = [];
+  #spareUntilMs = Number.NEGATIVE_INFINITY;
   /** The current frame's offset in the open flush (−1 if there is none), and its body length. */
   #frameAt = -1;
   #bodyLength = 0;
@@ -222,6 +225,7 @@ export class Flusher {
   }
 
   #takeBuffer(extent: number): FlushBuffer {
+    if (this.#closed.length > 0) this.#spareUntilMs = this.#options.clock.monotonicMs() + SPARE_BUFFER_MS;
     const fitting = this.#idle.findIndex((buffer) => buffer.bytes.length >= extent);
     if (fitting >= 0) return this.#idle.splice(fitting, 1)[0]!;
     // Oversized frames are rare. Their buffer is kept for reuse unless it is very large.
@@ -233,9 +237,9 @@ export class Flusher {
   #giveBack(buffer: FlushBuffer): void {
     if (buffer.bytes.length > IDLE_BUFFER_SIZES_MAX * this.#options.bufferBytes) return;
     this.#idle.push(buffer);
-    if (this.#idle.length <= IDLE_BUFFERS_MAX) return;
+    if (this.#idle.length <= USUAL_BUFFERS) return;
     this.#idle.sort((a, b) => b.bytes.length - a.bytes.length);
-    this.#idle.pop();
+    this.#idle.length = USUAL_BUFFERS + (this.#options.clock.monotonicMs() < this.#spareUntilMs ? 1 : 0);
   }
 
   #start(): void {

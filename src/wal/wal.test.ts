@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { makeEntries, plain, R1, R2, readAll, WalFixture } from '../../test/simulation/wal-fixture.ts';
 import { logIndex, replicaId, term } from '../std/brands.ts';
 import { crc32c } from '../std/crc32c.ts';
@@ -60,6 +60,27 @@ describe('Wal', () => {
     await fixture.time.runUntilTrue(() => wal.flushedLsn === target);
     expect(wal.stats.flushes - before).toBe(2);
     expect(flushed).toEqual([target - 49, target]);
+  });
+
+  it('keeps a spare flush buffer only while bursts need it', async () => {
+    const fixture = new WalFixture({ bytesLimit: 2 ** 22 });
+    const wal = await fixture.open();
+    wal.createReplica(R1, new Uint8Array());
+    const allocate = vi.spyOn(fixture.mount!, 'allocateAligned');
+    let next = 1;
+    const allocationsFor = async (entries: number) => {
+      allocate.mockClear();
+      for (let at = 0; at < entries; at++) wal.appendEntries(R1, makeEntries(next++, 1, { bytes: 40_000 }), hint);
+      const { length } = allocate.mock.calls;
+      await fixture.flush(wal);
+      return length;
+    };
+    await allocationsFor(4);
+    const whileBusy = await allocationsFor(4);
+    await fixture.time.runFor(10_000);
+    wal.setHardState(R1, { currentTerm: term(2), votedFor: R1 });
+    await fixture.flush(wal);
+    expect(await allocationsFor(4)).toBe(whileBusy + 1);
   });
 
   it('derives the checksum of a frame from those of its payloads, where they are known', async () => {
