@@ -11,11 +11,10 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
-import type { Plugin } from 'esbuild';
 import { commaList, positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
 import { CLUSTER_FAULTS } from '../simulation/cluster/cluster-plan.ts';
 import { V8_OPTIONS } from '../simulation/v8-options.ts';
-import { withBundle } from '../simulation/with-bundle.ts';
+import { type Patch, withBundle } from '../simulation/with-bundle.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 
 const command = new Command('npm run canaries --')
@@ -70,7 +69,10 @@ const waiting = Object.keys(HARNESSES).flatMap((name) => chosen.filter(({ harnes
 const startedMs = performance.now();
 let missed = 0;
 console.log('| canary | bug | harness | seed | caught by |\n|---|---|---|---|---|');
-await withBundle(SIMULATION, (original) => Promise.all(Array.from({ length: options.jobs }, () => work(original))));
+await withBundle(SIMULATION, (original) => {
+  const startJob = (): Promise<void> => withBundle(SIMULATION, (mutant, patch) => work(original, mutant, patch));
+  return Promise.all(Array.from({ length: options.jobs }, startJob));
+});
 const caught = chosen.length - missed;
 console.log(`\n${caught} of ${chosen.length} caught in ${secondsSince(startedMs)} s`);
 if (options.saveSeeds) saveSeeds();
@@ -89,10 +91,10 @@ function canaryNamed(name: string): Canary {
   );
 }
 
-async function work(original: string): Promise<void> {
+async function work(original: string, mutant: string, patch: Patch): Promise<void> {
   for (let canary = waiting.shift(); canary !== undefined; canary = waiting.shift()) {
     const beganMs = performance.now();
-    const outcome = await confirm(canary, await release(canary), original);
+    const outcome = await confirm(canary, await release(canary, mutant, patch), original);
     console.error(`${canary.name}: ${secondsSince(beganMs)} s`);
     if (outcome.kind !== 'caught') missed++;
     else lastSeeds[canary.name] = outcome.seed;
@@ -106,7 +108,8 @@ function secondsSince(ms: number): number {
   return Math.round((performance.now() - ms) / 1000);
 }
 
-async function release(canary: Canary): Promise<Outcome> {
+/** Only the bundle gets the bug; no file of the sources is touched. */
+async function release(canary: Canary, mutant: string, patch: Patch): Promise<Outcome> {
   const texts = new Map<string, string>();
   for (const { file, find, replace } of [canary, ...(canary.also ?? [])]) {
     const path = join(ROOT, file);
@@ -118,7 +121,8 @@ async function release(canary: Canary): Promise<Outcome> {
       text.replace(find, () => replace),
     );
   }
-  return withBundle(SIMULATION, (program) => search(canary, program), [withBug(texts)]);
+  await patch(texts);
+  return search(canary, mutant);
 }
 
 async function search(canary: Canary, program: string): Promise<Outcome> {
@@ -142,19 +146,6 @@ async function confirm(canary: Canary, outcome: Outcome, original: string): Prom
   return { kind: 'inconclusive', why: `seed ${outcome.seed} does not pass without the bug: ${reason}` };
 }
 
-/** Only the bundle has the bug; no file of the sources is touched. */
-function withBug(texts: ReadonlyMap<string, string>): Plugin {
-  return {
-    name: 'canary',
-    setup: ({ onLoad }) => {
-      onLoad({ filter: /\.ts$/ }, ({ path }) => {
-        const contents = texts.get(path);
-        return contents === undefined ? undefined : { contents, loader: 'ts' };
-      });
-    },
-  };
-}
-
 function optionsOf({ harness, story, requires, isFocused }: Canary): string[] {
   const faults = CLUSTER_FAULTS.filter((fault) => requires?.includes(fault));
   return [
@@ -171,6 +162,8 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   const range = `${first}..${first + seeds - 1}`;
   const child = spawn(process.execPath, [...V8_OPTIONS, program, ...optionsOf(canary), '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
+    // Each of hundreds of processes would load certificates that it does not need.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: '' },
   });
   // Kept apart, or a chunk of one could land inside a line of the other.
   const outputs = ['', ''];
