@@ -37,6 +37,8 @@ import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
 import { startScavenging } from '../node/tuning/buffer-scavenger.ts';
 import { limitHeapGrowth } from '../node/tuning/garbage-collector.ts';
+import { relativePaths, withAdvice } from '../offline-commands/directory-advice.ts';
+import { volatileDirectories } from '../offline-commands/volatile-directories.ts';
 import { DirectoryError, IdentityError } from '../raft/identity/identity-error.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
@@ -47,8 +49,6 @@ import { THREAD_PROGRAMS } from '../server/node/worker-thread.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
-import { relativePaths, withAdvice } from '../storage/directory-advice.ts';
-import { volatileDirectories } from '../storage/volatile-directories.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
@@ -254,7 +254,7 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   );
 }
 
-/** Undefined: it is a part of the log. */
+/** Returns undefined without audit.log.file. Audit lines then go to the broker's log. */
 function openAuditFile(config: BrokerConfig): LogFile | undefined {
   const path = config['audit.log.file'];
   try {
@@ -264,7 +264,7 @@ function openAuditFile(config: BrokerConfig): LogFile | undefined {
   }
 }
 
-/** A log that is to be short still has everything in its audit file. */
+/** The audit file stays complete even if log.level is warn or error. */
 function auditLevelOf(config: BrokerConfig): string {
   return config['log.level'] === 'debug' ? 'debug' : 'info';
 }
@@ -338,14 +338,14 @@ function exitCodeOf(error: unknown): number {
   return isRefusal ? EXIT.refused : EXIT.failed;
 }
 
-/** A stack is for what nobody expected. */
+/** Only unexpected errors are logged with their stack. */
 function factsOf(error: unknown): object {
   return exitCodeOf(error) === EXIT.refused || !(error instanceof Error)
     ? {}
     : { error: error.name, stack: error.stack };
 }
 
-// Lock, reports and whatever else is written: nobody else's business.
+// Only the broker's user may read the files that it creates.
 process.umask(0o077);
 main().catch((error: unknown) => {
   const output = LogOutput.open(2);

@@ -3,10 +3,10 @@ import { appendMissing } from '../client/append-missing.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { byName, nameOf, partitionsOf } from '../client/topic-partition.ts';
 import { createTopic } from '../client/topics.ts';
+import type { BarePartition } from '../offline-commands/bare-partitions.ts';
 import { counted } from '../std/counted.ts';
 import { groupBy } from '../std/group-by.ts';
 import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
-import type { BarePartition } from '../storage/bare-partitions.ts';
 import { type ConnectionOptions, withClient } from './connection-options.ts';
 import { lossText, offsetsText, unusableText } from './recovery-report.ts';
 import { type Column, print, printable, progress, table } from './terminal.ts';
@@ -31,7 +31,7 @@ const CONFIGS = Object.entries({
 }).map(([name, value]) => ({ name, value }));
 
 export async function recoverFromFiles(directories: readonly string[], options: FromFilesOptions): Promise<void> {
-  const { barePartitions } = await import('../storage/bare-partitions.ts');
+  const { barePartitions } = await import('../offline-commands/bare-partitions.ts');
   const found = (await barePartitions(directories, options.topic)).sort(byName);
   if (found.length === 0)
     throw new Error(`No files of ${options.topic?.join(', ') ?? 'any topic'} are in ${directories.join(', ')}`);

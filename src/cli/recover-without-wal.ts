@@ -3,8 +3,8 @@
  */
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
+import type { SalvagedBroker, WithoutWalOptions } from '../offline-commands/without-wal.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import type { SalvagedBroker, WithoutWalOptions } from '../storage/without-wal.ts';
 import { afterText, lossText, mergeInternal, offsetsText, unusableText } from './recovery-report.ts';
 import { withStopped } from './storage.ts';
 import { print, printError, table } from './terminal.ts';
@@ -13,7 +13,7 @@ export async function recoverWithoutWal(
   file: string,
   options: WithoutWalOptions & { readonly json?: boolean },
 ): Promise<void> {
-  const { salvageBrokers } = await import('../storage/without-wal.ts');
+  const { salvageBrokers } = await import('../offline-commands/without-wal.ts');
   await withStopped(file, undefined, async (stopped) => {
     const brokers = await salvageBrokers(stopped, options, printError);
     if (brokers.length === 0) throw new Error('Nothing was changed, because no WAL is missing');

@@ -2,15 +2,15 @@
 import type { Command } from 'commander';
 import { confirmCanDoWithout } from '../client/can-do-without.ts';
 import { isFinalError, type KafkaClient } from '../client/kafka-client.ts';
+import type { ClusterCheck } from '../offline-commands/set-aside.ts';
+import type { withStoppedBrokers } from '../offline-commands/stopped-brokers.ts';
 import { messageOf } from '../std/message-of.ts';
-import type { ClusterCheck } from '../storage/set-aside.ts';
-import type { withStoppedBrokers } from '../storage/stopped-brokers.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
 import { print } from './terminal.ts';
 
 export const withStopped: typeof withStoppedBrokers = async (...args) =>
-  (await import('../storage/stopped-brokers.ts')).withStoppedBrokers(...args);
+  (await import('../offline-commands/stopped-brokers.ts')).withStoppedBrokers(...args);
 
 export function addStorageCommands(program: Command): void {
   const storage = program.command('storage').description('change the files of stopped brokers on this machine');
@@ -21,7 +21,7 @@ export function addStorageCommands(program: Command): void {
     .option('--broker <ID>', 'only this broker of the host', wholeNumber(0))
     .option('--force', 'do not ask the cluster, although these files may be the only copy of records')
     .action(async (file: string, options: ConnectionOptions & { broker?: number; force?: true }) => {
-      const { setAside } = await import('../storage/set-aside.ts');
+      const { setAside } = await import('../offline-commands/set-aside.ts');
       const check: ClusterCheck = async (ids, clusterIds) => {
         if (options.force) return;
         await withClient(options, (client) => confirmCanDoWithout(client, ids, clusterIds)).catch((error: unknown) => {
@@ -36,21 +36,21 @@ export function addStorageCommands(program: Command): void {
   command('move-wal', 'move the WALs of all brokers to where the properties now expect them')
     .option('--from <DIRECTORY>', 'the former wal.dir (default: the folder wal in log.dirs)')
     .action(async (file: string, { from }: { from?: string }) => {
-      const { relocateWals } = await import('../storage/relocate-wal.ts');
+      const { relocateWals } = await import('../offline-commands/relocate-wal.ts');
       await withStopped(file, undefined, (brokers) => relocateWals(brokers, from, print));
     });
 
   command('copy-segments', "copy a partition's missing or truncated segment files from another replica")
     .argument('<FOLDER>', "a copy of the other replica's folder")
     .action(async (file: string, folder: string) => {
-      const { copySegments } = await import('../storage/copy-segments.ts');
+      const { copySegments } = await import('../offline-commands/copy-segments.ts');
       await withStopped(file, undefined, (brokers) => copySegments(brokers, folder, print));
     });
 
   addConnectionOptions(
     command('accept-snapshot', 'let a cluster start from volume snapshots of all its brokers'),
   ).action(async (file: string, options: ConnectionOptions) => {
-    const { acceptSnapshot } = await import('../storage/accept-snapshot.ts');
+    const { acceptSnapshot } = await import('../offline-commands/accept-snapshot.ts');
     const check: ClusterCheck = (_, clusterIds) => withClient(options, (client) => refuseRunning(client, clusterIds));
     await withStopped(file, undefined, (brokers) => acceptSnapshot(brokers, check, print));
   });
