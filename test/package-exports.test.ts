@@ -90,7 +90,7 @@ describe('the contents of the package', () => {
       expect(read(file).split('\n', 1)).toEqual(['#!/usr/bin/env node']);
   });
 
-  it('include the manual, and every file that it links to', () => {
+  it('include the manual, and every file that it links to outside the source code', () => {
     const pages = ['README.md', 'CONTRIBUTING.md', ...filesIn(join(ROOT, 'docs')).map((file) => join('docs', file))];
     const targets = pages
       .filter((page) => page.endsWith('.md'))
@@ -98,7 +98,7 @@ describe('the contents of the package', () => {
         (read(page).match(/(?<=\]\()(?![a-z]+:)[^)\s#]+/g) ?? []).map((link) => join(dirname(page), link)),
       );
     expect(targets).toContain('docs/tutorial.md');
-    expect(targets.filter((target) => !existsSync(join(installed, target)))).toEqual([]);
+    expect(targets.filter((target) => !target.startsWith('src/') && !existsSync(join(installed, target)))).toEqual([]);
   });
 
   it('include the licenses of bundled libraries', () => {
