@@ -163,8 +163,6 @@ export interface RaftGroups {
   onBrokerStalled(listener: () => void): void;
   /** True if a broker, perhaps this one, has lately been much slower than its peers. */
   isBrokerDegraded(broker: BrokerId): boolean;
-  /** Undefined unless this broker is degraded. */
-  readonly degradedBy: DegradedBy | undefined;
   /** How many milliseconds a peer has lately made writes wait. */
   delayOf(peer: BrokerId): number;
   /** The highest feature level that a broker supports, from its handshake; undefined without a link. */

@@ -180,7 +180,7 @@ export class ClientFront {
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
-      isStarved: () => raft.degradedBy === 'cpu',
+      isStarved: () => raft.degradedBy === 'cpu' || raft.degradedBy === 'network',
       isDiskWorking: () => !raft.diskFull && !(raft.isDiskStalled && raft.degradedBy !== undefined),
       onFailure,
     });

@@ -82,6 +82,7 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   const networks = new NetworkComparison({
     raft: driver,
     clientBytes: () => ({ received: front.requestMemory.takenBytes, sent: front.requests.responseBytes }),
+    dropQueuedRequests: (openedBeforeMs) => front.listener?.dropQueuedRequests(openedBeforeMs),
     clock,
     timers,
     fail,

@@ -37,8 +37,6 @@ export class FakeConsumer implements DirectConnection {
     return this.answers.map(({ partitionIndex }) => partitionIndex);
   }
 
-  dropQueuedRequests(): void {}
-
   whenClosed(listener: () => void): void {
     this.#closedListeners.push(listener);
   }

@@ -230,8 +230,6 @@ export class FakeRaftGroups implements RaftGroups {
     return undefined;
   }
 
-  readonly degradedBy = undefined;
-
   isBrokerDegraded(): boolean {
     return false;
   }

@@ -22,14 +22,19 @@ const ROUND_MS = 4_000;
 /** The time between two rounds doubles while their reason lasts, because the padding is traffic too. */
 const INTERVAL_MS_MIN = 5_000;
 const INTERVAL_MS_MAX = 60_000;
+/** By then other brokers have taken over, and their metadata says so. */
+const HAND_OVER_MS = 2_000;
+/** kafkajs can split a send between two gateways while it connects, and would not retry the part that fails here. */
+const CONNECTING_MS = 2_000;
 
 export interface NetworkComparisonOptions {
   readonly raft: Pick<
     RaftDriver,
-    'brokerId' | 'links' | 'linkedBrokers' | 'fasterNetworks' | 'isBrokerDegraded' | 'request' | 'serve'
+    'brokerId' | 'links' | 'linkedBrokers' | 'fasterNetworks' | 'degradedBy' | 'isBrokerDegraded' | 'request' | 'serve'
   >;
   /** Totals of the client listeners. */
   clientBytes(): { readonly received: number; readonly sent: number };
+  dropQueuedRequests(openedBeforeMs: number): void;
   readonly clock: Clock;
   readonly timers: Timers;
   fail(error: unknown): void;
@@ -101,8 +106,19 @@ export class NetworkComparison {
     const others = reports.filter((report) => report !== undefined);
     // A slow network can lose a response, which must not pass for its recovery.
     if (own === undefined || others.length < 2) return;
-    this.#slow = findSlowNetwork(own, others, this.#slow);
+    const before = this.#slow;
+    this.#slow = findSlowNetwork(own, others, before);
     this.#options.raft.fasterNetworks = this.#slow?.faster ?? [];
+    if (before === undefined && this.#slow !== undefined) this.#releaseProducers();
+  }
+
+  /** Producers may have queued many seconds of writes, which would all have to cross the slow network. */
+  #releaseProducers(): void {
+    const { raft, clock, timers, dropQueuedRequests } = this.#options;
+    const openedBeforeMs = clock.monotonicMs() - CONNECTING_MS;
+    timers.after(HAND_OVER_MS, () => {
+      if (raft.degradedBy !== undefined) dropQueuedRequests(openedBeforeMs);
+    });
   }
 
   #ask(peer: BrokerId): Promise<NetworkReport | undefined> {

@@ -47,6 +47,7 @@ import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
 import { ProducerShedding } from './producer-shedding.ts';
+import { resendsSafely } from './resends-safely.ts';
 import { RewindChallenges } from './rewind-challenges.ts';
 
 export interface GatewayOptions {
@@ -60,6 +61,7 @@ export interface GatewayOptions {
   readonly forwardedMemory: MemoryBudget;
   /** A broker with a full or stalled disk may be unable to apply metadata, so it is not chosen as a gateway. */
   readonly isDiskWorking: () => boolean;
+  /** It lacks the CPU time or the bandwidth to forward well. */
   readonly isStarved: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
@@ -228,6 +230,9 @@ export class Gateway {
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as ProduceRequest;
       const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
+      const { direct } = context;
+      if (direct !== undefined && direct.resendsSafely !== false)
+        direct.resendsSafely = resendsSafely(request, isFromKafkajs);
       if (isFromKafkajs && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);

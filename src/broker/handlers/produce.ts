@@ -88,9 +88,6 @@ function produce(
     if (--unanswered > 0) return;
     if (failure === undefined) route?.acknowledged();
     if (acks !== 0) {
-      // Each request behind this one would have to cross the slow network, only to be rejected too.
-      const hasMoved = route === undefined && failure?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
-      if (hasMoved && services.raft.degradedBy === 'network') context.direct?.dropQueuedRequests();
       resolve({ responses, nodeEndpoints: hinted.size === 0 ? [] : endpointsOf(cluster, hinted, context.listener) });
       return;
     }

@@ -156,6 +156,11 @@ export class ClientListener {
     }
   }
 
+  dropQueuedRequests(openedBeforeMs: number): void {
+    for (const connection of this.#connections.keys())
+      if (connection.openedMs < openedBeforeMs) connection.dropQueuedRequests();
+  }
+
   #serve(
     visitor: IncomingConnection,
     address: ClientAddress,

@@ -413,6 +413,7 @@ describe('ClientConnection', () => {
   });
 
   test('drops queued requests only if one is arriving, and answers those in flight first', async () => {
+    it.connection.resendsSafely = true;
     it.socket.handlers.data(produceFrame(1));
     it.connection.dropQueuedRequests();
     it.socket.handlers.data(Buffer.concat([produceFrame(2), produceFrame(3).subarray(0, 20)]));

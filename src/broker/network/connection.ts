@@ -82,6 +82,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   withheldResponses = 0;
   mayIdle = false;
   hasShareSession = false;
+  resendsSafely: boolean | undefined;
   /** Its user and the pattern of its client id, in words. */
   holder = clientName({});
   /** It belongs to the command line or the console. */
@@ -244,8 +245,9 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#updateReading();
   }
 
+  /** If a producer is sending more, closes once the requests in flight are answered. It then sends the rest again. */
   dropQueuedRequests(): void {
-    if (this.pendingBytes === 0) return;
+    if (this.#unservedBytes === 0 || this.resendsSafely !== true) return;
     this.#dropsQueue = true;
     this.stop();
   }
@@ -253,7 +255,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #end(): void {
     this.#socket.end();
     if (!this.#dropsQueue) return;
-    const reason = 'The client has queued writes for partitions that this broker gave up because of its slow network';
+    const reason = 'The network of this broker is slow, and the producer can send its queued writes to a faster one';
     this.#environment.timers.after(LINGER_MS, () => this.close(reason));
   }
 

@@ -29,9 +29,9 @@ export interface DirectConnection {
   mayIdle: boolean;
   /** Set to keep it from counting as idle at a connection limit, because closing it releases record locks. */
   hasShareSession?: boolean;
+  /** True if its client could safely have sent each Produce request again. Undefined before the first one. */
+  resendsSafely?: boolean | undefined;
   whenClosed(listener: () => void): void;
-  /** If more requests are arriving, closes once those in flight are answered. The client then sends the rest again. */
-  dropQueuedRequests(): void;
 }
 
 export interface RequestContext extends Client {

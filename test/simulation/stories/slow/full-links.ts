@@ -1,11 +1,13 @@
 /** Producers offer more than the links between brokers carry. */
-import { Connection } from '../../../../src/client/connection.ts';
+
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { encodeRequest } from '../../../../src/kafka-protocol/headers.ts';
 import { apiVersionsApi } from '../../../../src/kafka-protocol/messages/api-versions.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
+import { DEFAULT_SETTINGS } from '../../cluster/kafkajs/client-process.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
+import { EXACTLY_ONCE, startKafkajs } from '../kafkajs/kafkajs-stage.ts';
 import { expectCode, WireClient } from '../kafkajs/wire-client.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { expectFinding, total, wait } from './slow-stage.ts';
@@ -75,20 +77,6 @@ async function expectSmallSends(
   }
 }
 
-/** Sends some writes and the start of another to a follower, and returns whether it closes the connection. */
-async function dropsQueuedWrites(cluster: StoryCluster, follower: SimulatedNode, topic: string): Promise<boolean> {
-  const socket = await cluster.step(cluster.clients.connect(follower.port, undefined, 'wire'));
-  const connection = new Connection(socket, { timers: cluster.time, clientId: 'wire' });
-  await cluster.step(connection.request(apiVersionsApi, 0, {}));
-  let isClosed = false;
-  socket.handlers = { data: () => undefined, closed: () => (isClosed = true) };
-  const body = new WireClient(cluster, follower).produceRequest(topic, 'x', {});
-  const frame = Buffer.concat(encodeRequest(produceApi, 7, { correlationId: 1, clientId: 'wire' }, body));
-  socket.write([Buffer.concat([frame, frame, frame, frame.subarray(0, 20)])], () => undefined);
-  await wait(cluster, 2_000);
-  return isClosed;
-}
-
 /** All networks are equal, and one broker leads the whole backfill. Its links are used well, and nothing moves. */
 export async function fullLinks(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, PROPERTIES);
@@ -146,16 +134,62 @@ export async function oneSlowNetwork(seed: number): Promise<void> {
   await wait(cluster, 2_000);
   await expectSmallSends(cluster, new WireClient(cluster, nodes[1]!), 3_000, 1_000);
   await expectFinding(cluster, nodes[0]!, ['slow-network']);
-  if (!(await dropsQueuedWrites(cluster, nodes[0]!, topics[0]!)))
-    throw new Violation('Writes for moved partitions keep crossing a slow network');
-  if (await dropsQueuedWrites(cluster, nodes[1]!, topics[4]!))
-    throw new Violation('A healthy follower closes the connection of a producer');
   backfill.isStopped = true;
   await wait(cluster, 45_000);
   if (driver.metrics.leadershipsWon > won) throw new Violation('A leadership returns to a slow network');
   network.bandwidth.lift();
   await cluster.until(leads, 100_000, 'A broker whose network has recovered gets no leadership back');
   if (total(nodes, 'degradations') !== 1) throw new Violation('Brokers are degraded more than once');
+}
+
+const QUEUING_PRODUCERS = [
+  { name: 'a direct producer', apiVersions: 0, acks: [-1], isIdempotent: true, isDropped: true },
+  { name: 'kafkajs', apiVersions: 2, acks: [-1], isIdempotent: false, isDropped: true },
+  { name: 'idempotent kafkajs', apiVersions: 2, acks: [-1], isIdempotent: true, isDropped: false },
+  { name: 'a producer that has used acks=0', apiVersions: 2, acks: [0, -1], isIdempotent: false, isDropped: false },
+];
+
+/** Sends some writes and the start of another, as if the rest were queued. Returns whether it was closed since. */
+async function queueWrites(
+  cluster: StoryCluster,
+  topic: string,
+  { apiVersions, acks, isIdempotent }: (typeof QUEUING_PRODUCERS)[number],
+): Promise<() => boolean> {
+  const node = cluster.nodes[0]!;
+  const socket = await cluster.step(cluster.clients.connect(node.port, undefined, 'wire'));
+  let isClosed = false;
+  socket.handlers = { data: () => undefined, closed: () => (isClosed = true) };
+  const header = { correlationId: 1, clientId: 'wire' };
+  const identity = isIdempotent ? { producerId: apiVersions, producerEpoch: 0, baseSequence: 0 } : {};
+  const body = new WireClient(cluster, node).produceRequest(topic, 'x', identity);
+  const writes = acks.flatMap((each) => encodeRequest(produceApi, 7, header, { ...body, acks: each }));
+  const unfinished = Buffer.concat(writes).subarray(0, 20);
+  socket.write([...encodeRequest(apiVersionsApi, apiVersions, header, {}), ...writes, unfinished], () => undefined);
+  return () => isClosed;
+}
+
+/** A broker whose network slows down sends its consumers away, and the producers that can resend their queues. */
+export async function clientsOfSlowNetwork(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed, undefined, PROPERTIES);
+  const { nodes, network } = cluster;
+  const workload = await startKafkajs(cluster, 3, { senders: [EXACTLY_ONCE], paceMs: 500 });
+  const { consumer } = workload.startFetchers('reader', DEFAULT_SETTINGS, 5_000);
+  const topics = await createTopics(cluster, 'bulk', [1, 1, 1, 2, 3]);
+  await wait(cluster, 6_000);
+  if (!consumer.sources.includes(nodes[0]!.brokerId)) throw new Violation('The consumer does not read at broker 1');
+  const areClosed: (() => boolean)[] = [];
+  for (const producer of QUEUING_PRODUCERS) areClosed.push(await queueWrites(cluster, topics[0]!, producer));
+  await wait(cluster, 500);
+  for (const { brokerId } of nodes) network.bandwidth.limit(brokerId, 4 * LINK_BYTES_PER_SECOND);
+  network.bandwidth.limit(1, 100_000);
+  const backfill = new Backfill(cluster);
+  for (const topic of topics) void backfill.addSender(topic, { restMs: 400 });
+  await wait(cluster, HAND_OVER_MS + 5_000);
+  if (consumer.sources.includes(nodes[0]!.brokerId)) throw new Violation('A consumer stays with a slow network');
+  for (const [at, { name, isDropped }] of QUEUING_PRODUCERS.entries()) {
+    if (areClosed[at]!() !== isDropped)
+      throw new Violation(`A slow network ${isDropped ? 'keeps' : 'drops'} the queued writes of ${name}`);
+  }
 }
 
 /** Four snapshot transfers share a link so slow that each waits longer for its turn than a stalled one may. */

@@ -1,5 +1,11 @@
 import { allDisksSlow, slowElections, slowInSync, slowProducerIds, slowTransactions } from './all-disks-slow.ts';
-import { fullGatewayLink, fullLinks, oneSlowNetwork, snapshotsOverFullLink } from './full-links.ts';
+import {
+  clientsOfSlowNetwork,
+  fullGatewayLink,
+  fullLinks,
+  oneSlowNetwork,
+  snapshotsOverFullLink,
+} from './full-links.ts';
 import {
   busyRestart,
   longTurns,
@@ -26,5 +32,6 @@ export const SLOW_STORIES = {
   fullGatewayLink,
   fullLinks,
   oneSlowNetwork,
+  clientsOfSlowNetwork,
   snapshotsOverFullLink,
 };
