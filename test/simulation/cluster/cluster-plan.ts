@@ -199,7 +199,7 @@ export function drawPlan(seed: number): ClusterPlan {
   const compaction = drawCompaction(draw);
   const fleet = drawFleet(draw, isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
   const fetch = drawFetch(draw, brokers);
-  const queues = drawQueues(draw, seed);
+  const queues = drawQueues(draw);
   const busyMs = draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
   // An old leader's responses only become stale once a new one is elected.
   const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;

@@ -3,8 +3,6 @@ import type { Draw } from '../draw.ts';
 
 export const QUEUE_GROUP = 'workers';
 export const DEAD_LETTERS = 'dlq.jobs';
-/** Lower seeds have no share group, so that those in test/canaries/seeds.json still catch their canaries. */
-const FIRST_SEED = 250;
 
 export interface QueueRules {
   readonly start: 'earliest' | 'latest';
@@ -22,8 +20,8 @@ export interface QueuePlan {
   readonly rules: QueueRules;
 }
 
-export function drawQueues(draw: Draw, seed: number): QueuePlan | undefined {
-  if (seed < FIRST_SEED || !draw('queues').chance(0.34)) return undefined;
+export function drawQueues(draw: Draw): QueuePlan | undefined {
+  if (!draw('queues').chance(0.34)) return undefined;
   return {
     seed: draw('queues.seed').uint32(),
     members: draw('queues.members').between(2, 3),
