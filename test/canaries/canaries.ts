@@ -377,7 +377,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'commit-of-unknown',
     bug: 'A commit of offsets is acknowledged although leadership was lost before it was durable (KAFKA-20634)',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'staleCoordinator',
     file: 'src/broker/coordinator/coordinator-log.ts',
     find: `          // May yet become durable; the client asks the next coordinator and learns there.
           return done(ErrorCode.NOT_COORDINATOR);`,

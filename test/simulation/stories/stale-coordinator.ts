@@ -1,6 +1,6 @@
 /**
  * A coordinator with a slow clock is cut off, and has not noticed that it was replaced. Once its successor has
- * committed an offset, it must not return the previous one.
+ * committed an offset, it must not return the previous one. Nor may an isolated coordinator acknowledge a commit.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -62,22 +62,30 @@ export async function staleCoordinator(seed: number): Promise<void> {
     STEP_MS,
     'The old coordinator does not step down',
   );
+  await expectNoCommitInIsolation(cluster, cluster.leaderOf(undefined, others)!);
 }
 
-async function commit(cluster: StoryCluster, { port }: SimulatedNode, offset: number): Promise<void> {
+async function expectNoCommitInIsolation(cluster: StoryCluster, coordinator: SimulatedNode): Promise<void> {
+  cluster.isolate(coordinator);
+  if (await cluster.settle(tryCommit(cluster, coordinator, 3), STEP_MS, 'An isolated coordinator holds a commit'))
+    throw new Violation('An isolated coordinator acknowledged a commit');
+}
+
+async function commit(cluster: StoryCluster, node: SimulatedNode, offset: number): Promise<void> {
+  await cluster.retry(() => tryCommit(cluster, node, offset), STEP_MS, `Offset ${offset} is not committed`);
+}
+
+async function tryCommit(cluster: StoryCluster, { port }: SimulatedNode, offset: number): Promise<true | undefined> {
   const body = {
     groupId: GROUP,
     generationIdOrMemberEpoch: -1,
     memberId: '',
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }] }],
   };
-  const attempt = async (): Promise<true | undefined> => {
-    const connection = await cluster.client.connect(port);
-    const answer = await connection?.request(offsetCommitApi, 6, body, ANSWER_MS);
-    connection?.close();
-    return answer?.topics[0]?.partitions[0]?.errorCode === 0 ? true : undefined;
-  };
-  await cluster.retry(attempt, STEP_MS, `Offset ${offset} is not committed`);
+  const connection = await cluster.client.connect(port);
+  const answer = await connection?.request(offsetCommitApi, 6, body, STEP_MS);
+  connection?.close();
+  return answer?.topics[0]?.partitions[0]?.errorCode === 0 ? true : undefined;
 }
 
 /** Undefined without an answer, or if it is a refusal. */
