@@ -59,8 +59,13 @@ prepare() {
   up_to_date || build
 }
 
+# Commands that start no broker must work while the source is being edited.
+any_build_serves() {
+  [[ $1 =~ ^(stop|kill|pause|resume|status|logs|wipe)$ && -e $root/dist/scripts/cluster.js ]]
+}
+
 # An installed package is already built.
-if [[ -d $root/src && $root != */node_modules/* ]]; then
+if [[ -d $root/src && $root != */node_modules/* ]] && ! any_build_serves "${1:-}"; then
   if needs_install || ! up_to_date; then with_lock prepare; fi
 fi
 
