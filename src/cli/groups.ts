@@ -18,7 +18,7 @@ import { addResetCommand } from './reset-group.ts';
 import { print, printError, table } from './terminal.ts';
 
 export function addGroupCommands(program: Command): void {
-  const groups = program.command('groups').description('manage consumer groups and share groups');
+  const groups = program.command('groups').description('manage consumer groups, and the share groups of work queues');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(groups.command(name).description(description));
 

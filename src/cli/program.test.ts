@@ -50,6 +50,10 @@ function withStagingProfile(): string {
   return directory;
 }
 
+test('the help lists every command under a task', () => {
+  expect(newProgram().helpInformation()).not.toContain('Commands:');
+});
+
 test("every example parses, and every command's help has one that calls it", () => {
   withStagingProfile();
   const called = new Map([...FIRST_EXAMPLES, ...EXAMPLES].map((example) => [example, pathOf(parse(example))]));

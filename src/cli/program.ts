@@ -5,6 +5,7 @@ import { COMMIT, VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
+import { COMMAND_GROUPS } from './command-groups.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addConfigCommands } from './configs.ts';
 import { addConnectionOptions, CONNECTION_HEADING } from './connection-options.ts';
@@ -68,8 +69,16 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .argument('<FILE>')
     .action((file: string) => runBroker(file));
   addCompletionCommands(program);
+  groupCommands(program);
   addHelp(program);
   return program;
+}
+
+function groupCommands(program: Command): void {
+  for (const [heading, names] of Object.entries(COMMAND_GROUPS)) {
+    for (const command of program.commands) if (names.includes(command.name())) command.helpGroup(heading);
+  }
+  program.commandsGroup(Object.keys(COMMAND_GROUPS).at(-1)!).helpCommand(true);
 }
 
 const HELP_LAYOUT: HelpConfiguration = {

@@ -1,0 +1,19 @@
+/** The headings of `flotilla --help`. */
+export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
+  'Run brokers:': ['local', 'broker', 'check'],
+  'Work with topics and queues:': [
+    'topics',
+    'produce',
+    'consume',
+    'groups',
+    'schemas',
+    'transactions',
+    'configs',
+    'lake',
+  ],
+  'Watch the cluster:': ['cluster', 'console', 'doctor'],
+  'Change the cluster:': ['drain', 'undrain', 'decommission', 'rebalance', 'partitions', 'upgrade'],
+  'Control access:': ['acls', 'users'],
+  'Back up and repair:': ['backup', 'restore', 'recover', 'storage'],
+  'Set up this command:': ['profiles', 'completion'],
+};
