@@ -46,6 +46,13 @@ function open(firstCorrelationId = 0) {
 }
 
 describe('Connection', () => {
+  it('says that a web server is not a broker', async () => {
+    const { socket, ask } = open();
+    const asked = ask();
+    socket.handlers.data(Buffer.from('HTTP/1.1 400 Bad Request\r\n'));
+    expect(await asked).toContain('an HTTP port');
+  });
+
   it('wraps its correlation ids', async () => {
     const { socket, ask } = open(2 ** 31 - 1);
     const responses = [ask(), ask()];

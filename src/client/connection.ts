@@ -10,6 +10,7 @@ import type { Socket } from '../std/network.ts';
 
 /** How long a broker may be silent while a request is pending. Longer than the wait time of any request. */
 const SILENCE_MAX_MS = 90_000;
+const HTTP_START = Buffer.from('HTTP');
 
 /** Shared instances: a simulation closes thousands of connections, and stack traces would dominate the cost. */
 export const CLOSED = new Error('The broker closed the connection');
@@ -43,6 +44,7 @@ export class Connection {
   #failure: Error | undefined;
   #silence: TimerHandle | undefined;
   #isHeard = false;
+  #hasReceived = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
@@ -131,7 +133,11 @@ export class Connection {
   #receive(chunk: Uint8Array): void {
     if (this.#failure !== undefined) return;
     this.#isHeard = true;
+    const isFirst = !this.#hasReceived;
+    this.#hasReceived = true;
     try {
+      if (isFirst && HTTP_START.equals(chunk.subarray(0, HTTP_START.length)))
+        throw new Error("That is an HTTP port. Use a broker's Kafka port, which is 9092 by default");
       this.#parser.push(chunk, (frame) => this.#settle(frame));
     } catch (error) {
       // Nothing else on this connection can be trusted.

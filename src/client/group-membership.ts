@@ -12,7 +12,7 @@ import { leaveGroupApi } from '../kafka-protocol/messages/leave-group.ts';
 import { syncGroupApi } from '../kafka-protocol/messages/sync-group.ts';
 import { ASSIGNORS } from './assignors.ts';
 import { type CommittedOffset, commitOffsets, NOT_IN_GENERATION } from './group-positions.ts';
-import { assignedPartitions } from './groups.ts';
+import { assignedPartitions, describeGroup } from './groups.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 import { perTopic, type TopicPartition } from './topic-partition.ts';
@@ -93,6 +93,8 @@ export class GroupMembership {
       waitMs: memberId === '' ? 0 : JOIN_WAIT_MS,
       codeOf,
     });
+    if (joined.errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      expectNone(`Group ${groupId}`, joined.errorCode, await this.#whyForeign());
     this.#identity.memberId = joined.memberId || memberId;
     if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED || !this.#accepts(joined)) return undefined;
     this.#identity.generationId = joined.generationId;
@@ -129,13 +131,18 @@ export class GroupMembership {
     return new Map(topics.map(({ name, partitions }) => [name!, partitions.length]));
   }
 
+  async #whyForeign(): Promise<string> {
+    const { type } = await describeGroup(this.#client, this.#identity.groupId);
+    return type === 'share'
+      ? 'it is a share group, which only workers can join. Use another group, or none'
+      : 'its members assign partitions neither by range nor round-robin';
+  }
+
   /** False if the member must join again. Throws for other errors. */
   #accepts({ errorCode }: { readonly errorCode: number }): boolean {
     if (errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.#identity.memberId = '';
     if (NOT_IN_GENERATION.has(errorCode)) return false;
-    const isForeign = errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
-    const reason = isForeign ? 'its members assign partitions neither by range nor round-robin' : undefined;
-    expectNone(`Group ${this.#identity.groupId}`, errorCode, reason);
+    expectNone(`Group ${this.#identity.groupId}`, errorCode);
     return true;
   }
 }

@@ -18,6 +18,7 @@ import { Producer } from '../../src/client/producer.ts';
 import { type Piece, readPartitions } from '../../src/client/read-partitions.ts';
 import { applyReset, planReset } from '../../src/client/reset-plan.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
+import { startWorker } from '../../src/queue/queue.ts';
 import '../support/kafkajs-codecs.ts';
 import type { Cluster } from '../../src/testing/testing.d.cts';
 import { runFlotilla } from '../support/run-flotilla.ts';
@@ -217,6 +218,13 @@ test('a member shares its partitions with kafkajs, and takes them back', async (
   await consumer.disconnect();
   await send('c');
   expect([...(await ours), ...theirs].sort()).toEqual(['a0', 'a1', 'b0', 'b1', 'c0', 'c1']);
+});
+
+test('consuming with the name of a share group says that it is one', async () => {
+  await flotilla('topics create jobs --partitions 1');
+  const worker = await startWorker({ brokers: cluster.brokers, topic: 'jobs', group: 'workers' }, async () => {});
+  onTestFinished(() => worker.stop());
+  await expect(flotilla('consume jobs --group workers')).rejects.toThrow('it is a share group');
 });
 
 test('a reader reports deleted offsets, and stops at the end of the partition', async () => {
