@@ -62,9 +62,7 @@ const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` }
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
 /** CommonJS serves both import and require. No banner: applications may bundle it again. */
 const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: false };
-/**
- * For libraries, for programs that print no stack traces, and for the second copy of the broker, which only tests run.
- */
+/** For bundles that mostly hold libraries, and for the second copy of the broker, which only tests run. */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
 const LAZY_IN_TESTS = Object.fromEntries(
@@ -80,7 +78,7 @@ interface Bundle {
 
 /** By name in dist/src, where the bundles find each other. */
 const BUNDLES: Readonly<Record<string, Bundle>> = {
-  'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: { ...COMMAND, ...SHORT_NAMES } },
+  'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: COMMAND },
   'flotilla-broker.cjs': { source: 'src/bin/flotilla-broker.ts', kind: COMMAND },
   'flotilla-broker.js': { source: 'src/bin/flotilla-broker.ts', kind: ES_MODULE },
   'main.cjs': { source: 'src/bin/main.ts' },
@@ -95,7 +93,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'foreign-parquet.cjs': { source: 'src/modules/lake/export/foreign-parquet.ts', kind: SHORT_NAMES },
   'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts', kind: SHORT_NAMES },
   'web-tokens.cjs': { source: 'src/broker/security/sasl/web-tokens.ts', kind: SHORT_NAMES },
-  'local.cjs': { source: 'src/bin/local.ts', kind: SHORT_NAMES },
+  'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
   'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },

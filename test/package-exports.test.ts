@@ -72,8 +72,8 @@ afterAll(async () => {
 });
 
 describe('the contents of the package', () => {
-  it('fit 3 MB packed and 25 MB installed, without benchmarks or source maps', () => {
-    expect(statSync(tarball).size).toBeLessThanOrEqual(3e6);
+  it('fit 5 MB packed and 25 MB installed, without benchmarks or source maps', () => {
+    expect(statSync(tarball).size).toBeLessThanOrEqual(5e6);
     const folders = PRODUCTION.map((path) => (path === '' ? installed : join(ROOT, path))).filter(existsSync);
     const sizes = folders.flatMap((folder) => filesIn(folder).map((file) => 512 * statSync(join(folder, file)).blocks));
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(25e6);
