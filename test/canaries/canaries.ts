@@ -623,7 +623,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'request-memory-kept',
     bug: 'A connection that breaks in the middle of a request leaks request memory',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'brokenRequest',
     file: 'src/broker/network/connection.ts',
     find: '    requestMemory.release(this.#unservedBytes - receivedBytes);\n',
     replace: '',

@@ -5,6 +5,7 @@
 
 import { abandonedGroups } from './abandoned-groups.ts';
 import { abandonedProposals } from './abandoned-proposals.ts';
+import { brokenRequest } from './broken-request.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
 import { carelessClients } from './careless-clients.ts';
@@ -220,6 +221,7 @@ export const STORIES = {
   slowEndings,
   smallProposalLimit,
   staleCoordinator,
+  brokenRequest,
   abandonedGroups,
   staleLeader,
   staleConfigs,
