@@ -76,6 +76,17 @@ describe('SegmentedLog', () => {
     expect(fixture.resources.tail.usedBytes).toBeLessThan(2 * 700 * 1_100);
   });
 
+  it('keeps the pages of a quiet follower small', async () => {
+    const fixture = new PartitionFixture({ tailBytesMax: 2 ** 22 });
+    await fixture.start();
+    fixture.stateMachine.log.keepsTail = false;
+    for (let round = 0; round < 8; round++) {
+      fixture.apply(batchesCommand([testBatch({ records: 1, valueBytes: 100 })]));
+      expect(fixture.resources.tail.usedBytes).toBe(4_096);
+      await fixture.checkpoint();
+    }
+  });
+
   it('reads the right batches from every offset: from the tail, from files, at segment boundaries, after a restart', async () => {
     const { fixture, random, batches } = await filled(
       { settings: { segmentBytes: 6_000, indexIntervalBytes: 300 }, tailBytesMax: 16_384 },

@@ -517,6 +517,8 @@ export class SegmentedLog implements TailOwner {
       if (first.writtenBytes < first.usedBytes) return;
       this.#chunks.shift();
       this.#resources.tail.release(first);
+      // Without this, each checkpoint would double the page of a quiet follower.
+      if (this.#chunks.length === 0) this.#previousPageBytes = Math.max(first.usedBytes, first.page.length / 4);
     }
   }
 
