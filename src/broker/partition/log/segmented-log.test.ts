@@ -83,6 +83,8 @@ describe('SegmentedLog', () => {
     for (let round = 0; round < 8; round++) {
       fixture.apply(batchesCommand([testBatch({ records: 1, valueBytes: 100 })]));
       expect(fixture.resources.tail.usedBytes).toBe(4_096);
+      // A page that was read is not pooled, as if another partition had taken it.
+      await readAt(fixture, round, 1_000, true);
       await fixture.checkpoint();
     }
   });
