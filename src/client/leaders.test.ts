@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { KafkaClient } from './kafka-client.ts';
-import { askLeaders } from './leaders.ts';
+import { askLeaders, forgetLeaders } from './leaders.ts';
 import { nameOf } from './topic-partition.ts';
 
 test('a stream of requests looks leaders up again only after an error, after a pause, or for a new partition', async () => {
@@ -31,4 +31,6 @@ test('a stream of requests looks leaders up again only after an error, after a p
   expect(await send(0, 2_000)).toEqual({ leader: 2, lookups: 3 });
   cluster.leaders = [2, 1];
   expect(await send(1, 0)).toEqual({ leader: 1, lookups: 4 });
+  forgetLeaders(client);
+  expect(await send(1, 0)).toEqual({ leader: 1, lookups: 5 });
 });

@@ -101,6 +101,11 @@ export async function askLeaders<P extends TopicPartition, Answer>(
   return partitions.map((each) => outcomes.get(each)!);
 }
 
+/** Makes the client's next request look its leaders up. */
+export function forgetLeaders(client: KafkaClient): void {
+  lastLookups.delete(client);
+}
+
 function recentLookup(client: KafkaClient, partitions: readonly TopicPartition[]): Lookup | undefined {
   const lookup = lastLookups.get(client);
   if (lookup === undefined || client.clock.monotonicMs() - lookup.confirmedMs > REUSE_WITHIN_MS) return undefined;

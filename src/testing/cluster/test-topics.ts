@@ -1,6 +1,7 @@
 import type { NewTopic } from '../../broker/cluster/controller/change-requests.ts';
 import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
+import { forgetLeaders } from '../../client/leaders.ts';
 import { type OutgoingRecord, Producer } from '../../client/producer.ts';
 import { expectNone } from '../../client/request-error.ts';
 import { noSuchPartition } from '../../client/topic-partition.ts';
@@ -105,6 +106,8 @@ export class TestTopics {
   }
 
   async #producerOf(topic: string): Promise<Producer> {
+    // The test may have frozen a leader a moment ago.
+    forgetLeaders(this.#client);
     // As for any producer, this creates a missing topic if auto.create.topics.enable allows it.
     const body = { topics: [{ name: topic }], allowAutoTopicCreation: true };
     const lookUp = async (): Promise<Metadata['topics'][number]> =>
