@@ -221,10 +221,10 @@ test('a member shares its partitions with kafkajs, and takes them back', async (
 });
 
 test('consuming with the name of a share group says that it is one', async () => {
-  await flotilla('topics create jobs --partitions 1');
-  const worker = await startWorker({ brokers: cluster.brokers, topic: 'jobs', group: 'workers' }, async () => {});
+  await flotilla('topics create mails --partitions 1');
+  const worker = await startWorker({ brokers: cluster.brokers, topic: 'mails', group: 'mailer' }, async () => {});
   onTestFinished(() => worker.stop());
-  await expect(flotilla('consume jobs --group workers')).rejects.toThrow('it is a share group');
+  await expect(flotilla('consume mails --group mailer')).rejects.toThrow('it is a share group');
 });
 
 test('a reader reports deleted offsets, and stops at the end of the partition', async () => {
