@@ -67,15 +67,21 @@ export async function staleCoordinator(seed: number): Promise<void> {
 
 async function expectNoCommitInIsolation(cluster: StoryCluster, coordinator: SimulatedNode): Promise<void> {
   cluster.isolate(coordinator);
-  if (await cluster.settle(tryCommit(cluster, coordinator, 3), STEP_MS, 'An isolated coordinator holds a commit'))
+  const committing = tryCommit(cluster, coordinator, 3, STEP_MS);
+  if (await cluster.settle(committing, STEP_MS, 'An isolated coordinator holds a commit'))
     throw new Violation('An isolated coordinator acknowledged a commit');
 }
 
 async function commit(cluster: StoryCluster, node: SimulatedNode, offset: number): Promise<void> {
-  await cluster.retry(() => tryCommit(cluster, node, offset), STEP_MS, `Offset ${offset} is not committed`);
+  await cluster.retry(() => tryCommit(cluster, node, offset, ANSWER_MS), STEP_MS, `Offset ${offset} is not committed`);
 }
 
-async function tryCommit(cluster: StoryCluster, { port }: SimulatedNode, offset: number): Promise<true | undefined> {
+async function tryCommit(
+  cluster: StoryCluster,
+  { port }: SimulatedNode,
+  offset: number,
+  timeoutMs: number,
+): Promise<true | undefined> {
   const body = {
     groupId: GROUP,
     generationIdOrMemberEpoch: -1,
@@ -83,7 +89,7 @@ async function tryCommit(cluster: StoryCluster, { port }: SimulatedNode, offset:
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }] }],
   };
   const connection = await cluster.client.connect(port);
-  const answer = await connection?.request(offsetCommitApi, 6, body, STEP_MS);
+  const answer = await connection?.request(offsetCommitApi, 6, body, timeoutMs);
   connection?.close();
   return answer?.topics[0]?.partitions[0]?.errorCode === 0 ? true : undefined;
 }
