@@ -98,8 +98,17 @@ describe('results', () => {
 
 describe('tables', () => {
   const environment = {
-    ...{ date: '', cpu: '', cores: 2, memoryGb: 1, kernel: '', node: '', java: undefined, commit: '', scheduling: '' },
-    ...{ loadAtStart: 0, loadAtEnd: 0 },
+    date: '',
+    cpu: '',
+    cores: 2,
+    memoryGb: 1,
+    kernel: '',
+    node: '',
+    java: undefined,
+    commit: '',
+    scheduling: '',
+    loadAtStart: 0,
+    loadAtEnd: 0,
   };
 
   test('shows a failure on one system beside the figure of the other', () => {

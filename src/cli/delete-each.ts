@@ -19,7 +19,8 @@ export async function deleteEach(
   for (const name of names) await deletion.check(name).catch(failWith('Nothing was deleted'));
   await confirmDeletion(`${names.join(', ')}, with ${deletion.contents},`, options);
   for (const [at, name] of names.entries()) {
-    const [before, after] = [names.slice(0, at).join(', '), names.slice(at + 1).join(', ')];
+    const before = names.slice(0, at).join(', ');
+    const after = names.slice(at + 1).join(', ');
     await deletion.delete(name).catch(failWith(before && `Deleted: ${before}`, after && `Not attempted: ${after}`));
   }
   print(`Deleted ${names.join(', ')}`);

@@ -91,7 +91,8 @@ export async function showGroup(client: KafkaClient, group: DescribedGroup, opti
   const owner: Column<PartitionRow> = {
     title: 'MEMBER',
     text(row) {
-      const [now, next] = [owners.get(nameOf(row)), targets.get(nameOf(row))];
+      const now = owners.get(nameOf(row));
+      const next = targets.get(nameOf(row));
       return next === undefined || next === now ? (now ?? '-') : `${now ?? '-'} (moving to ${next})`;
     },
   };

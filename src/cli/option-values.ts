@@ -25,7 +25,8 @@ export function positiveNumber(text: string): number {
 /** `A..B`, inclusive. */
 export function seedRange(text: string): readonly [first: number, last: number] {
   const match = /^(\d+)\.\.(\d+)$/.exec(text);
-  const [first, last] = [Number(match?.[1]), Number(match?.[2])];
+  const first = Number(match?.[1]);
+  const last = Number(match?.[2]);
   if (first <= last) return [first, last];
   throw new InvalidArgumentError('Expected seeds as FIRST..LAST, such as 1..100.');
 }

@@ -157,8 +157,10 @@ async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefi
   try {
     for (let pending = await look(); pending !== undefined; pending = await look()) {
       const nowMs = client.clock.monotonicMs();
-      if (nowMs - spaceCheckedMs >= SPACE_CHECK_MS)
-        [lackOfSpace, spaceCheckedMs] = [await findLackOfSpace(client), nowMs];
+      if (nowMs - spaceCheckedMs >= SPACE_CHECK_MS) {
+        lackOfSpace = await findLackOfSpace(client);
+        spaceCheckedMs = nowMs;
+      }
       const obstacle = pending.obstacle ?? lackOfSpace;
       if (obstacle === undefined) unhinderedMs = nowMs;
       else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(obstacle);

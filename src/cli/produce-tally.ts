@@ -45,7 +45,8 @@ export class ProduceTally {
   }
 
   describeFailure({ isWhole }: { readonly isWhole: boolean }): string {
-    const [first, last] = [this.#unacknowledged[0], this.#unacknowledged.at(-1)];
+    const first = this.#unacknowledged[0];
+    const last = this.#unacknowledged.at(-1);
     const certain = this.#storedLine === 0 ? '' : `Everything up to line ${this.#storedLine} was written`;
     if (first === undefined) return certain === '' ? 'Nothing was written' : `${certain}, and nothing after it`;
     if (isWhole) return 'The record was not acknowledged';

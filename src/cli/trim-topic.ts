@@ -82,7 +82,8 @@ async function plan(client: KafkaClient, topic: string, options: TrimOptions): P
   const starts = await requireOffsets(client, partitions, 'earliest');
   const ends = await requireOffsets(client, partitions, 'latest');
   return partitions.map((each, index) => {
-    const [start, end] = [starts[index]!, ends[index]!];
+    const start = starts[index]!;
+    const end = ends[index]!;
     const wanted = beforeOffset ?? atTime?.[index] ?? end;
     if (wanted > end)
       throw new Error(`${nameOf(each)} ends at offset ${end}, before ${wanted}. To empty it, use --all`);

@@ -18,11 +18,13 @@ export async function appendMissing(
   const [present = 0] = await requireOffsets(client, [target], 'latest');
   const producer = await Producer.open(client, target.topic);
   const waiting: OutgoingRecord[] = [];
-  let [count, waitingBytes] = [0, 0];
+  let count = 0;
+  let waitingBytes = 0;
   let unchecked: LogRecord | undefined;
   const send = async (): Promise<boolean> => {
     if (unchecked !== undefined && !(await isStored(client, target, unchecked))) return false;
-    [unchecked, waitingBytes] = [undefined, 0];
+    unchecked = undefined;
+    waitingBytes = 0;
     const last = (await producer.send(waiting.splice(0))).at(-1);
     return last === undefined || last.offset === count - 1;
   };

@@ -59,7 +59,10 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
   let given = from;
   const cut = (): Piece => {
     const piece = { topic, partition, records, passed, next };
-    [records, passed, bytes, given] = [[], undefined, 0, next];
+    records = [];
+    passed = undefined;
+    bytes = 0;
+    given = next;
     return piece;
   };
   for (const batch of iterateBatches(fetched.records ?? new Uint8Array())) {

@@ -89,7 +89,8 @@ async function planRewind(
   const { members } = await describeGroup(client, group);
   const assigned = new Set(members.flatMap((member) => member.partitions.map(nameOf)));
   const offsets = partitions.flatMap((each) => {
-    const [name, first] = [nameOf(each), firstNewOffset(each)];
+    const name = nameOf(each);
+    const first = firstNewOffset(each);
     const offset = committed.get(name);
     // Without an offset, auto.offset.reset decides. Only in an empty partition do its two choices agree.
     const wouldSkip = offset === undefined ? first === 0 && assigned.has(name) : offset > first;

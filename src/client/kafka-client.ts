@@ -253,12 +253,16 @@ export class KafkaClient {
           const response = await this.askOnce(endpoint, question, Math.max(1, leftMs));
           const code = question.codeOf?.(response) ?? ErrorCode.NONE;
           if (!isRetriable(code) || isLast) return response;
-          [problem, cause] = [errorName(code), undefined];
+          problem = errorName(code);
+          cause = undefined;
         }
       } catch (error) {
         if (isFinalError(error)) throw error;
         // The last attempt has so little time that its failure would hide the real cause.
-        if (!isLast || attempt === 0) [problem, cause] = [(error as Error).message, error];
+        if (!isLast || attempt === 0) {
+          problem = (error as Error).message;
+          cause = error;
+        }
       }
       if (isLast) {
         const servers = bootstrap.map(addressOf).join(', ');

@@ -41,7 +41,10 @@ export async function recoverCluster(
       const due = last.partitions.filter((each) => !(holdsLossy && isLossy(each)));
       const pending = last.lost.length + [last.metadata, ...due].filter(isPending).length;
       if (pending === 0) return;
-      if (pending < left) [left, progressMs] = [pending, client.clock.monotonicMs()];
+      if (pending < left) {
+        left = pending;
+        progressMs = client.clock.monotonicMs();
+      }
       if (client.clock.monotonicMs() - progressMs > client.timeoutMs) return;
       onProgress(last.partitions.length);
       await client.pause();

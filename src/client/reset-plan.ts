@@ -50,7 +50,9 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
   const ends = await requireOffsets(client, partitions, 'latest');
   const moves = partitions.map(({ topic, partition }, index): Move => {
     const name = nameOf({ topic, partition });
-    const [from, start, end] = [positions.get(name) ?? null, starts[index]!, ends[index]!];
+    const from = positions.get(name) ?? null;
+    const start = starts[index]!;
+    const end = ends[index]!;
     const wanted = (): number => {
       switch (target.kind) {
         case 'earliest':

@@ -209,7 +209,11 @@ describe('RestCatalog with local settings', () => {
     server.extras = { config: { 's3.access-key-id': 'theirs', ...ofTable } };
     let access: TableAccess | undefined;
     const catalog = new RestCatalog({
-      ...{ uri: server.uri, warehouse: undefined, http, authentication: NO_AUTHENTICATION, timeoutMs: 5000 },
+      uri: server.uri,
+      warehouse: undefined,
+      http,
+      authentication: NO_AUTHENTICATION,
+      timeoutMs: 5000,
       settings: {
         b: '2',
         c: '2',

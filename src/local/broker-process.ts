@@ -98,7 +98,8 @@ export class BrokerProcess {
 
   /** `isClusterNew` means that no broker has data, so the voters need not listen for an earlier cluster. */
   spawn({ isClusterNew }: { isClusterNew: boolean }): void {
-    const [pidFile, logFile] = [this.#files.pidFile(this.id), this.#files.logFile(this.id)];
+    const pidFile = this.#files.pidFile(this.id);
+    const logFile = this.#files.logFile(this.id);
     this.#logOffset = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
     const child = spawnDetached([...missingNodeOptions(), COMMAND, this.#files.propertiesFile(this.id)], {
       pidFile,

@@ -44,7 +44,8 @@ function refuseNames(hosts: readonly string[], clients: readonly string[]): void
 
 function instructions(directory: string, host: string, client: string): string {
   const file = (name: string): string => portablePath(join(directory, name));
-  const [ca, keys] = [file('ca.pem'), file(`client-${client}.pem`)];
+  const ca = file('ca.pem');
+  const keys = file(`client-${client}.pem`);
   const server = `${isIP(host) === 6 ? `[${host}]` : host}:9092`;
   return `Certificates of a new test CA are in ${directory}. Its key is not kept.
 

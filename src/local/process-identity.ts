@@ -94,7 +94,9 @@ function inspectProc(pid: number): ProcessState | undefined {
   }
   // The name in parentheses may contain any character.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const [state, threads, startTicks] = [fields[0] ?? '', Number(fields[17]), fields[19] ?? ''];
+  const state = fields[0] ?? '';
+  const threads = Number(fields[17]);
+  const startTicks = fields[19] ?? '';
   // While a killed process has other threads left, its files are open and locked.
   if ((state === 'Z' && threads <= 1) || state === 'X') return undefined;
   const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();

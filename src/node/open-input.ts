@@ -51,7 +51,8 @@ async function* readAhead(source: AsyncIterator<Buffer>): AsyncGenerator<Buffer>
   const read = (): void => {
     if (reading !== undefined || isDone || heldBytes >= CHUNK_BYTES) return;
     reading = source.next().then(({ done = false, value }) => {
-      [reading, isDone] = [undefined, done];
+      reading = undefined;
+      isDone = done;
       if (done) return;
       held.push(value);
       heldBytes += value.length;

@@ -57,7 +57,8 @@ export async function barePartitions(
       folders.sort((a, b) => a.replicaId - b.replicaId).map((each) => [`${each.topic}-${each.partition}`, each]),
     );
     for (const [name, folder] of newest) {
-      const [found, known] = [await examine(disk, folder, path), best.get(name)];
+      const found = await examine(disk, folder, path);
+      const known = best.get(name);
       if (known === undefined || (found.endOffset - known.endOffset || known.unusableBytes - found.unusableBytes) > 0)
         best.set(name, found);
     }

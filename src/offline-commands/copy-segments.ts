@@ -18,7 +18,8 @@ export async function copySegments(brokers: readonly StoppedBroker[], source: st
   if (files.length === 0) throw new Error(`${source} is missing, or has no segment files`);
   for (const file of files) {
     const name = basename(file.path);
-    const [theirs, own] = [join(source, name), join(data, folder, name)];
+    const theirs = join(source, name);
+    const own = join(data, folder, name);
     const ownBytes = statSync(own, { throwIfNoEntry: false })?.size;
     const isNeeded = ownBytes === undefined || ownBytes < file.sizeBytes;
     if (ownBytes !== undefined && !(await (isNeeded ? isBeginningOf(own, theirs) : isBeginningOf(theirs, own))))
@@ -51,10 +52,12 @@ async function findReplica(
 }
 
 async function segmentProblem(disk: Disk, file: LogFile): Promise<string | undefined> {
-  let [at, offset] = [0, file.baseOffset];
+  let at = 0;
+  let offset = file.baseOffset;
   for await (const batch of intactBatches(disk, file)) {
     if (batch.baseOffset < offset) return `the batch at byte ${at} starts before offset ${offset}`;
-    [at, offset] = [at + batch.sizeBytes, batch.lastOffset + 1];
+    at = at + batch.sizeBytes;
+    offset = batch.lastOffset + 1;
   }
   return at < file.sizeBytes ? `no intact batch starts at byte ${at}` : undefined;
 }

@@ -64,7 +64,8 @@ async function planMove(
   if (unfinished !== undefined && !(isSame(unfinished.from, from) && isSame(unfinished.to, to)))
     throw new Error(`First finish the interrupted move from ${unfinished.from} to ${unfinished.to}`);
   if (directories.wal !== undefined) refuseForeignFiles(await (await NodeDisk.at(to)).list('.'));
-  const [source, target] = [await findWal(from, store.storeId), await findWal(to, store.storeId)];
+  const source = await findWal(from, store.storeId);
+  const target = await findWal(to, store.storeId);
   if (source.names.length > 0) await lock(from, 'wal.dir');
   const retire = ({ path, names }: FoundWal): Promise<void> => moveAside(path, names, say);
   const segments = source.names.filter(isSegment);
@@ -98,7 +99,8 @@ async function findWal(path: string, storeId: string): Promise<FoundWal> {
   const names = (await (await NodeDisk.at(path)).list('.')).filter(
     (name) => isWalFile(name) || name === WAL_OWNER_FILE,
   );
-  let [sizeBytes, end] = [0, 0n];
+  let sizeBytes = 0;
+  let end = 0n;
   for (const name of names.filter(isSegment)) {
     const bytes = await readFile(join(path, name));
     sizeBytes += bytes.length;

@@ -177,7 +177,8 @@ export class ColumnReader {
     const header = reader.struct();
     const data = header.number(1) === DATA_PAGE ? header.struct(5) : undefined;
     if (data?.number(2) !== Encoding.plain) throw new ParquetError('A page has an unsupported type or encoding');
-    const [sizeBytes, compressedBytes] = [header.number(2), header.number(3)];
+    const sizeBytes = header.number(2);
+    const compressedBytes = header.number(3);
     const body = this.#file.subarray(reader.position, reader.position + compressedBytes);
     this.#position = reader.position + compressedBytes;
     if (compressedBytes < 0 || this.#position > this.#end || sizeBytes < 0 || sizeBytes > PAGE_BYTES_MAX) throw cut();

@@ -97,7 +97,8 @@ function readPlace(chunk: ThriftStruct, fileBytes: number): ChunkPlace {
   const number = chunk.number(4);
   const codec = (Object.keys(CODEC_NUMBER) as CodecName[]).find((name) => CODEC_NUMBER[name] === number);
   if (codec === undefined) throw new ParquetError(`Compression codec ${number} is not supported`);
-  const [start, sizeBytes] = [chunk.number(9), chunk.number(7)];
+  const start = chunk.number(9);
+  const sizeBytes = chunk.number(7);
   if (start < 0 || sizeBytes < 0 || start + sizeBytes > fileBytes)
     throw new ParquetError('A column chunk extends past the end of the file');
   return { start, sizeBytes, uncompressedBytes: chunk.number(6), valueCount: chunk.number(5), codec };

@@ -138,7 +138,8 @@ export class LeaderSession {
   }
 
   close(): void {
-    [this.isClosed, this.reserved] = [true, 0];
+    this.isClosed = true;
+    this.reserved = 0;
     this.#client.close();
     this.#prober.close();
   }
@@ -156,22 +157,28 @@ export class LeaderSession {
   }
 
   async #fetch(acknowledged: readonly Acknowledged[], maxRecords: number, maxWaitMs: number): Promise<void> {
-    [this.reserved, this.fetchedMs] = [maxRecords, this.#nowMs];
+    this.reserved = maxRecords;
+    this.fetchedMs = this.#nowMs;
     const wanted = new Map<string, Acknowledged>([...this.targets, ...acknowledged].map((each) => [keyOf(each), each]));
     const named = [...wanted.values()].filter((each) => each.batches || !this.#subscribed.has(keyOf(each)));
     const forgotten = [...this.#subscribed.values()].filter((each) => !wanted.has(keyOf(each)));
     this.#subscribed = wanted;
     const body = {
       ...this.#bodyWith(named),
-      ...{ maxWaitMs, minBytes: 1, maxBytes: FETCH_BYTES, maxRecords, batchSize: maxRecords },
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: FETCH_BYTES,
+      maxRecords,
+      batchSize: maxRecords,
       shareAcquireMode: ACQUIRE_MODE.recordLimit,
       forgottenTopicsData: forgotten.map(({ topicId, partition }) => ({ topicId, partitions: [partition] })),
     };
     const response = await this.#client.askOnce(this.#leader, { api: shareFetchApi, body }, REQUEST_TIMEOUT_MS);
-    [this.reserved, this.hasBacklog] = [0, false];
+    this.reserved = 0;
+    this.hasBacklog = false;
     const jobs = this.#partitionsOf(response).flatMap(([locks, each]) => {
       locks.confirm(each.acknowledgeErrorCode, each.acknowledgeErrorMessage, this.#sentMs!);
-      if (each.errorCode !== ErrorCode.NONE) this.#rest(locks, each);
+      if (each.errorCode !== ErrorCode.NONE) this.#dropPartition(locks, each);
       this.hasBacklog ||= each.acquiredRecords.length > 0;
       return locks.acquire(each, this.#nowMs);
     });
@@ -185,7 +192,7 @@ export class LeaderSession {
     const response = await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
     for (const [locks, each] of this.#partitionsOf(response)) {
       locks.confirm(each.errorCode, each.errorMessage, this.#sentMs!);
-      if (DEPOSED.includes(each.errorCode)) this.#rest(locks, each);
+      if (DEPOSED.includes(each.errorCode)) this.#dropPartition(locks, each);
     }
   }
 
@@ -236,7 +243,7 @@ export class LeaderSession {
     );
   }
 
-  #rest(locks: PartitionLocks, { errorCode, errorMessage }: Verdict): void {
+  #dropPartition(locks: PartitionLocks, { errorCode, errorMessage }: Verdict): void {
     const error = new RequestError(`Partition ${this.#host.topic}-${locks.target.partition}`, errorCode, errorMessage);
     this.#host.routes.forget(locks.target, this.#address);
     // Kafka sets a group's partitions up before it assigns them, and has no better code for a fetch until then.

@@ -101,7 +101,8 @@ export class PartitionLocks {
     this.#sent = lot.sort((a, b) => a.offset - b.offset).map((lock) => [lock, lock.outcome]);
     const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = [];
     for (const { offset, outcome } of lot) {
-      const [last, type] = [batches.at(-1), ACKNOWLEDGE_TYPE[outcome ?? 'renew']];
+      const last = batches.at(-1);
+      const type = ACKNOWLEDGE_TYPE[outcome ?? 'renew'];
       if (last?.lastOffset === offset - 1 && last.acknowledgeTypes[0] === type) last.lastOffset = offset;
       else batches.push({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type] });
     }
@@ -114,7 +115,10 @@ export class PartitionLocks {
     if (code === ErrorCode.NONE) {
       for (const [lock, outcome] of sent) {
         if (outcome !== undefined) this.#locks.delete(lock.offset);
-        else [lock.renewedMs, lock.lotSize] = [sentMs, Infinity];
+        else {
+          lock.renewedMs = sentMs;
+          lock.lotSize = Infinity;
+        }
       }
     } else if (code === ErrorCode.INVALID_RECORD_STATE && sent.size > 1) {
       for (const lock of sent.keys()) lock.lotSize = Math.ceil(sent.size / 2);

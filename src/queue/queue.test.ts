@@ -44,7 +44,9 @@ async function work(t: TestContext, topic: string, options: Partial<WorkerOption
 
 function startThrough(topic: string, handler: Handler, wrap: (socket: Socket) => Promise<Socket>): Promise<Worker> {
   return QueueWorker.start({ brokers: cluster.brokers, topic, group: topic }, handler, {
-    ...{ clock: nodeClock, timers: nodeTimers, random: nodeRandom },
+    clock: nodeClock,
+    timers: nodeTimers,
+    random: nodeRandom,
     connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs).then(wrap),
   });
 }

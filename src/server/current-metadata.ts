@@ -30,7 +30,8 @@ export async function untilMetadataIsCurrent(
     const live = new Set(cluster.liveBrokers());
     const away = [...image.brokers.values()].filter((broker) => !live.has(broker.brokerId));
     if (!isCurrent && attempt === ATTEMPTS_BEFORE_WARNING && away.length > 0) {
-      const [ids, directories] = [away.map((each) => each.brokerId), away.map((each) => directoryId(each.storeId))];
+      const ids = away.map((each) => each.brokerId);
+      const directories = away.map((each) => directoryId(each.storeId));
       log.warn(
         {},
         `No client is served before a controller confirms the users and ACLs. Start brokers ${ids.join(', ')}. If their data is lost for good, restart this broker with recovery.lost.directory.ids=${directories.join(',')}`,

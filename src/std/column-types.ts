@@ -27,14 +27,16 @@ export const PRECISION_MAX = 38;
 export function decimalOf(type: unknown): Decimal | undefined {
   const match = typeof type === 'string' ? /^decimal\(\s*(\d+)\s*,\s*(\d+)\s*\)$/.exec(type) : null;
   if (match === null) return undefined;
-  const [precision, scale] = [Number(match[1]), Number(match[2])];
+  const precision = Number(match[1]);
+  const scale = Number(match[2]);
   return precision >= 1 && precision <= PRECISION_MAX && scale <= precision ? { precision, scale } : undefined;
 }
 
 /** Whether a column of type `from` can become one of type `to` without rewriting its files. */
 export function isWidening(from: unknown, to: unknown): boolean {
   if ((from === 'int' && to === 'long') || (from === 'float' && to === 'double')) return true;
-  const [narrow, wide] = [decimalOf(from), decimalOf(to)];
+  const narrow = decimalOf(from);
+  const wide = decimalOf(to);
   return narrow !== undefined && narrow.scale === wide?.scale && narrow.precision < wide.precision;
 }
 

@@ -11,8 +11,14 @@ const TOPIC = 'invoices';
 
 async function join(cluster: Cluster, clientId: string, values: string[]): Promise<void> {
   const consumer = new Consumer({
-    ...{ clientId, groupId: GROUP, groupProtocol: 'consumer', bootstrapBrokers: cluster.brokers },
-    ...{ retries: 50, retryDelay: 50, maxWaitTime: 100, deserializers: stringDeserializers },
+    clientId,
+    groupId: GROUP,
+    groupProtocol: 'consumer',
+    bootstrapBrokers: cluster.brokers,
+    retries: 50,
+    retryDelay: 50,
+    maxWaitTime: 100,
+    deserializers: stringDeserializers,
   });
   onTestFinished(() => consumer.close(true));
   const stream = await consumer.consume({ topics: [TOPIC], mode: 'committed', fallbackMode: 'earliest' });

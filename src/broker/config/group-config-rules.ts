@@ -61,7 +61,8 @@ export function groupTimeWarnings(config: GroupTimeProperties): string[] {
     if (why === undefined) return [];
     return `Property ${property}=${config[property]} is ${why}. It applies, but no group can set this value itself`;
   });
-  const [session, heartbeat] = [GROUP_TIMES[SESSION].property, GROUP_TIMES[HEARTBEAT].property];
+  const session = GROUP_TIMES[SESSION].property;
+  const heartbeat = GROUP_TIMES[HEARTBEAT].property;
   const intervalMs = heartbeatWithin(config[session], config[heartbeat]);
   if (config[heartbeat] >= config[session]) {
     warnings.push(

@@ -27,7 +27,8 @@ export function resolveReferences(text: string, values: ReferencedValues): strin
     if (provider === 'env') return found(values.environment[rest], `${reference} is not set`);
     const split = rest.lastIndexOf(':');
     if (split <= 0) throw new RefusedConfigError(`${reference} needs a path and a name, separated by a colon`);
-    const [path, name] = [rest.slice(0, split), rest.slice(split + 1)];
+    const path = rest.slice(0, split);
+    const name = rest.slice(split + 1);
     if (provider === 'directory') return readFile(`${path}/${name}`, values);
     return found(readProperties(readFile(path, values)).values.get(name), `${path} has no property ${name}`);
   });

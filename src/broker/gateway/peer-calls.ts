@@ -148,7 +148,9 @@ export class PeerCalls {
     const link = this.#linkTo(from);
     const kind = reader.int8();
     if (kind === KIND.status) {
-      const [reach, epoch, wantsStatus] = [reader.int32(), reader.int32(), reader.bool()];
+      const reach = reader.int32();
+      const epoch = reader.int32();
+      const wantsStatus = reader.bool();
       const count = reader.remaining === 0 ? 0 : reader.int32();
       link.status = { reach, epoch, stranded: Array.from({ length: count }, () => reader.int32()) };
       if (wantsStatus) this.#sendStatus(from, false);

@@ -96,7 +96,14 @@ class Served {
     const { created, changes, raises, unregistered, elected, security, partitions, producerId } = this.broker;
     const logs = [...partitions.values()].map(({ produced, logStartOffset }) => [produced.length, logStartOffset]);
     return structuredClone({
-      ...{ created, changes, raises, unregistered, elected, producerId, logs, commands: this.commands },
+      created,
+      changes,
+      raises,
+      unregistered,
+      elected,
+      producerId,
+      logs,
+      commands: this.commands,
       acls: [...security.acls.keys()],
       quotas: [...security.quotas.keys()],
     });

@@ -56,7 +56,8 @@ export function registerHistogram(
   register(registry, description, 'histogram', function* (name) {
     for (const { labels = {}, histogram } of read()) {
       // Copied, because a scrape may pause between values and a histogram must stay consistent.
-      const [counts, sum] = [Array.from(histogram.counts), histogram.sum];
+      const counts = Array.from(histogram.counts);
+      const sum = histogram.sum;
       let count = 0;
       for (let bucket = 0; bucket < counts.length; bucket++) {
         count += counts[bucket]!;

@@ -120,7 +120,8 @@ export class ConnectionSlots<Connection extends SlotHolder> {
     connection: Connection,
     choose: (scope: Scope<Connection>) => Connection | undefined,
   ): Scope<Connection> | undefined {
-    const [address, listener] = [this.#addressOf(connection), this.#listenerOf(connection)];
+    const address = this.#addressOf(connection);
+    const listener = this.#listenerOf(connection);
     const scopes = [address, listener, this.#broker];
     for (const scope of scopes) {
       if (scope.members.size < scope.max) continue;

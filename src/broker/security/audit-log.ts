@@ -66,7 +66,9 @@ export class AuditLog implements LoginObserver {
   /** Logs a `flotilla` command that changes something, but not the polls of a long one. */
   commanded(client: Client, what: string, command: object): void {
     const source = `${client.principal} ${client.clientHost} ${what}`;
-    const [text, atMs, last] = [JSON.stringify(command), this.#clock.monotonicMs(), this.#lastCommands.get(source)];
+    const text = JSON.stringify(command);
+    const atMs = this.#clock.monotonicMs();
+    const last = this.#lastCommands.get(source);
     if (last?.text === text && atMs - last.atMs < POLL_MS_MAX) return;
     if (this.#lastCommands.size >= COMMANDERS_MAX) this.#lastCommands.clear();
     this.#lastCommands.set(source, { text, atMs });

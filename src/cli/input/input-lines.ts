@@ -16,7 +16,8 @@ export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = fals
       start = end + 1;
     }
     if (lines.length > 0) {
-      [begun, begunBytes] = [[], 0];
+      begun = [];
+      begunBytes = 0;
       yield lines;
     }
     begun.push(chunk.subarray(start));

@@ -58,7 +58,9 @@ export async function showSchema(
 }
 
 export async function registerSchema(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
-  const [registry, subject, schema] = [registryOf(client), subjectOf(options), schemaFile(file, options)];
+  const registry = registryOf(client);
+  const subject = subjectOf(options);
+  const schema = schemaFile(file, options);
   const path = registryPath`/subjects/${subject}/versions`;
   const before = await registry.find<number[]>(path);
   const added = await registry.call<VersionJson>('POST', path, schema).catch(async (error: unknown) => {
@@ -76,7 +78,9 @@ export async function registerSchema(client: KafkaClient, options: FileOptions, 
 }
 
 export async function checkSchema(client: KafkaClient, options: FileOptions, file: string): Promise<void> {
-  const [registry, subject, schema] = [registryOf(client), subjectOf(options), schemaFile(file, options)];
+  const registry = registryOf(client);
+  const subject = subjectOf(options);
+  const schema = schemaFile(file, options);
   const versions = await registry.find<number[]>(registryPath`/subjects/${subject}/versions`);
   const { compatibilityLevel: level } = await registry.call<{ compatibilityLevel: string }>(
     'GET',

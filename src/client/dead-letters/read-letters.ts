@@ -23,7 +23,9 @@ export function letterOf(record: LogRecord, group: string): Letter | undefined {
     const value = record.headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value;
     return (value && textOf(value)) ?? '';
   };
-  const [topic, partition, offset] = [header('topic'), header('partition'), header('offset')];
+  const topic = header('topic');
+  const partition = header('partition');
+  const offset = header('offset');
   const place = `${topic} ${partition} ${offset} `;
   if (header('group') !== group || !/^[\w.-]{1,249} \d{1,9} \d{1,15} $/.test(place)) return undefined;
   const hash = createHash('sha256');

@@ -63,7 +63,10 @@ export async function resendDeadLetters(
   }
   const failures: string[] = [];
   await runGroupMember(client, {
-    ...{ group: resendGroupOf(group), topics: [deadLetterTopic], signal, outlastsOutages: false },
+    group: resendGroupOf(group),
+    topics: [deadLetterTopic],
+    signal,
+    outlastsOutages: false,
     consume: (assignment) => run.consume(assignment),
     onProblem: (message) => failures.push(message),
   }).catch((error: unknown) => failures.unshift(messageOf(error)));
@@ -101,7 +104,8 @@ class Run {
   async consume({ partitions, committed, revoked, advance }: Assignment): Promise<boolean> {
     const { client, resent, ends } = this.#options;
     for (const each of partitions) {
-      const [first, to] = [committed.get(nameOf(each)) ?? 0, ends[each.partition] ?? 0];
+      const first = committed.get(nameOf(each)) ?? 0;
+      const to = ends[each.partition] ?? 0;
       if (first >= to) continue;
       const mayGoOnAt = async (offset: number): Promise<boolean> => {
         await this.#flush();

@@ -48,7 +48,8 @@ export async function importRegistry(
 function referencesFirst(versions: readonly VersionJson[]): VersionJson[] {
   const byName = new Map(versions.map((each) => [`${each.version} ${each.subject}`, each]));
   const byId = new Map(versions.map((each) => [each.id, each]));
-  const [entered, ordered] = [new Set<VersionJson>(), new Set<VersionJson>()];
+  const entered = new Set<VersionJson>();
+  const ordered = new Set<VersionJson>();
   const visit = (version: VersionJson): void => {
     if (ordered.has(version)) return;
     const invalid = (what: string): Error =>

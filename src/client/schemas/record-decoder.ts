@@ -83,7 +83,8 @@ export class RecordDecoder {
   async records(topic: string, records: readonly ReadRecord[]): Promise<DecodedRecord[]> {
     const decoded: DecodedRecord[] = [];
     for (const stored of records) {
-      const [key, value] = [framingOf(stored, 'key'), framingOf(stored, 'value')];
+      const key = framingOf(stored, 'key');
+      const value = framingOf(stored, 'value');
       if (key === undefined && value === undefined) {
         decoded.push(stored);
         continue;

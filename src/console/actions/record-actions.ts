@@ -95,7 +95,8 @@ export const RECORD_ACTIONS = {
     // More than an hour, because the page keeps using the result for a while.
     const until = (untilMs: number) =>
       countByTime(partitions, { untilMs, spanMs: 80 * MINUTE_MS, steps: [40, 16] }, context);
-    const [today, yesterday] = [await until(nowMs), await until(nowMs - DAY_MS + 15 * MINUTE_MS)];
+    const today = await until(nowMs);
+    const yesterday = await until(nowMs - DAY_MS + 15 * MINUTE_MS);
     if (today === null) return { today, yesterday };
     // Extrapolate the last step, which is incomplete.
     const last = (today.values.at(-1)! * today.stepMs) / Math.max(POLL_MS, nowMs % today.stepMs);

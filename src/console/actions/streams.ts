@@ -100,7 +100,8 @@ async function spansOf(
   ]);
   const [spans, unheard]: [Span[], number[]] = [[], []];
   for (const [i, { partition }] of partitions.entries()) {
-    const [start, to] = [starts[i], ends[i]];
+    const start = starts[i];
+    const to = ends[i];
     if (typeof start !== 'number' || typeof to !== 'number') unheard.push(partition);
     else spans.push({ partition, from: Math.min(to, Math.max(start, input.from === 'offset' ? input.at : 0)), to });
   }

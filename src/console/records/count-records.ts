@@ -21,7 +21,8 @@ export async function countRecords(topic: string, spans: readonly Span[], contex
   const late = new AbortController();
   const timer = context.timers.after(READ_MS, () => late.abort());
   const ranges = spans.map((span) => ({ ...span, topic }));
-  let [records, bytes] = [0, 0];
+  let records = 0;
+  let bytes = 0;
   try {
     for await (const piece of readPartitions(context.client, ranges, { signal: late.signal })) {
       records += piece.records.length;

@@ -36,7 +36,8 @@ export async function* exportRecords(
   const unread = new Map(spans.map((span) => [span.partition, { ...span, topic }]));
   const left = (): number => sum(unread.values(), ({ from, to }) => Math.max(0, to - from));
   const total = left();
-  let [records, uncommitted] = [0, 0];
+  let records = 0;
+  let uncommitted = 0;
   for await (const piece of readDecoded(client, [...unread.values()], { signal, mayMatch: filter.mayMatch })) {
     if (piece.problem !== undefined) throw new Error(piece.problem);
     const found = piece.records.filter(filter.accepts).map((record) => record.decoding?.stored ?? record);

@@ -10,14 +10,17 @@ const DEPTH_MAX = 16;
  */
 export function indentJson(text: string, isCut: boolean): string | undefined {
   if (!/^\s*[{[]/.test(text) || !(isCut || isJson(text))) return undefined;
-  let [indented, depth, at] = ['', 0, 0];
+  let indented = '';
+  let depth = 0;
+  let at = 0;
   const line = (): string => `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
   do {
     TOKEN.lastIndex = at;
     const token = TOKEN.exec(text)?.[1];
     if (token === undefined) break;
     at = TOKEN.lastIndex;
-    const [opens, closes] = [token === '{' || token === '[', token === '}' || token === ']'];
+    const opens = token === '{' || token === '[';
+    const closes = token === '}' || token === ']';
     depth += Number(opens) - Number(closes);
     indented += closes ? line() + token : token + (opens || token === ',' ? line() : token === ':' ? ' ' : '');
   } while (depth > 0);

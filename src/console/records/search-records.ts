@@ -119,7 +119,8 @@ class PartitionScan {
   }
 
   beginWindow(): Span {
-    [this.#searchedEarlier, this.#filled] = [this.searched, []];
+    this.#searchedEarlier = this.searched;
+    this.#filled = [];
     const { partition } = this;
     const size = Math.min(this.#size, this.#unread.to - this.#unread.from);
     const from = this.#search.isBackwards ? this.#unread.to - size : this.#unread.from;

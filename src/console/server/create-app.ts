@@ -44,7 +44,8 @@ const BODY_BYTES_MAX = 4_000_000;
 const REQUESTS_OF_SESSION_MAX = 256;
 const FRAME_SLOT = 'id="frame">';
 const LOGIN = v.object({ user: NAME, password: v.pipe(v.string('Must be a string'), v.maxLength(4096)) });
-const [SELF, NONE] = [["'self'"], ["'none'"]];
+const SELF = ["'self'"];
+const NONE = ["'none'"];
 const CONTENT_POLICY = {
   defaultSrc: NONE,
   scriptSrc: SELF,

@@ -24,7 +24,8 @@ export class BrokerTrack {
   }
 
   seeDisk(atMs: number, disk: Disk | undefined): void {
-    [this.disk, this.growth] = [disk, undefined];
+    this.disk = disk;
+    this.growth = undefined;
     if (disk === undefined) return;
     this.usedBytes.add(atMs, disk.totalBytes - disk.freeBytes);
     for (const windowMs of TREND_WINDOWS_MS) {
@@ -47,13 +48,15 @@ export class BrokerTrack {
 
   /** As a fraction of one core, over the last minute. */
   get cpuShare(): number | undefined {
-    const [first, last] = [this.#loads[0], this.#loads.at(-1)];
+    const first = this.#loads[0];
+    const last = this.#loads.at(-1);
     return first === last ? undefined : (last!.load.cpuMs - first!.load.cpuMs) / (last!.atMs - first!.atMs);
   }
 
   /** The p99 flush time of the last minute, as the upper bound of its histogram bucket. */
   get flushMs(): number | undefined {
-    const [first, last] = [this.#loads[0]?.load.flushes, this.#loads.at(-1)?.load.flushes];
+    const first = this.#loads[0]?.load.flushes;
+    const last = this.#loads.at(-1)?.load.flushes;
     if (first === undefined || last === undefined) return undefined;
     const counts = last.counts.map((count, i) => count - first.counts[i]!);
     let left = 0.99 * sum(counts, (count) => count);

@@ -57,7 +57,10 @@ export class ClusterWatch {
     this.#listeners.add(looked);
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
     if (this.#looking === undefined && (this.#isInBackground || ageMs > POLL_MS || this.outage !== undefined)) {
-      if (this.#isInBackground && ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
+      if (this.#isInBackground && ageMs > OUTDATED_MS) {
+        this.picture = undefined;
+        this.outage = undefined;
+      }
       void this.#poll();
     }
     return () => this.#listeners.delete(looked);
@@ -84,14 +87,17 @@ export class ClusterWatch {
 
   async #lookOnce(): Promise<void> {
     const { clock } = this.#client;
-    const [startedMs, before] = [clock.wallMs(), this.picture];
+    const startedMs = clock.wallMs();
+    const before = this.picture;
     this.#timer?.cancel();
     try {
-      [this.picture, this.outage] = [await this.#takePicture(), undefined];
+      this.picture = await this.#takePicture();
+      this.outage = undefined;
     } catch (error) {
       this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
     }
-    [this.#looking, this.#lookedAtMs] = [undefined, clock.monotonicMs()];
+    this.#looking = undefined;
+    this.#lookedAtMs = clock.monotonicMs();
     if (!this.#isClosed) this.#schedule(this.outage ? POLL_MS : pauseMs(this.picture!, before));
     for (const listener of this.#listeners) listener();
   }

@@ -68,10 +68,12 @@ export class GroupTrack {
   see(group: Group, { atMs, topics }: Pick<Poll, 'atMs' | 'topics'>): void {
     const before = this.#partitions;
     this.#partitions = new Map();
-    [this.isCurrent, this.#unheardTopics] = [true, new Set()];
+    this.isCurrent = true;
+    this.#unheardTopics = new Set();
     const shares = new Map(group.shares?.map((each) => [nameOf(each), each]));
     for (const { topic, isOffline } of shares.values()) if (isOffline) this.#unheardTopics.add(topic);
-    let [written, read] = [0, 0];
+    let written = 0;
+    let read = 0;
     for (const { topic, partition, offset } of group.offsets) {
       const name = nameOf({ topic, partition });
       const known = before.get(name)?.track;
@@ -97,7 +99,8 @@ export class GroupTrack {
       this.written.add(atMs, (1000 * written) / elapsedMs);
       this.read.add(atMs, hasRun || this.group.isRunning ? (1000 * read) / elapsedMs : 0);
     }
-    [this.group, this.#atMs] = [group, atMs];
+    this.group = group;
+    this.#atMs = atMs;
     if (hasRun) this.#ranAtMs = atMs;
   }
 

@@ -19,7 +19,8 @@ export class Journal {
 
   see(look: Poll, problems: readonly Problem[]): void {
     const { atMs } = look;
-    const [last, before] = [this.#last, this.#open];
+    const last = this.#last;
+    const before = this.#open;
     this.#last = look;
     this.#open = new Map(
       problems.map((problem) => {
@@ -41,7 +42,8 @@ export class Journal {
 function* changes(before: Poll, now: Poll): Generator<string> {
   for (const { id, state, status } of now.brokers) {
     const was = before.brokers.find((broker) => broker.id === id);
-    const [started, startedBefore] = [status?.load?.startedAtMs, was?.status?.load?.startedAtMs];
+    const started = status?.load?.startedAtMs;
+    const startedBefore = was?.status?.load?.startedAtMs;
     if (was === undefined) yield `Broker ${id} joined the cluster`;
     else if (was.state !== state)
       yield `Broker ${id} ${{ up: 'is back', silent: 'stopped responding', away: 'went offline' }[state]}`;

@@ -95,7 +95,8 @@ async function countRejects({ client }: Context, exports: readonly (Export & { t
   for (const { topic, rejects, track } of due) {
     track.counted = { atMs, rejects };
     try {
-      [track.rejects, track.rejectsError] = [await runCommand(patient, LAKE.rejects, {}, topic), undefined];
+      track.rejects = await runCommand(patient, LAKE.rejects, {}, topic);
+      track.rejectsError = undefined;
     } catch (error) {
       track.rejectsError = sentenceOf(error as Error);
     }

@@ -34,10 +34,12 @@ export class LatestAnswer<Answer> {
 
   async #take(asked: Promise<Answer>): Promise<void> {
     try {
-      [this.answer, this.error] = [await asked, undefined];
+      this.answer = await asked;
+      this.error = undefined;
     } catch (error) {
       this.error = error as Error;
     }
-    [this.#asking, this.#isLate] = [undefined, false];
+    this.#asking = undefined;
+    this.#isLate = false;
   }
 }

@@ -33,12 +33,19 @@ export class PositionTrack {
 
   see({ committed, end, atMs }: { committed: number; end: number; atMs: number }): void {
     const isContinued = atMs >= this.#nowMs && atMs - this.#nowMs < UNWATCHED_MS && end >= this.end;
-    if (!isContinued) [this.#marks, this.#hasHead] = [[], false];
-    if (committed !== this.committed || end < this.end || atMs < this.#movedAtMs) {
-      [this.committed, this.next, this.#movedAtMs] = [committed, committed, atMs];
-      [this.#wasSeenMoving, this.#hasHead] = [isContinued, false];
+    if (!isContinued) {
+      this.#marks = [];
+      this.#hasHead = false;
     }
-    [this.end, this.#nowMs] = [end, atMs];
+    if (committed !== this.committed || end < this.end || atMs < this.#movedAtMs) {
+      this.committed = committed;
+      this.next = committed;
+      this.#movedAtMs = atMs;
+      this.#wasSeenMoving = isContinued;
+      this.#hasHead = false;
+    }
+    this.end = end;
+    this.#nowMs = atMs;
     if (this.#marks.at(-2)?.end === end) this.#marks.pop();
     this.#marks.push({ end, atMs });
     if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.filter((_, i) => i === 1 || i % 2 === 0);

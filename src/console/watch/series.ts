@@ -37,7 +37,8 @@ export class Series {
         ring[missed % ring.length] = distance <= this.#bridgedSteps ? value : Number.NaN;
       }
       ring[step % ring.length] = value;
-      [this.#last, this.#countInLast] = [step, 1];
+      this.#last = step;
+      this.#countInLast = 1;
     }
   }
 
@@ -49,10 +50,14 @@ export class Series {
 
   /** Ignores steps without a value. */
   mean(fromMs: number, toMs: number): number | undefined {
-    let [total, count] = [0, 0];
+    let total = 0;
+    let count = 0;
     for (let ms = toMs; ms > fromMs; ms -= this.#stepMs) {
       const value = this.at(ms);
-      if (value !== null) [total, count] = [total + value, count + 1];
+      if (value !== null) {
+        total = total + value;
+        count = count + 1;
+      }
     }
     return count === 0 ? undefined : total / count;
   }

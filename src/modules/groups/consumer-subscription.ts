@@ -58,9 +58,11 @@ export function encodeAssignment(
 
 /** Compares only the set of topics. Owned partitions, generation and user data change with every restart. */
 export function isSameSubscription(a: Uint8Array, b: Uint8Array): boolean {
-  const [topicsA, topicsB] = [subscribedTopics(a), subscribedTopics(b)];
+  const topicsA = subscribedTopics(a);
+  const topicsB = subscribedTopics(b);
   if (topicsA === undefined || topicsB === undefined) return Buffer.compare(a, b) === 0;
-  const [setA, setB] = [new Set(topicsA), new Set(topicsB)];
+  const setA = new Set(topicsA);
+  const setB = new Set(topicsB);
   return setA.size === setB.size && topicsA.every((topic) => setB.has(topic));
 }
 

@@ -161,7 +161,14 @@ export class LedShares {
       log.leaderEpoch === term &&
       log.shares.get(groupId) === state;
     const share: SharePartition = new SharePartition({
-      ...{ groupId, log, state, clock, timers, stampMs, isCurrent, fail },
+      groupId,
+      log,
+      state,
+      clock,
+      timers,
+      stampMs,
+      isCurrent,
+      fail,
       budget: this.budget,
       skippedMsSince: this.#options.skippedMsSince,
       waitingMax: config['group.share.partition.max.waiting.records'],

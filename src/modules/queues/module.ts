@@ -23,7 +23,11 @@ export function queuesModule(
   const fail = (error: unknown): void => core.fail(error);
   const deadLetters = new DeadLetters(cluster, config);
   const shares = new LedShares({
-    ...{ cluster, config, fail, clock: environment.clock, timers: environment.timers },
+    cluster,
+    config,
+    fail,
+    clock: environment.clock,
+    timers: environment.timers,
     stampMs: () => time.stampNowMs(),
     skippedMsSince: core.skippedMsSince,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),

@@ -125,7 +125,9 @@ export class SharePartition {
   progress(): ShareProgress {
     const { log, state } = this.host;
     const lag = state.unfinished.size + Math.max(0, this.#endOffset - state.nextOffset);
-    const [running, delayed, archiving] = [this.#locked.size, this.#delayed.size, this.#dead.size];
+    const running = this.#locked.size;
+    const delayed = this.#delayed.size;
+    const archiving = this.#dead.size;
     const waiting = Math.max(0, lag - running - delayed - archiving);
     const counts = { waiting, running, delayed, archiving, ...state.totals };
     return { startOffset: Math.max(state.startOffset, log.logStartOffset), leaderEpoch: log.leaderEpoch, lag, counts };
@@ -345,7 +347,8 @@ export class SharePartition {
   }
 
   #endLocksAndDelays(): void {
-    const [monotonicMs, nowMs] = [this.host.clock.monotonicMs(), this.host.stampMs()];
+    const monotonicMs = this.host.clock.monotonicMs();
+    const nowMs = this.host.stampMs();
     this.#sweep = undefined;
     void this.#release((lock) => this.#isOver(lock.untilMs - monotonicMs));
     const due = this.#delayed.takeWhere((delay) => this.#isOver(this.#leftMs(delay, nowMs)));

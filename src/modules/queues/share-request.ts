@@ -69,8 +69,13 @@ export class ShareRequest {
   /** Adds to the partition's part of the response. */
   report(target: ShareTarget, fields: Partial<PartitionResponse> = {}): void {
     const known = this.#responses.get(keyOf(target)) ?? {
-      ...{ topicId: target.topicId, partitionIndex: target.partition, currentLeader: NO_LEADER },
-      ...{ errorCode: ErrorCode.NONE, acknowledgeErrorCode: ErrorCode.NONE, records: [], acquiredRecords: [] },
+      topicId: target.topicId,
+      partitionIndex: target.partition,
+      currentLeader: NO_LEADER,
+      errorCode: ErrorCode.NONE,
+      acknowledgeErrorCode: ErrorCode.NONE,
+      records: [],
+      acquiredRecords: [],
     };
     this.#responses.set(keyOf(target), Object.assign(known, fields));
   }

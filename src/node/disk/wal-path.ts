@@ -12,7 +12,8 @@ export interface WalPath {
 export function walPath(text: string, data: string, folder: string): WalPath {
   const path = dataDirectory(text, 'wal.dir');
   if (isSame(path, join(data, folder))) return { path, isInDataDirectory: true };
-  const [realWal, realData] = [realPath(path), realPath(data)];
+  const realWal = realPath(path);
+  const realData = realPath(data);
   const overlap = isSame(path, data)
     ? 'is the same directory as'
     : isInside(realWal, realData)
@@ -33,7 +34,8 @@ function isInside(path: string, parent: string): boolean {
 /** The inode reveals a bind mount, which the path does not. */
 export function isSame(some: string, other: string): boolean {
   if (!existsSync(some) || !existsSync(other)) return realPath(some) === realPath(other);
-  const [first, second] = [statSync(some, { bigint: true }), statSync(other, { bigint: true })];
+  const first = statSync(some, { bigint: true });
+  const second = statSync(other, { bigint: true });
   return first.dev === second.dev && first.ino === second.ino;
 }
 

@@ -52,7 +52,8 @@ export function decryptWithPassword(algorithm: BerElement, encrypted: Buffer, pa
         purpose,
         length,
       });
-    const [key, iv] = [derive(PKCS12_PURPOSE.key, rc2KeyBytes ?? 24), derive(PKCS12_PURPOSE.iv, 8)];
+    const key = derive(PKCS12_PURPOSE.key, rc2KeyBytes ?? 24);
+    const iv = derive(PKCS12_PURPOSE.iv, 8);
     if (rc2KeyBytes === undefined) return decrypt('des-ede3-cbc', { key, iv, encrypted });
     const plain = decryptRc2(key, iv, encrypted);
     if (plain === undefined) throw new KeyStoreError('the password is wrong');

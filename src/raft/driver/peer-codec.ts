@@ -339,13 +339,17 @@ function readItem(reader: WireReader): PeerItem {
 }
 
 function readRequest(reader: WireReader): PeerItem {
-  const [id, service, payload] = [reader.number(), reader.text(), reader.bytes()];
+  const id = reader.number();
+  const service = reader.text();
+  const payload = reader.bytes();
   if (RECEIPT_IDS.includes(id)) return { kind: 'receiptRequest', window: RECEIPT_IDS.indexOf(id) };
   return { kind: 'request', id, service, payload };
 }
 
 function readResponse(reader: WireReader): PeerItem {
-  const [id, flag, payload] = [reader.number(), reader.flag(), reader.bytes()];
+  const id = reader.number();
+  const flag = reader.flag();
+  const payload = reader.bytes();
   if (RECEIPT_IDS.includes(id)) return { kind: 'receipt', window: RECEIPT_IDS.indexOf(id) };
   if (id === PADDING_ID) return { kind: 'padding', bytes: payload };
   if (id !== HEALTH_ID) return { kind: 'response', id, ok: flag, payload };

@@ -56,7 +56,8 @@ export function voterListProblem(
     sortVoters(voters)
       .map((voter) => voter.brokerId)
       .join(', ');
-  const [listed, voting] = [idsOf(configured), idsOf(initial)];
+  const listed = idsOf(configured);
+  const voting = idsOf(initial);
   if (listed === voting) return undefined;
   const risk =
     initial.length === 1

@@ -84,7 +84,8 @@ async function refuseOlderData(
   { session }: StoredIdentity,
   owner: ReadonlyMap<string, string>,
 ): Promise<void> {
-  const [knownSession, knownLsn] = [Number(owner.get(KEY.session)), Number(owner.get(KEY.lsn))];
+  const knownSession = Number(owner.get(KEY.session));
+  const knownLsn = Number(owner.get(KEY.lsn));
   // `flotilla storage accept-snapshot` moves the position aside.
   const lsn = (await recordedLsn(data)) ?? knownLsn;
   if (session >= knownSession && lsn >= knownLsn) return;

@@ -46,7 +46,8 @@ export function connectRows(root: Json): (payload: Json) => Row {
   }
 
   function readerOf(schema: Member, path: string): Reader | undefined {
-    const [type, name] = [memberOf(schema, 'type'), memberOf(schema, 'name')];
+    const type = memberOf(schema, 'type');
+    const name = memberOf(schema, 'name');
     if (type === 'struct')
       return name === VARIABLE_SCALE_DECIMAL ? scalar('string', variableDecimalOf) : ofStruct(schema, path);
     if (type === 'array') return expansion.enter(schema, 1, () => ofArray(schema, path));
@@ -180,7 +181,8 @@ function bytesOf(json: Member): Uint8Array | undefined {
 }
 
 function variableDecimalOf(json: Json): string | undefined {
-  const [scale, bytes] = [intOf(memberOf(json, 'scale')), bytesOf(memberOf(json, 'value'))];
+  const scale = intOf(memberOf(json, 'scale'));
+  const bytes = bytesOf(memberOf(json, 'value'));
   return scale === undefined || bytes === undefined || Object.keys(json!).length > 2
     ? undefined
     : scaledText(bytes, scale);

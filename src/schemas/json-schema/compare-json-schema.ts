@@ -390,14 +390,17 @@ class Proof {
   }
 
   #isSameSchema(read: JsonSchema, written: JsonSchema): boolean {
-    const [parts, others] = [this.#reader.partsOf(read), this.#writer.partsOf(written)];
+    const parts = this.#reader.partsOf(read);
+    const others = this.#writer.partsOf(written);
     return parts.length === others.length && parts.every((part, at) => this.#isSame(part, others[at]!));
   }
 
   #isSameKeyword(part: JsonObject, other: JsonObject, keyword: string): boolean {
-    const [value, otherValue] = [part[keyword], other[keyword]];
+    const value = part[keyword];
+    const otherValue = other[keyword];
     if (value === undefined || otherValue === undefined) return value === otherValue;
-    const [own, others] = [subschemasOf(part, keyword), new Map(subschemasOf(other, keyword))];
+    const own = subschemasOf(part, keyword);
+    const others = new Map(subschemasOf(other, keyword));
     const isPlain = KEYWORDS.get(keyword)!.subschemas === undefined || keyword === 'dependencies';
     if (isPlain && jsonText(value, true) !== jsonText(otherValue, true)) return false;
     return (

@@ -34,7 +34,8 @@ export function compareProto(reader: DescFile, writer: DescFile, sides: Sides): 
 
   function compareMessages(read: DescMessage, written: DescMessage): void {
     if (compared.size === compared.add(written).size) return;
-    const [readFields, writtenFields] = [fieldsByNumber(read), fieldsByNumber(written)];
+    const readFields = fieldsByNumber(read);
+    const writtenFields = fieldsByNumber(written);
     for (const field of read.fields) {
       const match = writtenFields.get(field.number);
       if (match !== undefined) compareFields(field, match);

@@ -61,7 +61,8 @@ export class TestGroups {
     const topics = new Set([...assigned, ...committed].map(({ topic }) => topic));
     if (topics.size === 0)
       return `${conditionOf(described)}, and neither partitions nor committed offsets${this.#otherGroups(group)}`;
-    let [lag, skipped] = [0, 0];
+    let lag = 0;
+    let skipped = 0;
     for (const topic of topics) {
       const reader = new TopicReader(this.#client, topic);
       const gaps = new Map<number, { next: number; ranges: readonly OffsetRange[] }>();

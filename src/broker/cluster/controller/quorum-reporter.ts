@@ -84,7 +84,8 @@ export class QuorumReporter {
     const group = raft.get(METADATA_GROUP_ID);
     if (group?.isReady !== true) return undefined;
     if (!(await new Promise<boolean>((resolve) => group.readBarrier(resolve))) || !group.isReady) return undefined;
-    const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+    const nowMs = clock.monotonicMs();
+    const wallMs = clock.wallMs();
     const dateOf = (atMs: number): number =>
       Number.isFinite(atMs) ? Math.floor(wallMs - Math.max(0, nowMs - atMs)) : -1;
     const followers = new Map(raft.followersOf(METADATA_GROUP_ID).map((each) => [each.replicaId, each]));

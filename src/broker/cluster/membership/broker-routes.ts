@@ -163,7 +163,8 @@ export class BrokerRoutes implements Routes {
   }
 
   #setDetour(broker: BrokerId, detour: Detour | undefined): void {
-    const [before, after] = [this.#detours.get(broker)?.leaderships, detour?.leaderships];
+    const before = this.#detours.get(broker)?.leaderships;
+    const after = detour?.leaderships;
     if (detour === undefined) this.#detours.delete(broker);
     else this.#detours.set(broker, detour);
     const changed = [...new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])])].filter(

@@ -158,7 +158,9 @@ function candidatesOf(
     }
     return places.map((place) => sums.get(place[group])!).map((sum) => sum.replicas / sum.brokers);
   };
-  const [ofRack, ofHost, ofLane] = [meansBy('rack', all), meansBy('host', all), meansBy('lane', all)];
+  const ofRack = meansBy('rack', all);
+  const ofHost = meansBy('host', all);
+  const ofLane = meansBy('lane', all);
   const topicOfLane = meansBy('lane', topic);
   return places.map(({ id, rack, lane, isOffline }, at) => ({
     id,

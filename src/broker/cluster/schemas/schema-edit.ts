@@ -126,7 +126,10 @@ export function readEdits(reader: ByteReader): SchemaEdit[] {
       case 'removeVersion':
         return { op, subject: text(), version: reader.int32() };
       case 'settings': {
-        const [subject, compatibility, normalize, mode] = [text(), text(), text(), text()];
+        const subject = text();
+        const compatibility = text();
+        const normalize = text();
+        const mode = text();
         const settings = {
           ...(compatibility === '' ? {} : { compatibility: compatibility as CompatibilityLevel }),
           ...(normalize === '' ? {} : { normalize: normalize === 'true' }),

@@ -67,6 +67,9 @@ export function writeCompaction(writer: ByteWriter, { to, removeTo, rules, dropp
 
 export function readCompaction(reader: ByteReader): CompactionState {
   const rules = reader.int8() === VERSIONS[2] ? 2 : 1;
-  const [to, removeTo, offset, timeMs] = [reader.int64(), reader.int64(), reader.int64(), reader.int64()];
+  const to = reader.int64();
+  const removeTo = reader.int64();
+  const offset = reader.int64();
+  const timeMs = reader.int64();
   return { to, removeTo, rules, dropped: offset === -1 ? undefined : { offset, timeMs } };
 }

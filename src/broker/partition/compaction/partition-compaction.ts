@@ -134,7 +134,8 @@ export class PartitionCompaction {
     const logEnd = rules === 1 ? log.endOffset - 1 : log.endOffset;
     const end = Math.min(old.at(-1)?.nextOffset ?? 0, logEnd, replica.lastStableOffset, this.#exportedTo());
     if (end <= compaction.to) return undefined;
-    let [allBytes, dirtyBytes] = [0, 0];
+    let allBytes = 0;
+    let dirtyBytes = 0;
     for (const segment of old) {
       allBytes += segment.sizeBytes;
       dirtyBytes += bytesFrom(segment, compaction.to);

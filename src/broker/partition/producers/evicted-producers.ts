@@ -54,7 +54,8 @@ export class EvictedProducers {
   }
 
   static decode(reader: ByteReader): EvictedProducers {
-    const [highestId, beforeMs] = [reader.int64(), reader.int64()];
+    const highestId = reader.int64();
+    const beforeMs = reader.int64();
     return Object.assign(new EvictedProducers(reader.int64()), { highestId, beforeMs });
   }
 }

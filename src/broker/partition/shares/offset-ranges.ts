@@ -43,7 +43,8 @@ export class OffsetRanges<Value> {
     const taken = this.within(span);
     if (taken.length === 0) return taken;
     const index = this.#indexOf(span.from);
-    const [first, last] = [this.#ranges[index]!, this.#ranges[index + taken.length - 1]!];
+    const first = this.#ranges[index]!;
+    const last = this.#ranges[index + taken.length - 1]!;
     const rest: OffsetRange<Value>[] = [];
     if (first.from < span.from) rest.push({ from: first.from, to: span.from, value: first.value });
     if (last.to > span.to) rest.push({ from: span.to, to: last.to, value: last.value });
@@ -68,9 +69,16 @@ export class OffsetRanges<Value> {
     this.#size += to - from;
     let start = this.#indexOf(from);
     let end = start;
-    const [before, after] = [start > 0 ? this.#ranges[start - 1] : undefined, this.#ranges[end]];
-    if (before?.to === from && this.#isSame(before.value, value)) [from, start] = [before.from, start - 1];
-    if (after?.from === to && this.#isSame(after.value, value)) [to, end] = [after.to, end + 1];
+    const before = start > 0 ? this.#ranges[start - 1] : undefined;
+    const after = this.#ranges[end];
+    if (before?.to === from && this.#isSame(before.value, value)) {
+      from = before.from;
+      start = start - 1;
+    }
+    if (after?.from === to && this.#isSame(after.value, value)) {
+      to = after.to;
+      end = end + 1;
+    }
     this.#ranges.splice(start, end - start, { from, to, value });
   }
 

@@ -51,7 +51,9 @@ export function ShareTotals({ positions }: Share) {
 
 export function ShareDetails({ positions, members, settings }: Share) {
   const figure = (title: string, style: string, of: (row: Row) => number | null): Column<Row> => ({
-    ...{ title, class: style, width: 80 },
+    title,
+    class: style,
+    width: 80,
     cell: (row) => (of(row) === null ? '–' : short(of(row)!)),
     sortBy: (row) => of(row) ?? -1,
   });

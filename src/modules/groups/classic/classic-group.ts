@@ -454,7 +454,8 @@ export class ClassicGroup implements Group {
   }
 
   summary(): GroupSummary {
-    const [state, memberCount] = [this.#state, this.#roster.size];
+    const state = this.#state;
+    const memberCount = this.#roster.size;
     return { groupId: this.groupId, type: 'classic', protocolType: this.#protocolType, state, memberCount };
   }
 

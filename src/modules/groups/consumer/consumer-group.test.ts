@@ -451,9 +451,16 @@ describe('changes of protocol', () => {
   const join = (fields: Partial<JoinRequest> = {}, owned: number[] = [], name = 'range') => {
     const subscription = { topics: ['t'], ownedPartitions: [{ topic: 't', partitions: owned }] };
     const request: JoinRequest = {
-      ...{ groupId: 'g', memberId: '', groupInstanceId: null, clientId: 'classic', clientHost: '' },
-      ...{ sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 20_000, protocolType: 'consumer' },
-      ...{ requiresKnownMemberId: false, supportsSkippingAssignment: false },
+      groupId: 'g',
+      memberId: '',
+      groupInstanceId: null,
+      clientId: 'classic',
+      clientHost: '',
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 20_000,
+      protocolType: 'consumer',
+      requiresKnownMemberId: false,
+      supportsSkippingAssignment: false,
       protocols: [{ name, metadata: encodeVersioned(consumerProtocolSubscription, subscription, 1) }],
       ...fields,
     };

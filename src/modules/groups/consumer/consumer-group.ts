@@ -133,7 +133,8 @@ export class ConsumerGroup implements Group {
   }
 
   summary(): GroupSummary {
-    const [state, memberCount] = [stateNameOf(this.#draft), this.#draft.members.size];
+    const state = stateNameOf(this.#draft);
+    const memberCount = this.#draft.members.size;
     return { groupId: this.#groupId, type: 'consumer', protocolType: CONSUMER_PROTOCOL_TYPE, state, memberCount };
   }
 

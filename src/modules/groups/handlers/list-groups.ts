@@ -16,7 +16,8 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
     access: [CLUSTER.describe, GROUP.describe],
     handle({ statesFilter, typesFilter }, { rights }) {
       const maySeeAll = rights.has(CLUSTER.describe);
-      const [hasState, hasType] = [matcher(statesFilter), matcher(typesFilter)];
+      const hasState = matcher(statesFilter);
+      const hasType = matcher(typesFilter);
       const groups = [];
       let errorCode: ErrorCode = ErrorCode.NONE;
       for (const shard of coordinator.shards()) {

@@ -43,7 +43,8 @@ export async function findDuplicates(
   const found = { rows: 0, withoutValue: 0, duplicates: 0, examples: [] as DuplicateRow[] };
   for (let pass = 0; pass < passes; pass++) {
     const seen = new HashSet(rowsMax / passes);
-    [found.rows, found.withoutValue] = [0, 0];
+    found.rows = 0;
+    found.withoutValue = 0;
     await visitRows(files, columns, ({ key, partition, offset }) => {
       found.rows++;
       if (key === undefined) {

@@ -66,7 +66,8 @@ export async function* liveFiles(
         asOf,
         boundsOf(names) {
           const id = fieldOf(names)?.id ?? -1;
-          const [smallest, largest] = [lower_bounds?.get(id), upper_bounds?.get(id)];
+          const smallest = lower_bounds?.get(id);
+          const largest = upper_bounds?.get(id);
           return smallest && largest && [integerIn(smallest), integerIn(largest)];
         },
         async *rows(names) {

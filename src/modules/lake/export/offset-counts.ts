@@ -48,7 +48,8 @@ export class OffsetCounts {
 
   /** An offset is expected once for each range that contains it. */
   compare(expected: readonly OffsetRange[], gapsMax: number): Comparison {
-    let [found, wanted] = [0, 0];
+    let found = 0;
+    let wanted = 0;
     const gaps: { from: number; to: number }[] = [];
     for (const { times, ...range } of overlaps(expected)) {
       const length = range.to - range.from;
@@ -144,7 +145,8 @@ function* overlaps(ranges: readonly OffsetRange[]): Generator<OffsetRange & { re
     steps.set(from, (steps.get(from) ?? 0) + 1);
     steps.set(to, (steps.get(to) ?? 0) - 1);
   }
-  let [times, from] = [0, 0];
+  let times = 0;
+  let from = 0;
   for (const [to, by] of [...steps].sort(([some], [other]) => some - other)) {
     if (times > 0 && to > from) yield { from, to, times };
     times += by;

@@ -18,7 +18,8 @@ export function planRewind(
   const next = new Map<number, NextOffset>(current?.next);
   let lost: readonly PartitionRange[] = current?.lost ?? [];
   const withoutRows = current?.withoutRows && new Map(current.withoutRows);
-  let [repeated, skipped] = [0, 0];
+  let repeated = 0;
+  let skipped = 0;
   for (const { partition, logStartOffset, endOffset, epoch } of positions) {
     const before = next.get(partition)?.offset;
     const named = to === 'earliest' ? logStartOffset : to === 'latest' ? endOffset : to[partition];

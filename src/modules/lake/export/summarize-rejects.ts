@@ -15,7 +15,8 @@ export async function summarizeRejects(files: AsyncIterable<Pick<LiveFile, 'rows
     reasons: [...reasons.values()].sort((a, b) => b.records - a.records).slice(0, REASONS_MAX),
     isComplete: isRead && reasons.size <= REASONS_MAX,
   });
-  let [filesRead, rowsRead] = [0, 0];
+  let filesRead = 0;
+  let rowsRead = 0;
   for await (const file of files) {
     if (++filesRead > FILES_MAX) return summary(false);
     for await (const { columns, isDeleted } of file.rows(COLUMNS)) {

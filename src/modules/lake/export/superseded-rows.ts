@@ -176,7 +176,8 @@ async function sortRows(
   const staying = new RowRuns();
   const aside = new RowRuns();
   const found = new Map<number, number>();
-  let [count, deleted] = [0, 0];
+  let count = 0;
+  let deleted = 0;
   for await (const { columns, isDeleted } of file.rows([PARTITION, OFFSET])) {
     const [partitions, offsets] = columns;
     for (const [row, value] of partitions!.entries()) {

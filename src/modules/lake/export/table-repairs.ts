@@ -64,7 +64,8 @@ export class TableRepairs {
     const { table } = await this.#tables.open('records');
     const watermark = this.#tables.readWatermark(table);
     if (watermark === undefined) return { duplicates: 0, missing: 0 };
-    const [records, rejects] = [await countRows('records'), await countRows('rejects')];
+    const records = await countRows('records');
+    const rejects = await countRows('rejects');
     const withoutRows = [...(watermark.withoutRows?.values() ?? [])].reduce((sum, count) => sum + count, 0);
     const excess = records.rows + rejects.rows + withoutRows - lengthOf(exportedRows(watermark));
     // Counts cannot tell whether excess rows are deleted, from an earlier topic, or compacted before a rewind.
@@ -98,7 +99,8 @@ export class TableRepairs {
       await this.#begin();
       await this.#tables.mergeRejects();
     }
-    let [replayed, rejects] = [0, 0];
+    let replayed = 0;
+    let rejects = 0;
     for (const path of await this.#rejectFiles()) {
       const done = await this.#replayFile(path);
       replayed += done.replayed;

@@ -42,7 +42,8 @@ export async function* composeLetters(
       bytes += letterBytes(letters.at(-1)!);
       if (bytes < BATCH_BYTES) continue;
       yield letters;
-      [letters, bytes] = [[], 0];
+      letters = [];
+      bytes = 0;
     }
   }
   if (letters.length > 0) yield letters;

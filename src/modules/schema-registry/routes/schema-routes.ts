@@ -44,7 +44,8 @@ export function schemaRoutes(registry: Registry): Route[] {
       return call.flag('latestOnly') ? all.slice(-1) : all;
     });
     const texts: string[] = [];
-    let [bytes, turnEnd] = [0, BYTES_PER_TURN];
+    let bytes = 0;
+    let turnEnd = BYTES_PER_TURN;
     for (const version of call.page(versions)) {
       bytes += texts[texts.push(JSON.stringify(versionJson(state, version))) - 1]!.length;
       if (bytes > LIST_BYTES_MAX) {

@@ -69,7 +69,8 @@ export function subjectRoutes(registry: Registry): Route[] {
 /** Sorted. */
 export function listSubjects(call: Call, state: SchemaState): string[] {
   const prefix = call.query.get('subjectPrefix')?.replace(/^:[.*]:/, '') ?? '';
-  const [includesDeleted, isOnlyDeleted] = [call.flag('deleted'), call.flag('deletedOnly')];
+  const includesDeleted = call.flag('deleted');
+  const isOnlyDeleted = call.flag('deletedOnly');
   const names: string[] = [];
   for (const [name, versions] of state.subjects) {
     const isDeleted = versions.every((version) => version.isDeleted);

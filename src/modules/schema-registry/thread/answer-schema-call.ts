@@ -80,7 +80,8 @@ function verdictsOn(schema: ParsedSchema, level: CompatibilityLevel, source: Sou
     return refused(`The new schema is of type ${schema.type}, but ${name} is ${source.type}`);
   try {
     const old = parse(source);
-    const [backward, forward] = [!level.startsWith('FORWARD'), !level.startsWith('BACKWARD')];
+    const backward = !level.startsWith('FORWARD');
+    const forward = !level.startsWith('BACKWARD');
     return [
       ...(backward ? [schema.canRead(old, { reader: 'the new schema', writer: name, isReaderNew: true })] : []),
       ...(forward ? [old.canRead(schema, { reader: name, writer: 'the new schema', isReaderNew: false })] : []),

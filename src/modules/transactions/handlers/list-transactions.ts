@@ -28,7 +28,8 @@ export function listTransactionsHandler(coordinator: TransactionCoordinator, mac
     async handle({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }, context) {
       const { rights } = context;
       const nowMs = coordinator.nowMs();
-      const [states, producerIds] = [new Set(stateFilters), new Set(producerIdFilters)];
+      const states = new Set(stateFilters);
+      const producerIds = new Set(producerIdFilters);
       const isWanted = ({ transactionalId, status, current, partitions, startedMs }: TransactionalId): boolean => {
         if (states.size > 0 && !states.has(STATE_NAMES[status])) return false;
         if (producerIds.size > 0 && !producerIds.has(current.producerId)) return false;

@@ -69,7 +69,11 @@ export class MemberSession {
     const positions = oracle?.positions();
     const body = {
       ...this.#request(decisions, [added]),
-      ...{ maxWaitMs, minBytes: 1, maxBytes: 50_000, maxRecords, batchSize: maxRecords },
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: 50_000,
+      maxRecords,
+      batchSize: maxRecords,
       shareAcquireMode: ACQUIRE_MODE[mode],
       forgottenTopicsData: [],
     };

@@ -7,7 +7,8 @@ import { type AssignmentTask, subscribersOf } from './assignor.ts';
 export function assignRange(task: AssignmentTask): void {
   const { members, owners } = task;
   const order = [...members.keys()].sort((a, b) => {
-    const [left, right] = [members[a]!.instanceId, members[b]!.instanceId];
+    const left = members[a]!.instanceId;
+    const right = members[b]!.instanceId;
     if (left === null || right === null) return Number(left === null) - Number(right === null) || a - b;
     return left < right ? -1 : 1;
   });

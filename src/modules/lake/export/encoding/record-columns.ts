@@ -58,7 +58,8 @@ export class RecordColumns {
     }
     this.columns = columns;
     this.leafCount = leafCount;
-    const [byPartition, byOffset] = [ids.get('partition'), ids.get('offset')];
+    const byPartition = ids.get('partition');
+    const byOffset = ids.get('offset');
     this.sortedBy = byPartition === undefined || byOffset === undefined ? [] : [byPartition, byOffset];
     const [partition, offset, timestamp, key, value, headers] = NAMES.map((name) => leaves.get(name) ?? -1);
     this.#partition = partition!;
