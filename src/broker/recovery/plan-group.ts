@@ -1,8 +1,9 @@
 /** Plans the recovery of one leaderless group from a survey of its surviving replicas. Pure. */
 
 import type { GroupRecovery } from '../../admin-api/recovery.ts';
-import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
+import { canElect, chooseSurvivor, type Survivor } from '../../raft/core/choose-survivor.ts';
 import type { Member } from '../../raft/core/types.ts';
+import { assert } from '../../std/assert.ts';
 import { type GroupId, term } from '../../std/brands.ts';
 import { eraOf, firstTermOf } from '../../std/term-era.ts';
 import type { Hosts } from '../cluster/placement/hosts.ts';
@@ -105,6 +106,7 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   );
   // The lost replicas may have had later terms, and clients ignore a leader epoch below one that they have seen.
   const next = isComplete ? known + 1 : firstTermOf(Math.max(eraOf(known), facts.era) + 1);
+  for (const other of survivors) assertMayLead(survivor, next, other);
   const { replicaId, brokerId, lastIndex } = survivor;
   return {
     action: lastIndex === 0 ? 'empty' : 'continue',
@@ -126,4 +128,13 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
       membership: { voters, votersOutgoing: [], learners },
     },
   };
+}
+
+/** An appointed leader overwrites the other logs, and no election has compared them with its own. */
+function assertMayLead(leader: Survivor, newTerm: number, other: Survivor): void {
+  const problem = `Replica ${leader.replicaId} must not be appointed, because replica ${other.replicaId}`;
+  const endsInSameTerm = leader.terms.at(-1)!.term === other.terms.at(-1)!.term;
+  assert(leader.lastIndex >= other.commitIndex, `${problem} has committed entries that it lacks`);
+  assert(!endsInSameTerm || leader.lastIndex >= other.lastIndex, `${problem} has more of the same log`);
+  assert(newTerm > other.term, `${problem} has already reached term ${newTerm}`);
 }

@@ -18,6 +18,7 @@ import {
 import type { Settlement, ShareOutcome } from '../../broker/partition/shares/share-command.ts';
 import type { LastAttempt } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { assert, violated } from '../../std/assert.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareProgress } from '../groups/share/share-calls.ts';
@@ -49,11 +50,14 @@ interface Delay {
 
 export class SharePartition {
   readonly host: ShareHost;
-  /** With the number of deliveries so far. */
+  /** The records that are due for another attempt, with the number of deliveries so far. */
   readonly #ready = new OffsetRanges<number>();
+  /** The records that a fetch has acquired, and has neither delivered nor given back. */
+  readonly #inDelivery = new OffsetRanges<true>();
   readonly #locked = new OffsetRanges<Lock>();
   readonly #delayed = new OffsetRanges<Delay>();
   readonly #dead = new OffsetRanges<LastAttempt>();
+  readonly #places = [this.#ready, this.#inDelivery, this.#locked, this.#delayed, this.#dead];
   /**
    * Marks the records that have one attempt left after their member died or hung. One of them may be the cause, so a
    * member gets one at a time.
@@ -63,7 +67,6 @@ export class SharePartition {
   readonly #newBatches: BatchSource;
   readonly #readyBatches: BatchSource;
   #firstNewOffset: number;
-  #recordsOnTheirWay = 0;
   #hasCurrentConfigs = false;
   #sweep: { readonly atMs: number; readonly timer: TimerHandle } | undefined;
 
@@ -160,15 +163,15 @@ export class SharePartition {
     return delivery.size === 0 ? undefined : delivery;
   }
 
-  deliver({ ranges, size }: Delivery, memberId: string): void {
-    this.#recordsOnTheirWay -= size;
-    for (const range of ranges) this.#lock(range, memberId, range.value + 1);
+  deliver(delivery: Delivery, memberId: string): void {
+    this.#end(delivery);
+    for (const range of delivery.ranges) this.#lock(range, memberId, range.value + 1);
   }
 
   /** The member never got the records, so they have lost no attempt. */
-  giveBack({ ranges, size }: Delivery): void {
-    this.#recordsOnTheirWay -= size;
-    for (const range of ranges) this.#ready.set(range, range.value);
+  giveBack(delivery: Delivery): void {
+    this.#end(delivery);
+    for (const range of delivery.ranges) this.#put(this.#ready, range, range.value);
     this.review();
   }
 
@@ -216,11 +219,11 @@ export class SharePartition {
   /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
     if (!this.#hasCurrentConfigs) return 0;
-    return this.#settler.isBlocked ? 0 : this.locksMax - this.#locked.size - this.#recordsOnTheirWay;
+    return this.#settler.isBlocked ? 0 : this.locksMax - this.#locked.size - this.#inDelivery.size;
   }
 
   #readyRange(skipsSuspects = false): OffsetRange<number> | undefined {
-    const range = this.#ready.all.find((span) => !skipsSuspects || this.#suspects.within(span).length === 0);
+    const range = this.#ready.all.find((span) => !skipsSuspects || !this.#suspects.overlaps(span));
     return range !== undefined && range.from < this.#endOffset ? range : undefined;
   }
 
@@ -244,22 +247,35 @@ export class SharePartition {
       // Compaction and aborted transactions leave gaps before a batch.
       const isGap = from < batch.baseOffset;
       const span = { from, to: Math.min(range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
-      if (isGap || batch.isControl || batch.recordCount === 0) skipped.set(span, 0);
+      const isSkipped = isGap || batch.isControl || batch.recordCount === 0;
+      if (isSkipped) skipped.set(span, 0);
       else {
         const bytes = delivery.has(batch) ? 0 : batch.sizeBytes;
         const count = allowance.take(
           Math.min(span.to - from, this.#lockRoom),
           bytes,
-          this.#suspects.within(span).length > 0 ? 1 : lotSize(deliveries, this.host.configs()),
+          this.#suspects.overlaps(span) ? 1 : lotSize(deliveries, this.host.configs()),
         );
         if (count === 0) return;
         span.to = from + count;
         delivery.add(span, deliveries, batch);
-        this.#recordsOnTheirWay += count;
       }
       if (from === this.#firstNewOffset) this.#firstNewOffset = span.to;
       else this.#ready.take(span);
+      if (!isSkipped) this.#put(this.#inDelivery, span, true);
     }
+  }
+
+  #put<Value>(place: OffsetRanges<Value>, span: OffsetSpan, value: Value): void {
+    if (span.to > this.#firstNewOffset || this.#places.some((each) => each.overlaps(span))) {
+      violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
+    }
+    place.set(span, value);
+  }
+
+  #end({ ranges, size }: Delivery): void {
+    const taken = ranges.flatMap((range) => this.#inDelivery.take(range));
+    assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
   }
 
   /** A locked record stays with its member, which can still finish it. */
@@ -290,7 +306,7 @@ export class SharePartition {
 
   #lock(span: OffsetSpan, memberId: string, deliveries: number): void {
     const durationMs = this.host.configs()['share.record.lock.duration.ms'];
-    this.#locked.set(span, { memberId, deliveries, untilMs: this.host.clock.monotonicMs() + durationMs });
+    this.#put(this.#locked, span, { memberId, deliveries, untilMs: this.host.clock.monotonicMs() + durationMs });
     this.#sweepWithin(durationMs);
   }
 
@@ -315,13 +331,18 @@ export class SharePartition {
     const nowMs = this.host.stampMs();
     for (const range of spans.flatMap((span) => this.host.state.unfinished.within(span))) {
       const { outcome, deliveries, atMs } = range.value;
-      const delay = { deliveries, sinceMs: atMs };
-      if (outcome !== 'released') this.#dead.set(range, range.value);
-      else if (this.#isOver(this.#leftMs(delay, nowMs))) this.#ready.set(range, deliveries);
-      else this.#delayed.set(range, delay);
+      if (outcome === 'released') this.#retry(range, { deliveries, sinceMs: atMs }, nowMs);
+      else this.#put(this.#dead, range, range.value);
     }
     if (this.#dead.size > 0) this.host.onDeadRecords();
     this.review();
+  }
+
+  #retry(span: OffsetSpan, delay: Delay, nowMs: number): void {
+    const leftMs = this.#leftMs(delay, nowMs);
+    if (leftMs <= 0) return this.#put(this.#ready, span, delay.deliveries);
+    this.#put(this.#delayed, span, delay);
+    this.#sweepWithin(leftMs);
   }
 
   /** If the clock was set back, the delay starts again. */
@@ -329,12 +350,6 @@ export class SharePartition {
     delay.sinceMs = Math.min(delay.sinceMs, nowMs);
     const skippedMs = this.host.skippedMsSince?.(delay.sinceMs) ?? 0;
     return delay.sinceMs + backoffMs(delay.deliveries, this.host.configs()) - nowMs - skippedMs;
-  }
-
-  /** If time is left, a sweep will come back to it. */
-  #isOver(leftMs: number): boolean {
-    if (leftMs > 0) this.#sweepWithin(leftMs);
-    return leftMs <= 0;
   }
 
   #sweepWithin(leftMs: number): void {
@@ -350,9 +365,14 @@ export class SharePartition {
     const monotonicMs = this.host.clock.monotonicMs();
     const nowMs = this.host.stampMs();
     this.#sweep = undefined;
-    void this.#release((lock) => this.#isOver(lock.untilMs - monotonicMs));
-    const due = this.#delayed.takeWhere((delay) => this.#isOver(this.#leftMs(delay, nowMs)));
-    for (const range of due) this.#ready.set(range, range.value.deliveries);
+    void this.#release((lock) => lock.untilMs <= monotonicMs);
+    const due = this.#delayed.takeWhere((delay) => this.#leftMs(delay, nowMs) <= 0);
+    for (const range of due) this.#put(this.#ready, range, range.value.deliveries);
+
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const { value } of this.#locked.all) nextMs = Math.min(nextMs, value.untilMs - monotonicMs);
+    for (const { value } of this.#delayed.all) nextMs = Math.min(nextMs, this.#leftMs(value, nowMs));
+    if (Number.isFinite(nextMs)) this.#sweepWithin(nextMs);
     this.review();
   }
 }

@@ -28,6 +28,11 @@ export class OffsetRanges<Value> {
     return this.#ranges;
   }
 
+  overlaps({ from, to }: OffsetSpan): boolean {
+    const index = this.#indexOf(from);
+    return from < to && index < this.#ranges.length && this.#ranges[index]!.from < to;
+  }
+
   within({ from, to }: OffsetSpan): OffsetRange<Value>[] {
     const found: OffsetRange<Value>[] = [];
     for (let index = this.#indexOf(from); from < to && index < this.#ranges.length; index++) {
