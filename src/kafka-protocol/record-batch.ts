@@ -195,6 +195,12 @@ export function claimedCodec(bytes: Uint8Array): number | undefined {
   return bytes.length < RECORD_BATCH_HEADER_BYTES ? undefined : bytes[CRC_START + 1]! & CODEC_MASK;
 }
 
+/** The leader epoch in bytes that are not validated yet, if they are long enough for a batch. */
+export function claimedLeaderEpoch(bytes: Uint8Array): number | undefined {
+  if (bytes.length < RECORD_BATCH_HEADER_BYTES) return undefined;
+  return new DataView(bytes.buffer, bytes.byteOffset).getInt32(12);
+}
+
 /** A copy of the batch with other records. In the header, only codec, count, length and CRC change. */
 export function withRecords(
   batch: RecordBatch,

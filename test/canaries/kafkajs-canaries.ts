@@ -106,8 +106,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'The fingerprint ignores ApiVersions, so librdkafka gets a gateway and no error 45',
     harness: 'story',
     story: 'otherClients',
-    file: 'src/broker/gateway/kafkajs-fingerprint.ts',
-    find: 'apiVersionsVersion === VERSIONS[ApiKey.ApiVersions] && ',
+    file: 'src/broker/network/known-clients.ts',
+    find: 'apiVersionsVersion === KAFKAJS_VERSIONS[ApiKey.ApiVersions] && ',
     replace: '',
   },
   {

@@ -7,8 +7,8 @@ import type { OffsetCommitRequest, OffsetCommitResponse } from '../../kafka-prot
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
+import { isKafkajs } from '../network/known-clients.ts';
 import { type GatewayParts, HOLD_MS_MAX } from './gateway-parts.ts';
-import { isKafkajs } from './kafkajs-fingerprint.ts';
 import { askBroker } from './leader-requests.ts';
 
 export function withForwardedCommits(parts: GatewayParts, ordinary: AnyHandler, groups: Coordinator): AnyHandler {

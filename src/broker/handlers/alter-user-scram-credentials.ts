@@ -9,7 +9,6 @@ import {
   alterUserScramCredentialsApi,
 } from '../../kafka-protocol/messages/alter-user-scram-credentials.ts';
 import { keysOf, SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
-import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import { countBy } from '../../std/count-by.ts';
 import { toHex } from '../../std/hex.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
@@ -17,6 +16,7 @@ import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import { notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import { isOwnTool } from '../network/known-clients.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
 
@@ -69,7 +69,7 @@ function refusalsOf(
   const no = (errorCode: ErrorCode, message: string) => refuse(errorCode, message);
   for (const [name, times] of countBy([...deletions, ...upsertions], ({ name }) => name)) {
     // Older command lines change both mechanisms at once. The controller still rejects one that is named twice.
-    if (times === 1 || clientId === TOOL_CLIENT_ID) continue;
+    if (times === 1 || isOwnTool(clientId)) continue;
     refusals.set(
       name,
       no(

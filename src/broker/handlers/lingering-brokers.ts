@@ -5,14 +5,11 @@
  * Other clients are not told of these brokers, because they might wait for one that is frozen.
  */
 import type { BrokerId } from '../../std/brands.ts';
-import type { RequestContext } from '../network/dispatch.ts';
+import { mayBePlatformatic, type Sender } from '../network/known-clients.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 /** Kafka's `broker.session.timeout.ms`, which is longer than a consumer's heartbeat interval. */
 const LINGER_MS = 9_000;
-const PLATFORMATIC = { softwareName: 'platformatic-kafka', metadataVersion: 12 };
-
-type Sender = Pick<RequestContext, 'apiVersion' | 'connection'>;
 
 /** `sender` is that of a Metadata request. */
 export function lingeringBrokers({ raft, clock }: HandlerServices, sender: Sender): BrokerId[] {
@@ -21,10 +18,4 @@ export function lingeringBrokers({ raft, clock }: HandlerServices, sender: Sende
   return [...raft.livenessChangedAtMs]
     .filter(([broker, atMs]) => atMs > sinceMs && !raft.isBrokerLive(broker))
     .map(([broker]) => broker);
-}
-
-/** It sends ApiVersions on its first connection only, whereas other current clients send it on each. */
-function mayBePlatformatic({ apiVersion, connection }: Sender): boolean {
-  if (connection.apiVersionsVersion === undefined) return apiVersion >= PLATFORMATIC.metadataVersion;
-  return connection.softwareName === PLATFORMATIC.softwareName;
 }

@@ -1,9 +1,9 @@
 /** The brokers that are listed to a listener's clients. */
 
-import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { type BrokerAddress, reachableBrokers } from '../cluster/cluster.ts';
 import type { RequestContext } from '../network/dispatch.ts';
+import { isOwnTool } from '../network/known-clients.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 const REGISTRATION_WAIT_MS = 2_000;
@@ -29,7 +29,7 @@ export function listedBrokers(
     const address = cluster.addressOf(brokerId, context.listener);
     return address === undefined ? [] : [{ brokerId, ...address }];
   };
-  const listsAll = cluster.isInMinority && context.clientId !== TOOL_CLIENT_ID;
+  const listsAll = cluster.isInMinority && !isOwnTool(context.clientId);
   const others = (listsAll ? [...cluster.image.brokers.keys()] : lingering).filter(
     (id) => !cluster.routes.isReachable(id),
   );

@@ -17,7 +17,6 @@ import { decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-
 import { type ApiVersionsRequest, apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
 import type { SaslAuthenticateResponse } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
-import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
 import { clientName, namePattern } from '../limits/holders.ts';
@@ -31,6 +30,7 @@ import { ClientThrottle, throttledResponse } from './client-throttle.ts';
 import type { ConnectionFacts, DirectConnection, HandlerTable } from './dispatch.ts';
 import { FrameTimes } from './frame-times.ts';
 import { InFlightRequest } from './in-flight-request.ts';
+import { isOwnTool } from './known-clients.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
@@ -402,7 +402,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     const { onIdentified } = this;
     this.onIdentified = undefined;
     this.#nameHolder(clientId);
-    this.isTool = clientId === TOOL_CLIENT_ID;
+    this.isTool = isOwnTool(clientId);
     onIdentified?.();
     return !this.#isForgotten;
   }

@@ -5,8 +5,9 @@
  *
  * This state is in the broker's memory, and survives leadership changes. It lacks what other coordinators saw.
  */
-import { isKafkajs } from '../../broker/gateway/kafkajs-fingerprint.ts';
+
 import type { RequestContext } from '../../broker/network/dispatch.ts';
+import { isKafkajs } from '../../broker/network/known-clients.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { ProducerIdentity } from './transaction-command.ts';
 import { isSameIdentity } from './transactional-id.ts';

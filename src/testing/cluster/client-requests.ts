@@ -1,5 +1,5 @@
-import { isKafkajsFetch } from '../../broker/gateway/kafkajs-fingerprint.ts';
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';
+import { isKafkajsFetch } from '../../broker/network/known-clients.ts';
 import { assignedPartitions } from '../../client/groups.ts';
 import type { DecodedResponseOf, RequestOf } from '../../kafka-protocol/api.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';

@@ -1,8 +1,8 @@
 import { isExemptClient } from '../../broker/config/gateway-properties.ts';
 import { GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';
 import { withLeader } from '../../broker/gateway/gateway-choice.ts';
-import { isKafkajs } from '../../broker/gateway/kafkajs-fingerprint.ts';
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';
+import { isKafkajs } from '../../broker/network/known-clients.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { MetadataRequest, MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
