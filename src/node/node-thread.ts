@@ -2,16 +2,25 @@
 import type { Worker } from 'node:worker_threads';
 import { type Thread, ThreadLimitError, type ThreadMessage } from '../std/thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
+import { threadCpuMs } from './thread-cpu.ts';
+
+/** A call that ran for less than this share of its time limit was starved, and is not to blame. */
+const STARVED_SHARE = 0.25;
+
+interface Started {
+  readonly kind: 'started';
+  readonly threadPath: string | undefined;
+}
 
 export type ThreadAnswer =
-  | { readonly kind: 'started' }
+  | Started
   | { readonly kind: 'answered'; readonly message: PackedMessage }
   | { readonly kind: 'failed'; readonly reason: string };
 
 interface Running {
   readonly worker: Worker;
   /** Resolves when the program is loaded. */
-  readonly started: Promise<unknown>;
+  readonly started: Promise<Started>;
   /** Settles the call in progress. */
   settle: { resolve(message: ThreadMessage): void; reject(error: Error): void } | undefined;
 }
@@ -52,14 +61,16 @@ export class NodeThread implements Thread {
     // Only a busy thread keeps the process alive.
     worker.ref();
     const limitMs = this.#timeLimitMs;
-    const giveUp = (): void => {
+    const giveUp = (error: Error): void => {
       this.#running = undefined;
-      running.settle?.reject(new ThreadLimitError(`It took more than ${limitMs! / 1000} s`));
+      running.settle?.reject(error);
       void worker.terminate();
     };
     let timer: NodeJS.Timeout | undefined;
-    void running.started.then(() => {
-      if (limitMs !== undefined && running.settle !== undefined) timer = setTimeout(giveUp, limitMs);
+    void running.started.then(({ threadPath }) => {
+      if (limitMs === undefined || running.settle === undefined) return;
+      const cpuBeforeMs = threadCpuMs(threadPath);
+      timer = setTimeout(() => giveUp(timeoutError(limitMs, threadCpuMs(threadPath) - cpuBeforeMs)), limitMs);
     });
     try {
       return await new Promise<ThreadMessage>((resolve, reject) => {
@@ -75,7 +86,7 @@ export class NodeThread implements Thread {
 
   #start(): Running {
     const worker = this.#startWorker();
-    const started = new Promise((resolve) => worker.once('message', resolve));
+    const started = new Promise<Started>((resolve) => worker.once('message', resolve));
     const running: Running = { worker, started, settle: undefined };
     let cause: unknown;
     worker.on('message', (answer: ThreadAnswer) => {
@@ -98,4 +109,9 @@ export class NodeThread implements Thread {
   #closed(): Error {
     return new Error('The thread is closed');
   }
+}
+
+function timeoutError(limitMs: number, cpuMs: number): Error {
+  if (cpuMs >= STARVED_SHARE * limitMs) return new ThreadLimitError(`It took more than ${limitMs / 1000} s`);
+  return new Error(`The broker was too busy to finish this within ${limitMs / 1000} s. Try again`);
 }

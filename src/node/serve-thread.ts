@@ -7,6 +7,7 @@ import type { ThreadMessage } from '../std/thread.ts';
 import type { ThreadAnswer } from './node-thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
 import { isStartedByOwnBuild } from './program-files.ts';
+import { ownThreadPath } from './thread-cpu.ts';
 
 /** Lower priority than the threads that serve clients. Against a busy one, this gets a tenth of a core. */
 const NICENESS = 10;
@@ -24,7 +25,7 @@ export function serveThread(
   assert(port !== null, 'This program must run in a worker thread');
   if (givesWay) giveWay();
   // Version 0.2.0 would take this for a failure.
-  if (isStartedByOwnBuild) port.postMessage({ kind: 'started' } satisfies ThreadAnswer);
+  if (isStartedByOwnBuild) port.postMessage({ kind: 'started', threadPath: ownThreadPath() } satisfies ThreadAnswer);
   port.on('message', async (message: PackedMessage) => {
     try {
       const packed = await pack(await answer(unpack(message)), true);

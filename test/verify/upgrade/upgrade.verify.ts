@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { SchemaRegistry, SchemaType } from '@kafkajs/confluent-schema-registry';
-import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import type { Export } from '../../../src/admin-api/lake.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { build, ROOT } from '../../support/build.ts';
@@ -57,7 +57,12 @@ async function registerSchema(host: string): Promise<(n: number) => Promise<Buff
   const registry = new SchemaRegistry({ host: `http://${addressOf(host, 'registry')}` });
   const fields = [{ name: 'n', type: 'long', default: schemaCount++ }];
   const schema = JSON.stringify({ type: 'record', name: 'Numbered', fields });
-  const { id } = await registry.register({ type: SchemaType.AVRO, schema }, { subject: 'schema-value' });
+  const register = () => registry.register({ type: SchemaType.AVRO, schema }, { subject: 'schema-value' });
+  const { id } = await register().catch((error: Error) => {
+    // On a busy machine, older releases blame the schema for a starved thread.
+    if (!/too complex to check|too busy/.test(error.message)) throw error;
+    return vi.waitFor(register, PATIENTLY);
+  });
   return (n) => registry.encode(id, { n });
 }
 
