@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Finding } from '../admin-api/finding.ts';
 import { diagnoseCluster } from '../client/diagnose-cluster.ts';
+import { mergeAlike } from '../client/merge-findings.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { print, printable, style } from './terminal.ts';
@@ -20,7 +21,7 @@ export function addDoctorCommand(program: Command): void {
           print(
             problems.length === 0
               ? `${counted(brokers.length, 'broker')}, no problems found`
-              : problems.map(describe).join('\n\n'),
+              : mergeAlike(problems).map(describe).join('\n\n'),
           );
       }),
     );

@@ -5,8 +5,12 @@
 
 import type { Finding } from '../admin-api/finding.ts';
 import { advise, bySeverity, hasTrait } from '../admin-api/finding.ts';
+import { sleep } from '../std/sleep.ts';
 import { isFinalError, type KafkaClient } from './kafka-client.ts';
-import { type Visit, visitBrokers } from './visit-brokers.ts';
+import { type Visit, visitBroker, visitBrokers } from './visit-brokers.ts';
+
+/** Brokers redial a peer ten times in this time. */
+const RECONNECT_MS = 1_000;
 
 export interface Diagnosis {
   /** Brokers that responded, or that the cluster considers alive. */
@@ -21,7 +25,7 @@ export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
     return error;
   });
   if (metadata instanceof Error) return { brokers: [], problems: [noBrokerResponds(metadata.message)] };
-  const visits = await visitBrokers(client, metadata.brokers);
+  const visits = await confirmBrokenLinks(client, await visitBrokers(client, metadata.brokers));
   const listed = new Set(metadata.brokers.map(({ nodeId }) => nodeId));
   const present = visits.filter(({ id, failure }) => failure === undefined || listed.has(id));
   const all = [...brokenLinks(visits), ...present.flatMap((visit) => problemsAt(visit, visits))];
@@ -30,6 +34,18 @@ export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
     brokers: present.map(({ id }) => id),
     problems: problems.sort(bySeverity),
   };
+}
+
+/** A broker that has just started can respond to clients before its peers have heard from it. */
+async function confirmBrokenLinks(client: KafkaClient, visits: readonly Visit[]): Promise<readonly Visit[]> {
+  if (brokenLinks(visits).length === 0) return visits;
+  await sleep(client.timers, RECONNECT_MS);
+  return Promise.all(
+    visits.map((visit) => {
+      const { id, host, port, failure } = visit;
+      return failure === undefined ? visitBroker(client, id, { host, port }) : visit;
+    }),
+  );
 }
 
 function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Finding[] {

@@ -26,18 +26,18 @@ export interface Visit extends Endpoint {
 
 /** Visits the `listed` brokers, then the registered ones that are not listed. */
 export async function visitBrokers(client: KafkaClient, listed: Metadata['brokers']): Promise<readonly Visit[]> {
-  const visits = await Promise.all(listed.map(({ nodeId, host, port }) => visit(client, nodeId, { host, port })));
+  const visits = await Promise.all(listed.map(({ nodeId, host, port }) => visitBroker(client, nodeId, { host, port })));
   const registered = visits.find(({ status }) => status !== undefined)?.status?.brokers ?? [];
   // Only a broker's first listener is registered, and credentials for another listener must not be sent to it.
   const isOwnListener = registered.some((each) =>
     listed.some(({ host, port }) => host === each.host && port === each.port),
   );
   const missed = isOwnListener ? registered.filter(({ id }) => listed.every(({ nodeId }) => nodeId !== id)) : [];
-  visits.push(...(await Promise.all(missed.map(({ id, host, port }) => visit(client, id, { host, port })))));
+  visits.push(...(await Promise.all(missed.map(({ id, host, port }) => visitBroker(client, id, { host, port })))));
   return visits.sort((some, other) => some.id - other.id);
 }
 
-async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promise<Visit> {
+export async function visitBroker(client: KafkaClient, id: number, endpoint: Endpoint): Promise<Visit> {
   const silent = { id, ...endpoint, problems: [] };
   const ask = async <Result extends object>(command: AdminCommand<OptionShape, Result>): Promise<Result> =>
     commandResult(command, await client.askOnce(endpoint, commandRequest(command, {}), client.timeoutMs));

@@ -2,6 +2,15 @@ import type { Canary } from './canaries.ts';
 
 export const PROGRESS_CANARIES: readonly Canary[] = [
   {
+    name: 'doctor-asks-once',
+    bug: 'Doctor reports a cut link while a restarted broker is still connecting',
+    harness: 'story',
+    story: 'lateLink',
+    file: 'src/client/diagnose-cluster.ts',
+    find: 'if (brokenLinks(visits).length === 0) return visits;',
+    replace: 'return visits;',
+  },
+  {
     name: 'isolated-broker-lists-itself',
     bug: 'An isolated broker says that it is the whole cluster, and librdkafka forgets the others',
     harness: 'story',

@@ -13,10 +13,11 @@ test('flotilla doctor reports offline brokers and the consequences', async () =>
   expect(await doctor()).toEqual({ output: '3 brokers, no problems found\n', code: 0 });
 
   await cluster.stopBroker(3);
-  await until(async () => (await codes()).includes('next-failure-stops-writes'));
+  await until(async () => (await codes()).filter((code) => code === 'next-failure-stops-writes').length === 2);
   const { output, code } = await doctor();
   expect(code).toBe(1);
   expect(output).toMatch(/^warning {2}Broker 3 \(127\.0\.0\.1:\d+\) is offline$/m);
+  expect(output.match(/.*will reject writes/g)).toEqual(['warning  Partitions led by 2 brokers will reject writes']);
   // The last three brokers cannot be decommissioned.
   expect(output).toMatch(/^ {2}do {8}Start it\. If its disk is lost, start a broker with node.id=3 /m);
 

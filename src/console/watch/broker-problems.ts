@@ -2,6 +2,7 @@
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { hasTrait } from '../../admin-api/finding.ts';
+import { mergeAlike } from '../../client/merge-findings.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { counted, DAY_MS, duration, listed } from '../format.ts';
@@ -16,21 +17,8 @@ const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Poll, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
-  const distinct = new Map(asOne(findings).map((each) => [each.problem, problemOf(each)]));
+  const distinct = new Map(mergeAlike(findings).map((each) => [each.problem, problemOf(each)]));
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
-}
-
-/** Each leader reports its own partitions, so without merging, one offline broker would fill the page. */
-function asOne(findings: readonly Finding[]): readonly Finding[] {
-  const alike = findings.filter(({ code }) => code === 'next-failure-stops-writes');
-  if (alike.length < 2) return findings;
-  const { partitions: _, ...first } = alike[0]!;
-  const one: Finding = {
-    ...first,
-    problem: `Partitions led by ${alike.length} brokers will reject writes if one more replica lags`,
-    cause: [...new Set(alike.map(({ cause }) => cause))].join('. '),
-  };
-  return [...findings.filter((each) => !alike.includes(each)), one];
 }
 
 function problemOf(finding: Finding): Problem {

@@ -25,6 +25,7 @@ export const CUT_STORIES = {
   oneWayCut: (seed: number) => holdFault(seed, 'oneWayCut'),
   oneWayIsolation: (seed: number) => holdFault(seed, seed % 4 < 2 ? 'mute' : 'deaf'),
   cutController,
+  lateLink,
   listedBrokers,
 };
 
@@ -46,10 +47,10 @@ async function holdFault(seed: number, fault: HeldFaultName): Promise<void> {
   await expectDiagnosis(cluster, victim, others[0]!);
 }
 
-async function expectDiagnosis(cluster: StoryCluster, victim: SimulatedNode, other: SimulatedNode): Promise<void> {
+async function criticalProblems(cluster: StoryCluster, asked: SimulatedNode): Promise<string[]> {
   const { time, clients } = cluster;
   const client = new KafkaClient({
-    bootstrap: [{ host: '127.0.0.1', port: victim.port }],
+    bootstrap: [{ host: '127.0.0.1', port: asked.port }],
     connect: ({ port }) => clients.connect(port),
     timers: time,
     clock: time,
@@ -57,10 +58,30 @@ async function expectDiagnosis(cluster: StoryCluster, victim: SimulatedNode, oth
     timeoutMs: 5_000,
   });
   const { problems } = await cluster.step(diagnoseCluster(client));
-  const critical = problems.filter(({ severity }) => severity === 'critical').map(({ problem }) => problem);
+  return problems.filter(({ severity }) => severity === 'critical').map(({ problem }) => problem);
+}
+
+async function expectDiagnosis(cluster: StoryCluster, victim: SimulatedNode, other: SimulatedNode): Promise<void> {
+  const critical = await criticalProblems(cluster, victim);
   if (critical.length !== 1 || !critical[0]!.includes(`${other.brokerId} does not hear from ${victim.brokerId}`)) {
     throw new Violation(`Doctor does not name just the link: ${critical.join('. ')}`);
   }
+}
+
+/** A restarted broker responds to doctor a moment before one of its links is up. */
+async function lateLink(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const { random, network, nodes, time } = cluster;
+  await cluster.form();
+  const [restarted, other] = nodes.filter((node) => node !== controllerOf(cluster)) as [SimulatedNode, SimulatedNode];
+  restarted.crash(random, false);
+  cluster.cut(restarted, other);
+  await time.runFor(2 * LISTING_MS);
+  restarted.start();
+  await cluster.until(() => restarted.state === 'running', cluster.stepMs, 'A broker does not restart');
+  time.after(300, () => network.heal());
+  const critical = await criticalProblems(cluster, other);
+  if (critical.length > 0) throw new Violation(`Doctor takes a restart for a fault: ${critical.join('. ')}`);
 }
 
 /** A broker that has reserved no producer ids yet loses its link to the controller. */
