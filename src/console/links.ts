@@ -29,3 +29,10 @@ export function recordLink({ topic, partition }: Place, offset: number): string 
 export function skipLink(name: string, { topic, partition }: Place, offset: number): string {
   return `${link('group', { name, topic, partition, skip: offset })}#reset`;
 }
+
+/** Whether the page at `current` already shows what `href` leads to. It may have further parameters. */
+export function isAt(current: string, href: string): boolean {
+  const here = parseLink(current);
+  const { page, query } = parseLink(href);
+  return page === here.page && Object.entries(query).every(([key, value]) => here.query[key] === value);
+}

@@ -5,6 +5,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClientQuotasApi } from '../../kafka-protocol/messages/describe-client-quotas.ts';
+import { isLoopback } from '../../std/is-loopback.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { entryOf } from '../entry-of.ts';
 import { MINUTE_MS, short } from '../format.ts';
@@ -45,7 +46,7 @@ async function readAccess({ client }: ViewContext) {
     quotasIn(client).catch(unlessForbidden),
     rulesOf(client, controllerId < 0 ? brokers[0]?.nodeId : controllerId).catch(unlessForbidden),
   ]);
-  return { rights, users, quotas, rules };
+  return { rights, users, quotas, rules, isOnLoopback: brokers.every(({ host }) => isLoopback(host)) };
 }
 
 function unlessForbidden(error: unknown): undefined {

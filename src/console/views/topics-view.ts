@@ -11,6 +11,7 @@ export interface SlowestReader {
   readonly behindMs: number | undefined;
   readonly isStuck: boolean;
   readonly keepsUp: boolean;
+  readonly hasMembers: boolean;
 }
 
 export function topicsView(context: ViewContext) {
@@ -44,12 +45,16 @@ export function topicFacts({ name, partitions }: Topic, { history, storage }: Cl
 /** The slowest group per topic or per partition, depending on `keyOf`. */
 export function slowestReaders({ groups }: History, keyOf: typeof nameOf): Map<string, SlowestReader> {
   const slowest = new Map<string, SlowestReader>();
-  const rank = ({ isStuck, behindMs = KEEPS_UP_MS }: SlowestReader): number =>
-    isStuck ? Number.POSITIVE_INFINITY : behindMs;
-  for (const [group, { positions }] of groups) {
-    for (const position of positions) {
+  const rank = ({ isStuck, keepsUp, hasMembers, behindMs = KEEPS_UP_MS }: SlowestReader): number => {
+    if (isStuck) return Number.POSITIVE_INFINITY;
+    // A group that has read everything and left matters only if the topic has no other.
+    return keepsUp && !hasMembers ? -1 : behindMs;
+  };
+  for (const [group, track] of groups) {
+    for (const position of track.positions) {
       const { behindMs, isStuck } = position;
-      const reader = { group, behindMs, isStuck, keepsUp: !isStuck && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS };
+      const keepsUp = !isStuck && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS;
+      const reader = { group, behindMs, isStuck, keepsUp, hasMembers: track.group.isRunning };
       const known = slowest.get(keyOf(position));
       if (known === undefined || rank(reader) > rank(known)) slowest.set(keyOf(position), reader);
     }

@@ -48,7 +48,7 @@ describe('a cluster with a hung consumer', () => {
     await consumer.run({ eachMessage: () => hung });
     const page = await stage.open('/');
     await sees(page, 'mailer has been stuck on 6 partitions');
-    await sees(page, 'Some writes have only one copy. Two things need you, two to watch.');
+    await sees(page, 'Some writes have only one copy. Two things need you. Two things are worth watching.');
     await sees(page, '1 more problem');
     await screenshot(page, 'hung-overview');
     await press(page, 'Partition 4, offset 0');

@@ -1,5 +1,5 @@
 import { sizeText } from '../../../std/size-text.ts';
-import { counted, short, spelled, whole } from '../../format.ts';
+import { counted, short, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
 import { Code, Command } from '../parts/command.tsx';
 import { Head, Section } from '../parts/layout.tsx';
@@ -9,7 +9,7 @@ import { useShell } from '../shell/use-frame.ts';
 import { BROKER_COLUMNS } from './broker-columns.tsx';
 import { GroupTable } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
-import { needYou, ProblemList } from './problem-list.tsx';
+import { needYou, ProblemList, worthWatching } from './problem-list.tsx';
 import { Written } from './written.tsx';
 
 export function Overview({ data }: PageProps<'overview'>) {
@@ -26,11 +26,8 @@ export function Overview({ data }: PageProps<'overview'>) {
         : 'Writes are safe.';
   const needs = counts.problems ? (
     <>
-      <em>
-        {needYou(counts.problems)}
-        {data.watched === 0 ? '.' : ','}
-      </em>
-      {data.watched > 0 && <span class="calm"> {spelled(data.watched).toLowerCase()} to watch.</span>}
+      <em>{needYou(counts.problems)}.</em>
+      {data.watched > 0 && <span class="calm"> {worthWatching(data.watched)}.</span>}
     </>
   ) : (
     <span class="calm">

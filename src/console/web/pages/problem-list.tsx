@@ -1,4 +1,5 @@
 import { spelled } from '../../format.ts';
+import { isAt } from '../../links.ts';
 import type { Problem } from '../../watch/problem.ts';
 import { Command } from '../parts/command.tsx';
 import { Mark, Words } from '../parts/marks.tsx';
@@ -7,6 +8,10 @@ import { useShell } from '../shell/use-frame.ts';
 
 export function needYou(count: number): string {
   return count === 0 ? 'Nothing needs you' : `${spelled(count)} ${count === 1 ? 'thing needs' : 'things need'} you`;
+}
+
+export function worthWatching(count: number): string {
+  return `${spelled(count)} ${count === 1 ? 'thing is' : 'things are'} worth watching`;
 }
 
 export function ProblemList({ problems, isFull }: { problems: readonly Problem[]; isFull?: boolean }) {
@@ -20,7 +25,9 @@ export function ProblemList({ problems, isFull }: { problems: readonly Problem[]
   return (
     <ol class={isFull ? 'todo two' : 'todo'}>
       {problems.map(({ key, level, title, cause, consequence, remedy, buttons, command }) => {
-        const offered = buttons.filter(({ changes, href }) => !(changes && isReadOnly) && href !== place.value.href);
+        const offered = buttons.filter(
+          ({ changes, href }) => !(changes && isReadOnly) && !isAt(place.value.href, href),
+        );
         return (
           <li key={key}>
             <Mark level={level} />

@@ -1,10 +1,10 @@
-import { duration, spelled } from '../../format.ts';
+import { duration } from '../../format.ts';
 import { Head, Section } from '../parts/layout.tsx';
 import { Time, Words } from '../parts/marks.tsx';
 import { Table } from '../parts/table.tsx';
 import { moment } from '../time.ts';
 import type { PageProps } from './page-props.ts';
-import { needYou, ProblemList } from './problem-list.tsx';
+import { needYou, ProblemList, worthWatching } from './problem-list.tsx';
 
 const SECTIONS = { act: 'Needs you', watch: 'To watch', fine: 'Good to know' };
 
@@ -18,14 +18,7 @@ export function Problems({ data: { problems, solved, atMs, hasDoctor } }: PagePr
         isSentence
         title={
           <>
-            {needYou(of('act').length)}
-            {watched === 0 ? (
-              '.'
-            ) : (
-              <>
-                , <span class="calm">{spelled(watched).toLowerCase()} to watch.</span>
-              </>
-            )}
+            {needYou(of('act').length)}.{watched > 0 && <span class="calm"> {worthWatching(watched)}.</span>}
           </>
         }
         facts={[`Checked at ${moment(atMs, 'seconds')}: ${checked}`]}

@@ -9,7 +9,8 @@ export function keptFor(retention: Retention | undefined): string | undefined {
 }
 
 export function readersCell({ reader }: { readonly reader: SlowestReader | undefined }) {
-  if (reader === undefined || reader.keepsUp) return <span class="calm">{reader ? 'Keeping up' : 'None'}</span>;
+  if (reader === undefined) return <span class="calm">None</span>;
+  if (reader.keepsUp) return <span class="calm">{reader.hasMembers ? 'Keeping up' : 'None running'}</span>;
   return (
     <span class="gauge">
       <Name text={reader.group} />
