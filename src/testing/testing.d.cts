@@ -23,6 +23,11 @@ export interface Options {
   port?: number | undefined;
   /** Keeps the data in this directory, where the next start finds it. Default: in memory. */
   directory?: string | undefined;
+  /**
+   * Routes kafkajs as a deployed cluster does, and lets fetches wait as long as clients ask. Rebalances and
+   * `disconnect()` can then take five seconds. Default: false.
+   */
+  productionRouting?: boolean | undefined;
   /** Receives the brokers' log. Default: nothing is logged. */
   log?: ((line: string) => void) | undefined;
 }

@@ -322,3 +322,26 @@ function temporaryDirectory() {
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
+
+test.each([
+  [false, 1],
+  [true, 3],
+])(
+  'with productionRouting: %s, a kafkajs consumer gets its records from %i of three brokers',
+  async (productionRouting, count) => {
+    const cluster = await clusterForTest({ productionRouting, topics: { orders: 3 }, properties: PATIENT });
+    const consumer = await connected(kafkaOf(cluster).consumer({ groupId: 'billing', maxWaitTimeInMs: 200 }));
+    const asked = new Set<string>();
+    consumer.on(consumer.events.REQUEST, ({ payload }) => payload.apiName === 'Fetch' && asked.add(payload.broker));
+    const values: string[] = [];
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) });
+    await expect.poll(() => asked.size, { timeout: 30_000 }).toBe(count);
+    await cluster.produce(
+      'orders',
+      [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
+    );
+    await cluster.waitForLag('billing', 0, { timeout: '30s' });
+    expect([values.sort(), asked.size]).toEqual([['0', '1', '2'], count]);
+  },
+);

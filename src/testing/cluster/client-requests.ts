@@ -29,12 +29,15 @@ export const FETCH_WAIT_MS_MAX = 50;
 export class ClientRequests {
   readonly fetches = new FirstFetches(nodeClock, (group, partition) => hasCommit(this.#brokers(), group, partition));
   readonly faults = new RequestFaults((name, topicId) => this.#topicName(name, topicId));
-  readonly #metadata: KafkajsMetadata;
+  /** Undefined if clients are routed as in production. */
+  readonly #metadata: KafkajsMetadata | undefined;
+  readonly #fetchWaitMsMax: number;
   readonly #brokers: () => TestBrokers;
 
-  constructor(brokers: () => TestBrokers) {
+  constructor(brokers: () => TestBrokers, hasProductionRouting: boolean) {
     this.#brokers = brokers;
-    this.#metadata = new KafkajsMetadata(brokers);
+    this.#metadata = hasProductionRouting ? undefined : new KafkajsMetadata(brokers);
+    this.#fetchWaitMsMax = hasProductionRouting ? Number.POSITIVE_INFINITY : FETCH_WAIT_MS_MAX;
   }
 
   readonly wrap = (handler: AnyHandler, broker: number): AnyHandler => ({
@@ -46,16 +49,17 @@ export class ClientRequests {
   });
 
   #handle(handler: AnyHandler, request: unknown, context: RequestContext, broker: number): unknown {
-    this.#metadata.roles.note(handler.api.key, context);
+    this.#metadata?.roles.note(handler.api.key, context);
     switch (handler.api.key) {
       case ApiKey.Fetch:
         return this.#fetch(handler, request as FetchRequest, context);
       case ApiKey.ShareFetch: {
         // Acknowledgements queue up behind a fetch that waits.
         const fetch = request as ShareFetchRequest;
-        return handler.handle({ ...fetch, maxWaitMs: Math.min(fetch.maxWaitMs, FETCH_WAIT_MS_MAX) }, context);
+        return handler.handle({ ...fetch, maxWaitMs: Math.min(fetch.maxWaitMs, this.#fetchWaitMsMax) }, context);
       }
       case ApiKey.Metadata:
+        if (this.#metadata === undefined) return handler.handle(request, context);
         return this.#metadata.handle(handler, request as MetadataRequest, context, broker);
       case ApiKey.SyncGroup:
         return this.#sync(handler, request as RequestOf<typeof syncGroupApi>, context);
@@ -65,7 +69,7 @@ export class ClientRequests {
         this.fetches.rejoined((request as RequestOf<typeof joinGroupApi>).memberId);
         return handler.handle(request, context);
       case ApiKey.FindCoordinator:
-        this.#metadata.keyTypes.add((request as RequestOf<typeof findCoordinatorApi>).keyType);
+        this.#metadata?.keyTypes.add((request as RequestOf<typeof findCoordinatorApi>).keyType);
         return handler.handle(request, context);
       default:
         return this.faults.handle(handler, request, context);
@@ -86,11 +90,13 @@ export class ClientRequests {
       for (const { partition, fetchOffset } of partitions)
         this.fetches.fetched(context, { topic, partition }, fetchOffset);
     }
-    const maxWaitMs = Math.min(request.maxWaitMs, FETCH_WAIT_MS_MAX);
+    const maxWaitMs = Math.min(request.maxWaitMs, this.#fetchWaitMsMax);
+    this.faults.noteFetch(maxWaitMs);
     const response = (await this.faults.handle(handler, { ...request, maxWaitMs }, context)) as
       | FetchResponse
       | undefined;
-    return response && isKafkajsFetch(request, context) ? withoutRedirects(response) : response;
+    const staysAtGateway = this.#metadata !== undefined && isKafkajsFetch(request, context);
+    return response && staysAtGateway ? withoutRedirects(response) : response;
   }
 
   async #heartbeat(

@@ -2,6 +2,7 @@ import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.t
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import { produceApi } from '../../kafka-protocol/messages/produce.ts';
+import { nodeClock } from '../../node/node-time.ts';
 import type { Match } from '../testing.d.cts';
 import { type IsTarget, REQUEST_SHAPES, type RequestShape } from './request-shapes.ts';
 
@@ -20,6 +21,7 @@ interface RequestFault {
 export class RequestFaults {
   readonly #topicName: TopicName;
   readonly #faults = new Set<RequestFault>();
+  #fetchesEndMs = 0;
 
   constructor(topicName: TopicName) {
     this.#topicName = topicName;
@@ -41,6 +43,15 @@ export class RequestFaults {
     };
     this.#faults.add(fault);
     return end;
+  }
+
+  /** How much longer the fetches that have already arrived may wait for records. */
+  get fetchesLeftMs(): number {
+    return Math.max(0, this.#fetchesEndMs - nodeClock.monotonicMs());
+  }
+
+  noteFetch(maxWaitMs: number): void {
+    this.#fetchesEndMs = Math.max(this.#fetchesEndMs, nodeClock.monotonicMs() + maxWaitMs);
   }
 
   handle(handler: AnyHandler, request: unknown, context: RequestContext): unknown {

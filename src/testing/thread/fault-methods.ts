@@ -46,7 +46,7 @@ export function faultMethods(
   async function injectIntoRequests(match: Match, errorCode?: ErrorCode): Promise<FaultHandle> {
     const handle = await inject((hit) => requests.add(match, errorCode, hit));
     // A fetch that was already waiting would deliver the next record.
-    if (match.api === 'Fetch') await sleep(nodeTimers, 2 * FETCH_WAIT_MS_MAX);
+    if (match.api === 'Fetch') await sleep(nodeTimers, requests.fetchesLeftMs + 2 * FETCH_WAIT_MS_MAX);
     return handle;
   }
 

@@ -104,6 +104,7 @@ const start = fields({
     users: byName(text, "{ alice: 'her password' }"),
     port: v.optional(whole(0, 65_535)),
     directory: v.optional(text),
+    productionRouting: flag,
     log: flag,
   }),
 });

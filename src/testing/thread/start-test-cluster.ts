@@ -25,7 +25,7 @@ export async function startTestCluster(
   { options }: Input<'startCluster'>,
   log: (line: string) => void,
 ): Promise<StartedCluster> {
-  const requests = new ClientRequests(() => brokers);
+  const requests = new ClientRequests(() => brokers, options.productionRouting === true);
   const brokers: TestBrokers = new TestBrokers({
     ...options,
     log: options.log ? log : undefined,
