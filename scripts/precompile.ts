@@ -7,17 +7,38 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { KafkaClient } from '../src/client/kafka-client.ts';
+import { parseEndpoint } from '../src/client/parse-endpoint.ts';
+import { Producer } from '../src/client/producer.ts';
+import { createTopic } from '../src/client/topics.ts';
 import { ClusterFiles } from '../src/local/cluster-files.ts';
 import { findFreePort } from '../src/local/free-port.ts';
 import { builtProgram } from '../src/node/built-program.ts';
+import { connectSocket } from '../src/node/net/node-network.ts';
+import { nodeClock, nodeTimers } from '../src/node/node-time.ts';
 import { bytecodePath, CompiledProgram } from '../src/node/tuning/compiled-program.ts';
-import { parseEndpoints } from '../test/support/clients/raw-client.ts';
-import { untilFirstRecord } from './bench/first-record.ts';
 
 const NODES = 3;
 const LIMIT_MS = 30_000;
 const PROGRAM = builtProgram('main.cjs');
 const COMMAND = builtProgram('flotilla-broker.cjs');
+
+/** Each broker leads one partition, so the one in this process runs the code of both roles. */
+async function writeFirstRecords(address: string): Promise<void> {
+  const client = new KafkaClient({
+    bootstrap: [parseEndpoint(address)!],
+    connect: connectSocket,
+    timers: nodeTimers,
+    clock: nodeClock,
+    clientId: 'precompile',
+    timeoutMs: LIMIT_MS,
+  });
+  while ((await client.metadata([])).brokers.length < NODES) await client.pause();
+  await createTopic(client, 'first', { partitions: NODES, replicationFactor: NODES });
+  const producer = await Producer.open(client, 'first');
+  const record = { timestamp: Date.now(), value: Buffer.from('first') };
+  await producer.send(Array.from({ length: NODES }, (_, partition) => ({ ...record, partition })));
+}
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-precompile-'));
 const others: ChildProcess[] = [];
@@ -46,8 +67,7 @@ rmSync(bytecodePath(PROGRAM), { force: true });
 const program = new CompiledProgram(PROGRAM);
 try {
   program.run();
-  const endpoints = parseEndpoints(cluster.bootstrapServers);
-  await untilFirstRecord(endpoints, 'first', { startMs: performance.now(), create: NODES });
+  await writeFirstRecords(cluster.bootstrapServers.split(',')[0]!);
   program.writeBytecode();
   problem = undefined;
 } catch (error) {
