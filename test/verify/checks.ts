@@ -1,0 +1,353 @@
+/** The checks of `npm run verify`, and how their programs are installed. */
+import { GROUP_LIBRARIES, SHARE_LIBRARIES } from './groups/libraries.ts';
+
+export interface Check {
+  /** Roughly how long it takes on two cores, once its programs are installed. */
+  readonly minutes: number;
+  /** The commands that the machine must have to install and run it. Java must be version 17 or newer. */
+  readonly needs: readonly string[];
+  readonly note?: string;
+  /** Test files in this folder. */
+  readonly tests: readonly string[];
+  /** Program → the shell command that installs it into `$TOOLS/bin`. */
+  readonly programs: Readonly<Record<string, string>>;
+  /** Programs that only some tests need. If one cannot be installed, the others still run, and the check fails. */
+  readonly clients?: Readonly<Record<string, string>>;
+  /** Its tests skip what needs a program that could not be installed. */
+  readonly maySkip?: true;
+}
+
+const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
+const POSTGRESQL = 'apt-get install -y --no-install-recommends postgresql';
+const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.8.0';
+/** Unpacks a Debian package without installing it or starting its service. */
+const unpack = (name: string): string =>
+  `cd $TOOLS && apt-get download ${name} && dpkg-deb -x ${name}_*.deb . && rm ${name}_*.deb && mkdir -p bin`;
+const PROMETHEUS = `${unpack('prometheus')} && ln -sf ../usr/bin/prometheus ../usr/bin/promtool bin/`;
+/** The command becomes executable last, so an interrupted installation is retried. */
+const DUCKDB = [
+  'python3 -m venv $TOOLS/duckdb',
+  '$TOOLS/duckdb/bin/pip install -q duckdb==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5 pytz',
+  'mkdir -p $TOOLS/bin',
+  `printf '#!/bin/sh\\nexec "%s/duckdb/bin/python" "$@"\\n' "$TOOLS" > $TOOLS/bin/duckdb-python`,
+  'chmod +x $TOOLS/bin/duckdb-python',
+].join(' && ');
+
+const KUBERNETES = [
+  'micromamba create -y -q -p $TOOLS/kubernetes -c conda-forge kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4',
+  'mkdir -p $TOOLS/bin',
+  'for name in etcd kube-apiserver kube-controller-manager kubectl; do ln -sf ../kubernetes/bin/$name $TOOLS/bin/; done',
+].join(' && ');
+
+const fromNpm = (name: string): string => `npm install --loglevel=error --global --prefix $TOOLS ${name}`;
+const fromConda = (name: string): string =>
+  `micromamba create -y -q -p $TOOLS/${name} -c conda-forge ${name} && mkdir -p $TOOLS/bin && ln -sf ../${name}/bin/${name} $TOOLS/bin/`;
+const HAPROXY = [
+  ...['haproxy', 'liblua5.3-0', 'libopentracing-c-wrapper0', 'libopentracing1'].map(unpack),
+  `printf '#!/bin/sh\\nLD_LIBRARY_PATH="%s" exec "%s/usr/sbin/haproxy" "$@"\\n' "$(echo $TOOLS/usr/lib/*-linux-gnu)" "$TOOLS" > bin/haproxy`,
+  'chmod +x bin/haproxy',
+].join(' && ');
+
+const JAVA_PROGRAM = 'test/verify/install-java-program.sh';
+/** The commands PREFIX-LIBRARY, which `script LIBRARY` installs one by one. */
+const eachLibrary = (prefix: string, script: string, libraries: readonly string[]): Record<string, string> =>
+  Object.fromEntries(libraries.map((library) => [`${prefix}-${library}`, `test/verify/${script} ${library}`]));
+
+export const CHECKS: Readonly<Record<string, Check>> = {
+  s3: {
+    minutes: 3,
+    needs: ['go'],
+    tests: ['s3.verify.ts'],
+    programs: { versitygw: VERSITYGW },
+  },
+  clouds: {
+    minutes: 5,
+    needs: ['go'],
+    tests: ['clouds.verify.ts'],
+    programs: { 'fake-gcs-server': 'test/verify/clouds/install.sh', 'azurite-blob': 'test/verify/clouds/install.sh' },
+  },
+  'tiered-storage': {
+    minutes: 10,
+    needs: ['go'],
+    tests: ['tiered-storage.verify.ts', 'full-bucket.verify.ts'],
+    programs: { versitygw: VERSITYGW },
+  },
+  security: {
+    minutes: 1,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['security.verify.ts'],
+    programs: {
+      kcat: 'apt-get install -y --no-install-recommends kcat',
+    },
+    clients: {
+      ...eachLibrary('client', 'clients/install.sh', ['franz-go', 'sarama']),
+      'kafka-class': 'test/verify/security/install.sh',
+    },
+  },
+  clients: {
+    minutes: 3,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['clients.verify.ts'],
+    programs: {},
+    clients: {
+      'client-java-3.9': `${JAVA_PROGRAM} client-java-3.9 clients 3.9 JavaClient`,
+      'client-java-4.3': `${JAVA_PROGRAM} client-java-4.3 clients 4.3 JavaClient`,
+      ...eachLibrary('client', 'clients/install.sh', ['librdkafka', 'franz-go', 'sarama']),
+    },
+  },
+  groups: {
+    minutes: 10,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['groups/groups.verify.ts'],
+    programs: {},
+    clients: {
+      ...eachLibrary('members', 'groups/install.sh', GROUP_LIBRARIES),
+      'kafka-class': 'test/verify/security/install.sh',
+    },
+  },
+  kafkajs: {
+    minutes: 5,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['kafkajs/kafkajs.verify.ts'],
+    programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  fetch: {
+    minutes: 2,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['fetch.verify.ts'],
+    programs: {},
+    clients: {
+      'rack-java': `${JAVA_PROGRAM} rack-java clients 4.3 RackConsumer`,
+      ...eachLibrary('rack', 'clients/install-rack-consumers.sh', ['platformatic', 'librdkafka', 'franz-go']),
+    },
+  },
+  programs: {
+    minutes: 4,
+    needs: ['java', 'mvn'],
+    note: 'skips the schema registry unless karapace is on the PATH',
+    tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
+    programs: {},
+    clients: {
+      'streams-count-and-join': `${JAVA_PROGRAM} streams-count-and-join programs streams CountAndJoin`,
+      'connect-worker': `${JAVA_PROGRAM} connect-worker programs connect org.apache.kafka.connect.cli.ConnectDistributed`,
+      'flink-copy': `${JAVA_PROGRAM} flink-copy programs flink FlinkCopy`,
+      pg_ctlcluster: POSTGRESQL,
+    },
+  },
+  'change-data-capture': {
+    minutes: 3,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['change-data-capture.verify.ts'],
+    programs: {
+      'connect-standalone.sh': `${JAVA_PROGRAM} connect-standalone.sh programs connect org.apache.kafka.connect.cli.ConnectStandalone`,
+      duckdb: 'test/verify/install-duckdb.sh',
+      pg_ctlcluster: POSTGRESQL,
+    },
+  },
+  'share-groups': {
+    minutes: 3,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['groups/share-groups.verify.ts'],
+    programs: {},
+    clients: eachLibrary('share', 'groups/install-share-consumer.sh', SHARE_LIBRARIES),
+  },
+  'kafka-tools': {
+    minutes: 2,
+    needs: ['java', 'mvn'],
+    tests: ['kafka-tools.verify.ts'],
+    programs: { 'kafka-tools': `${JAVA_PROGRAM} kafka-tools programs tools KafkaTools` },
+  },
+  package: {
+    minutes: 15,
+    needs: ['git'],
+    note: 'installs the last commit with each package manager; 6 GB of caches',
+    tests: ['package.verify.ts'],
+    programs: { 'package-tools': 'test/verify/install-package-tools.sh' },
+  },
+  upgrade: {
+    minutes: 5,
+    needs: ['git', 'python3'],
+    note: "Linux only; needs the repository's history",
+    tests: ['upgrade/upgrade.verify.ts'],
+    programs: { 'release-4439d0e0': 'test/verify/upgrade/pack-release.sh 4439d0e0', 'duckdb-python': DUCKDB },
+  },
+  tutorial: {
+    minutes: 1,
+    needs: ['python3'],
+    tests: ['tutorial.verify.ts'],
+    programs: { duckdb: 'test/verify/install-duckdb.sh' },
+  },
+  migration: {
+    minutes: 3,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['migration.verify.ts'],
+    programs: {
+      'kafka-class': 'test/verify/security/install.sh',
+      'connect-mirror-maker.sh': `${JAVA_PROGRAM} connect-mirror-maker.sh programs mirror org.apache.kafka.connect.mirror.MirrorMaker`,
+    },
+  },
+  queue: {
+    minutes: 5,
+    needs: ['cc', 'java', 'mvn', 'python3'],
+    tests: ['queue.verify.ts'],
+    programs: {},
+    clients: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  runtimes: {
+    minutes: 1,
+    needs: [],
+    tests: ['runtimes.verify.ts'],
+    programs: {},
+    clients: { bun: fromNpm('bun@1.5'), deno: fromNpm('deno@2.9') },
+  },
+  nestjs: {
+    minutes: 1,
+    needs: [],
+    tests: ['nestjs.verify.ts'],
+    programs: { 'nestjs-modules': 'test/verify/nestjs/install.sh' },
+  },
+  runbooks: {
+    minutes: 15,
+    needs: ['curl', 'java', 'mvn', 'python3'],
+    note: 'Linux only',
+    tests: ['test/verify/runbooks/'],
+    programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  deployment: {
+    minutes: 5,
+    needs: ['micromamba', 'openssl', 'systemd-analyze'],
+    tests: ['deployment.verify.ts', 'watchdog.verify.ts'],
+    programs: {
+      etcd: KUBERNETES,
+      'kube-apiserver': KUBERNETES,
+      'kube-controller-manager': KUBERNETES,
+      kubectl: KUBERNETES,
+      'dockerfile-utils': fromNpm('dockerfile-utils@0.16.3'),
+      logrotate: 'apt-get install -y --no-install-recommends logrotate',
+    },
+  },
+  proxies: {
+    minutes: 3,
+    needs: ['micromamba', 'apt-get'],
+    tests: ['proxies/proxies.verify.ts'],
+    programs: {
+      traefik: fromConda('traefik'),
+      grpcurl: fromConda('grpcurl'),
+      haproxy: HAPROXY,
+      nginx: `${unpack('nginx')} && ln -sf ../usr/sbin/nginx bin/`,
+    },
+    maySkip: true,
+  },
+  console: {
+    minutes: 4,
+    needs: [],
+    note: 'leaves screenshots in dist/screenshots',
+    tests: ['states', 'stories', 'records', 'queues', 'cluster', 'lake', 'access', 'schemas'].map(
+      (name) => `console/${name}.verify.ts`,
+    ),
+    programs: { chromium: CHROMIUM },
+  },
+  'console-kafka': {
+    minutes: 1,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['console/kafka.verify.ts'],
+    programs: { chromium: CHROMIUM, 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  'console-figures': {
+    minutes: 8,
+    needs: [],
+    note: '4 GB of disk',
+    tests: ['console/figures.verify.ts'],
+    programs: { chromium: CHROMIUM },
+  },
+  restore: {
+    minutes: 2,
+    needs: ['go'],
+    tests: ['restore.verify.ts'],
+    programs: { versitygw: VERSITYGW },
+  },
+  'lake-alerts': {
+    minutes: 20,
+    needs: ['java', 'mvn', 'go', 'apt-get'],
+    tests: ['lake-alerts.verify.ts'],
+    programs: {
+      versitygw: VERSITYGW,
+      prometheus: PROMETHEUS,
+      promtool: PROMETHEUS,
+      'iceberg-catalog': 'test/verify/iceberg/install-java.sh',
+      'libfaketime.so': `${unpack('libfaketime')} && cp usr/lib/*/faketime/libfaketimeMT.so.1 bin/libfaketime.so && chmod +x bin/libfaketime.so`,
+    },
+  },
+  'largest-requests': {
+    minutes: 15,
+    needs: [],
+    note: 'Linux only',
+    tests: ['largest-requests.verify.ts'],
+    programs: {},
+  },
+  doctor: {
+    minutes: 4,
+    needs: ['cc'],
+    tests: ['doctor.verify.ts'],
+    programs: {},
+  },
+  membership: {
+    minutes: 3,
+    needs: ['cc', 'java', 'mvn', 'python3'],
+    tests: ['membership.verify.ts'],
+    programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  'cluster-alerts': {
+    minutes: 6,
+    needs: ['cc', 'go', 'apt-get'],
+    tests: ['cluster-alerts.verify.ts'],
+    programs: { versitygw: VERSITYGW, prometheus: PROMETHEUS, promtool: PROMETHEUS },
+  },
+  'lake-folder': {
+    minutes: 1,
+    needs: ['python3'],
+    tests: ['lake-folder.verify.ts'],
+    programs: { 'duckdb-python': DUCKDB },
+  },
+  lake: {
+    minutes: 4,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    note: 'installs 1.5 GB',
+    tests: ['lake.verify.ts'],
+    programs: { versitygw: VERSITYGW, 'iceberg-python': 'test/verify/iceberg/install.sh' },
+  },
+  schemas: {
+    minutes: 5,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['clients', 'kills', 'formats', 'tables', 'evolved', 'manual', 'fuzz'].map(
+      (name) => `schemas/${name}.verify.ts`,
+    ),
+    programs: {},
+    clients: {
+      duckdb: 'test/verify/install-duckdb.sh',
+      ...eachLibrary('schemas', 'schemas/install.sh', ['python', 'confluent-js']),
+      'avro-verdicts': `${JAVA_PROGRAM} avro-verdicts schemas 1.12 AvroVerdicts`,
+      'iceberg-python': 'test/verify/iceberg/install.sh',
+    },
+  },
+  catalogs: {
+    minutes: 10,
+    needs: ['java', 'mvn', 'python3', 'go', 'micromamba'],
+    tests: ['catalogs/catalogs.verify.ts'],
+    programs: {
+      versitygw: VERSITYGW,
+      'iceberg-python': 'test/verify/iceberg/install.sh',
+    },
+    clients: {
+      'nessie-server': 'test/verify/catalogs/install-nessie.sh',
+      'unity-server': `${JAVA_PROGRAM} unity-server catalogs unity io.unitycatalog.server.UnityCatalogServer`,
+      weed: 'micromamba create -y -q -p $TOOLS/seaweedfs -c conda-forge seaweedfs=4.18 && ln -sf ../seaweedfs/bin/weed $TOOLS/bin/',
+    },
+  },
+  iceberg: {
+    minutes: 5,
+    needs: ['java', 'mvn', 'python3'],
+    tests: ['iceberg.verify.ts'],
+    programs: { 'iceberg-read': 'test/verify/iceberg/install.sh' },
+  },
+};
