@@ -1,10 +1,19 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { ROOT } from './support/build.ts';
-import { until } from './support/until.ts';
 
 const COMMAND: string = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).bin['flotilla-broker'];
 
@@ -12,7 +21,7 @@ const COMMAND: string = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf
 let cwd: string;
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
-  for (const file of ['package.json', '.npmrc', 'scripts/prepare.js', 'scripts/hide-prepare.js'])
+  for (const file of ['package.json', '.npmrc', 'scripts/prepare.js', 'scripts/package.js'])
     cpSync(join(ROOT, file), join(cwd, file));
   for (const folder of ['src', 'node_modules']) mkdirSync(join(cwd, folder));
   symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
@@ -20,18 +29,21 @@ beforeEach(() => {
   return () => rmSync(cwd, { recursive: true, force: true });
 });
 
-it('packing builds the package, and leaves the prepare script out of the tarball only', () => {
-  const output = execFileSync('npm', ['pack', '--json'], { cwd, encoding: 'utf8', stdio: 'pipe' });
-  expect(output).toContain(`"path": "${COMMAND}"`);
-  const packed = execFileSync('tar', ['-xOzf', JSON.parse(output)[0].filename, 'package/package.json'], { cwd });
-  expect(JSON.parse(packed.toString()).scripts).not.toHaveProperty('prepare');
-  expect(readFileSync(join(cwd, 'package.json'), 'utf8')).toBe(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+function pack(...words: string[]) {
+  const tarball = execFileSync('npm', [...words, '--silent'], { cwd, encoding: 'utf8', stdio: 'pipe' }).trim();
+  return (file: string) => execFileSync('tar', ['-xOzf', tarball, `package/${file}`], { cwd, encoding: 'utf8' });
+}
+
+it('npm run package builds a tarball without scripts', () => {
+  const read = pack('run', 'package');
+  expect(read(COMMAND)).not.toBe('');
+  expect(JSON.parse(read('package.json'))).not.toHaveProperty('scripts');
 });
 
-it('a failed pack leaves package.json as it was', async () => {
-  const { stderr } = spawnSync('npm', ['pack', '--pack-destination', 'missing'], { cwd, encoding: 'utf8' });
-  expect(stderr).toContain('ENOENT');
-  await until(() => readFileSync(join(cwd, 'package.json')).equals(readFileSync(join(ROOT, 'package.json'))));
+it.each(['pack', 'run package'])('npm %s builds the package, and never writes to package.json', (words) => {
+  const { mtimeMs } = statSync(join(cwd, 'package.json'));
+  expect(pack(...words.split(' '))(COMMAND)).not.toBe('');
+  expect(statSync(join(cwd, 'package.json')).mtimeMs).toBe(mtimeMs);
 });
 
 it.each([

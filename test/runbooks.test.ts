@@ -9,7 +9,7 @@ const PAGES = ['deployment', 'hosts', 'brokers', 'recovery', 'backup', 'upgrades
 
 /** The beginning of `SECTION COMMAND`, and why those checks do not run it. */
 const EXEMPT: Readonly<Record<string, string>> = {
-  'deployment.md#install npm pack': '`verify -- package` packs and installs, into a prefix of its own',
+  'deployment.md#install npm run package': '`verify -- package` packs and installs, into a prefix of its own',
   'deployment.md#with-systemd useradd': 'It would add a user to the machine that runs the checks',
   'deployment.md#in-kubernetes podman': "It needs a registry. `verify -- deployment` replays the Containerfile's steps",
   'upgrades.md#restart-the-brokers npm install': '`verify -- package` installs, into a prefix of its own',

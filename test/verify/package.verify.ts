@@ -88,7 +88,7 @@ beforeAll(async () => {
   await run(clone, 'git', 'checkout', '-B', 'main');
   const daemon = join((await run(folder, 'git', '--exec-path')).trim(), 'git-daemon');
   gitServer = spawn(daemon, ['--listen=127.0.0.1', `--port=${gitPort}`, `--base-path=${folder}`, '--export-all']);
-  tarball = join(clone, (await run(clone, 'npm', 'pack', '--silent')).trim());
+  tarball = join(clone, (await run(clone, 'npm', 'run', 'package', '--silent')).trim());
 }, 400_000);
 afterAll(async () => {
   gitServer?.kill();
