@@ -14,7 +14,7 @@ built="$root/dist/.built"
 install() {
   command -v npm >/dev/null || fail "npm is needed to install dependencies, but it is not in PATH"
   echo "Installing dependencies (npm ci) ..." >&2
-  (cd "$root" && npm ci --loglevel=error >&2) || fail "Installing dependencies failed"
+  (cd "$root" && npm ci --include=dev --loglevel=error >&2) || fail "Installing dependencies failed"
   touch "$installed"
 }
 
@@ -38,7 +38,7 @@ with_lock() {
   until mkdir "$holder" 2>/dev/null; do
     local pid
     pid=$(cat "$holder/pid" 2>/dev/null || true)
-    if { [ -n "$pid" ] && ! kill -0 "$pid" 2>/dev/null; } || [ $waited -ge 1200 ]; then rm -rf "$holder"; fi
+    if { [ -n "$pid" ] && ! kill -0 "$pid" 2>/dev/null; } || [ $waited -ge 6000 ]; then rm -rf "$holder"; fi
     sleep 0.1
     waited=$((waited + 1))
   done

@@ -1,36 +1,38 @@
-/**
- * Runs the tests for `npm test`. Tests with real brokers often wait, so the simulation runs beside them at a low
- * priority, on the CPU time that they leave. Arguments select tests for a single run of vitest.
- */
-import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+/** Runs the tests of `npm test`, or with `--rest` all the others. Other arguments select tests for vitest. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { runContained } from '../test/support/run-contained.ts';
+import { PROJECTS } from '../vitest.config.ts';
 
-const VITEST = fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url));
-/** A test at that priority can take ten times as long. */
+const VITEST = [fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url)), 'run'];
+const FIRST = ['smoke', 'unit'];
+/** A test at a low priority can take ten times as long. */
 const STARVED = ['--testTimeout', '1200000', '--hookTimeout', '1200000'];
 
-function vitest(args: readonly string[], stdio: StdioOptions = 'inherit'): ChildProcess {
-  return spawn(process.execPath, [VITEST, 'run', ...args], { stdio });
+function vitest(args: readonly string[]): Promise<boolean> {
+  return runContained(process.execPath, [...VITEST, ...args]);
 }
 
-async function passes(child: ChildProcess): Promise<boolean> {
-  const [code] = await once(child, 'close');
-  return code === 0;
+function only(projects: readonly string[]): string[] {
+  return projects.flatMap((name) => ['--project', name]);
 }
 
-async function runAll(): Promise<boolean> {
+/** Tests with real brokers often wait, so the simulation runs beside them on the CPU time that they leave. */
+async function runRest(): Promise<boolean> {
   // Its report comes last, and is short so that the failures of the other tests stay in view.
-  const simulation = vitest(['--project', 'simulation', '--reporter', 'dot', ...STARVED], ['ignore', 'pipe', 'pipe']);
+  const simulation = spawn(process.execPath, [...VITEST, ...only(['simulation']), '--reporter', 'dot', ...STARVED]);
   setPriority(simulation.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
+  process.on('exit', () => simulation.kill());
   const report: Buffer[] = [];
-  for (const stream of [simulation.stdout!, simulation.stderr!]) stream.on('data', (chunk) => report.push(chunk));
-  const others = vitest(['--project', '!simulation']);
-  const results = await Promise.all([passes(simulation), passes(others)]);
+  for (const stream of [simulation.stdout, simulation.stderr]) stream.on('data', (chunk) => report.push(chunk));
+  const others = Object.keys(PROJECTS).filter((name) => ![...FIRST, 'simulation'].includes(name));
+  const [[code], othersPassed] = await Promise.all([once(simulation, 'close'), vitest(only(others))]);
   process.stdout.write(Buffer.concat(report));
-  return results.every(Boolean);
+  return code === 0 && othersPassed;
 }
 
 const args = process.argv.slice(2);
-process.exitCode = (await (args.length === 0 ? runAll() : passes(vitest(args)))) ? 0 : 1;
+const hasPassed = await (args[0] === '--rest' ? runRest() : vitest(args.length === 0 ? only(FIRST) : args));
+process.exitCode = hasPassed ? 0 : 1;

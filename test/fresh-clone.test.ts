@@ -12,7 +12,7 @@ beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), 'flotilla-clone-'));
   for (const file of ['cluster.sh', 'package.json', 'package-lock.json', 'tsconfig.json', 'scripts/install-missing.js'])
     cpSync(join(ROOT, file), join(clone, file));
-  write('bin/npm', '#!/bin/sh\necho "npm $1"\nmkdir node_modules\ntouch node_modules/.package-lock.json\n');
+  write('bin/npm', '#!/bin/sh\necho "npm $1"\nsleep 0.5\nmkdir node_modules\ntouch node_modules/.package-lock.json\n');
   return () => rmSync(clone, { recursive: true, force: true });
 });
 
@@ -28,8 +28,19 @@ function run(command: string, ...args: string[]) {
 
 describe.skipIf(process.platform === 'win32')('a clone', () => {
   test('installs its dependencies before the first test run only', () => {
-    const outputs = [1, 2].map(() => run(process.execPath, 'scripts/install-missing.js').stdout);
-    expect(outputs).toEqual(['npm ci\n', '']);
+    write('src/main.ts', '');
+    write('dist/scripts/cluster.js', '');
+    write('dist/.built', '');
+    const outputs = [1, 2].map(() => run(process.execPath, 'scripts/install-missing.js').stderr);
+    expect(outputs).toEqual([expect.stringMatching(/^npm ci$/m), '']);
+  });
+
+  test('installs once if its cluster and its tests start at the same time', () => {
+    write('src/main.ts', '');
+    write('dist/scripts/cluster.js', '');
+    write('dist/.built', '');
+    const { stderr } = run('sh', '-c', './cluster.sh start & node scripts/install-missing.js; wait');
+    expect(stderr.match(/^npm ci$/gm)).toHaveLength(1);
   });
 
   test('can inspect and stop its cluster while its source does not build', () => {

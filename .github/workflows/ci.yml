@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, cluster, simulation, package, python]
+        part: [unit, smoke, cluster, simulation, package, python]
         node: [20, 24]
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -20,6 +20,8 @@ import { KafkajsLoad } from './workload/kafkajs-load.ts';
 
 export interface CascadeOptions {
   readonly sizes: readonly number[];
+  /** How many orders of restart to try after all brokers were killed at once. */
+  readonly ordersMax: number;
   readonly outDirectory: string;
   readonly port: number;
   /** cluster.sh of what is tested. */
@@ -67,7 +69,7 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
     });
     await cluster.wipe().catch(() => undefined);
     await cluster.start();
-    for (const [i, experiment] of casesFor(cluster.ids).entries()) {
+    for (const [i, experiment] of casesFor(cluster.ids, options.ordersMax).entries()) {
       const row = await runCase(options, cluster, experiment, `cascade-${brokers}-${i}`);
       rows.push(row);
       options.say(describe(row));
@@ -82,7 +84,7 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
   return rows;
 }
 
-function casesFor(ids: readonly number[]): Case[] {
+function casesFor(ids: readonly number[], ordersMax: number): Case[] {
   const orders = ids.length <= 3 ? permutations(ids) : [ids, [...ids].reverse(), [...ids.slice(2), ...ids.slice(0, 2)]];
   const restartInOrder = async (cluster: ChaosCluster, order: readonly number[], mark: (f: string) => void) => {
     mark(RESTARTED);
@@ -108,7 +110,7 @@ function casesFor(ids: readonly number[]): Case[] {
         await restartInOrder(cluster, ids, mark);
       },
     },
-    ...orders.map(
+    ...orders.slice(0, ordersMax).map(
       (order): Case => ({
         name: `all at once, restarted in the order ${order.join(' ')}`,
         act: async (cluster, mark) => {

@@ -22,6 +22,7 @@ interface Options {
   readonly list: boolean;
   readonly cascade: boolean;
   readonly nodes: readonly number[];
+  readonly orders: number;
   readonly seconds: number;
   readonly seed?: number;
   readonly runs: number;
@@ -40,6 +41,7 @@ const command = new Command('npm run chaos --')
   .option('--list', 'show the scenarios', false)
   .option('--cascade', 'run the cascading failures instead', false)
   .option('--nodes <N,…>', 'cluster sizes for --cascade', nodeCounts, [3, 5, 7])
+  .option('--orders <N>', 'the most orders of restart for --cascade', wholeNumber(1), 6)
   .option('--seconds <S>', 'length of a run', wholeNumber(1), 60)
   .option('--seed <N>', 'seed of the first run (default: from the clock)', wholeNumber(0))
   .option('--runs <N>', 'runs per scenario', wholeNumber(1), 1)
@@ -128,7 +130,14 @@ async function main(): Promise<number> {
 }
 
 async function cascade(outDirectory: string, port: number, program: string, commit: string): Promise<number> {
-  const rows = await runCascade({ sizes: options.nodes, outDirectory, port, program, say: print });
+  const rows = await runCascade({
+    sizes: options.nodes,
+    ordersMax: options.orders,
+    outDirectory,
+    port,
+    program,
+    say: print,
+  });
   print(`\nCommit ${commit}\n\n${cascadeTable(rows)}`);
   return rows.every(({ problems }) => problems.length === 0) ? 0 : 1;
 }

@@ -20,7 +20,7 @@ export function takeSnapshot(directory: string): Snapshot {
   build();
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  for (const name of ['cluster.sh', 'package.json', 'dist']) {
+  for (const name of ['cluster.sh', 'package.json', 'dist/src', 'dist/scripts']) {
     cpSync(join(ROOT, name), join(directory, name), { recursive: true });
   }
   // Without sources beside it cluster.sh builds nothing.
