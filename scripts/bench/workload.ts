@@ -140,7 +140,11 @@ export class Context {
     const created = await createTopic(bootstrap!, { name: topic, partitions, replicationFactor, configs });
     if (ready === 'led') return { ...created, topic };
     if (ready === 'serving') {
-      await new PartitionProbe(endpoints, topic, [...created.leaders.keys()]).run();
+      // --bootstrap may name only one of the brokers.
+      const brokers = new Map(
+        [...endpoints, ...created.leaders.values()].map((each) => [`${each.host}:${each.port}`, each]),
+      );
+      await new PartitionProbe([...brokers.values()], topic, [...created.leaders.keys()]).run();
     }
     await sleep(SERVE_MS);
     return { ...(await leadersOf(bootstrap!, topic)), topic };
