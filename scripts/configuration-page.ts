@@ -10,6 +10,7 @@ import { PER_BROKER_CONFIGS } from '../src/broker/config/per-broker-configs.ts';
 import { isInheritedShareConfig } from '../src/broker/config/share-configs.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
+import { TUNED_VERSIONS } from '../src/node/tuning/tuning-switch.ts';
 
 export const CONFIGURATION_PAGE = fileURLToPath(new URL('../docs/configuration.md', import.meta.url));
 
@@ -110,11 +111,23 @@ ${Object.entries(ALLOCATOR_ENVIRONMENT)
   .map(([name, value]) => row([code(name), code(value)]))
   .join('\n')}
 
-From Node 24, these commands add \`--max-semi-space-size=16\` in the same way, unless \`NODE_OPTIONS\` has that option.
-Without it, a busy broker uses up to 96 MB more.
-
 \`flotilla local\` also sets \`FLOTILLA_NEW_CLUSTER=1\` when none of its brokers has data yet. Do not set it yourself: it
 makes an empty voter skip the wait in which brokers of an existing cluster can stop it from forming a second one.
+
+### The tuning of Node
+
+On Node ${TUNED_VERSIONS.join(', ').replace(/, (?=\d+$)/, ' and ')}, a broker changes these settings of its own process. The log event \`runtime-tuning\` lists the flags
+that it sets while running. \`FLOTILLA_NO_TUNING=1\` turns all of this off, and so does any other version of Node. Try that if you
+suspect a fault in Node. The guarantees stay, but writing large batches takes 30 to 60% more CPU time.
+
+| Setting | Node | Why |
+|---|---|---|
+| \`--heap-growing-percent=500\`, or less in a small container | all | V8 would mark its whole heap for every 20 MB of records |
+| \`--expose-gc\` | all | The broker asks for a quick collection after each 32 MB that it reads |
+| \`--no-memory-reducer-favors-memory\` | 24 | Optimized code survives a lull |
+| \`--ticks-before-optimization\`, \`--max-bytecode-size-for-early-opt\` | 20 | Less code is optimized in the first four seconds, which shortens a restart |
+| \`--max-semi-space-size=16\`, unless \`NODE_OPTIONS\` has it | from 24 | It saves up to 96 MB. It is set like the variables above |
+| Accepted sockets are rebuilt around their handles | all | They then read straight into the broker's buffers |
 `;
 }
 

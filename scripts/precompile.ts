@@ -62,6 +62,8 @@ const cluster = ClusterFiles.plan(environment, { nodes: NODES, properties: { 'lo
 cluster.write();
 const [first, ...rest] = cluster.ids.map((id) => cluster.propertiesFile(id));
 for (const file of rest) others.push(spawn(process.execPath, [COMMAND, file], { stdio: 'ignore' }));
+// V8 accepts bytecode only under the flags that it was saved with, and a broker loads it before it sets any.
+process.env.FLOTILLA_NO_TUNING = '1';
 process.argv = [process.argv[0]!, COMMAND, first!];
 rmSync(bytecodePath(PROGRAM), { force: true });
 const program = new CompiledProgram(PROGRAM);

@@ -35,8 +35,7 @@ import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, memoryBytesMax, nodeProcessFacts } from '../node/node-process.ts';
 import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
-import { startScavenging } from '../node/tuning/buffer-scavenger.ts';
-import { limitHeapGrowth } from '../node/tuning/garbage-collector.ts';
+import { tuneRuntime } from '../node/tuning/tune-runtime.ts';
 import { relativePaths, withAdvice } from '../offline-commands/directory-advice.ts';
 import { volatileDirectories } from '../offline-commands/volatile-directories.ts';
 import { DirectoryError, IdentityError } from '../raft/identity/identity-error.ts';
@@ -211,8 +210,8 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   const open = (await Promise.all(directories.all.map((directory) => makePrivate(directory.path)))).flat();
   if (open.length > 0)
     log.warn({ paths: open.slice(0, 10) }, 'Other users of this machine may have access to the data');
-  startScavenging();
-  limitHeapGrowth(budgetShare(config));
+  const { flags, summary } = tuneRuntime(budgetShare(config));
+  log.info({ event: 'runtime-tuning', flags }, summary);
   const machine = await openNodeMachine(config, {
     descriptors,
     log,

@@ -48,7 +48,7 @@ export class ScriptCluster extends ClusterLayout {
   }
 
   get environment(): NodeJS.ProcessEnv {
-    const inherited = Object.entries(process.env).filter(([name]) => !/^FLOTILLA_(?!PROFILE$)/.test(name));
+    const inherited = Object.entries(process.env).filter(([name]) => !/^FLOTILLA_(?!PROFILE$|NO_TUNING$)/.test(name));
     return {
       ...Object.fromEntries(inherited),
       FLOTILLA_DIR: this.directory,

@@ -27,6 +27,8 @@ it('a broker on Node 24 is started again with a smaller young generation, but on
 it.each<Partial<ReplaceableProcess>>([
   { env: ALLOCATOR_ENVIRONMENT },
   { version: 'v24.0.0', env: { ...ALLOCATOR_ENVIRONMENT, NODE_OPTIONS: '--max_semi_space_size=64' } },
+  { version: 'v24.0.0', env: { ...ALLOCATOR_ENVIRONMENT, FLOTILLA_NO_TUNING: '1' } },
+  { version: 'v99.0.0', env: ALLOCATOR_ENVIRONMENT },
   { platform: 'darwin', version: 'v24.0.0' },
   { platform: 'win32', version: 'v24.0.0' },
   { channel: {} },

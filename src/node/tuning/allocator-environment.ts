@@ -1,3 +1,5 @@
+import { whyUntuned } from './tuning-switch.ts';
+
 /**
  * glibc malloc settings. By default glibc raises its mmap threshold after a large buffer is freed, and holes in its
  * heap never return to the OS. A fixed threshold keeps large buffers individually mapped. glibc reads these at process
@@ -26,7 +28,7 @@ export function missingAllocatorSettings({ platform, env }: ReplaceableProcess =
 export function missingNodeOptions({ platform, version, execArgv, env }: ReplaceableProcess = process): string[] {
   const isSet = /max[-_]semi[-_]space[-_]size/.test([...execArgv, env.NODE_OPTIONS].join());
   const isNeeded = platform === 'linux' && Number.parseInt(version.slice(1), 10) >= 24;
-  return isNeeded && !isSet ? ['--max-semi-space-size=16'] : [];
+  return isNeeded && !isSet && whyUntuned({ env, version }) === undefined ? ['--max-semi-space-size=16'] : [];
 }
 
 /**

@@ -13,6 +13,8 @@ test('dead buffers are freed long before V8 would do it', () => {
       used.push(process.memoryUsage().arrayBuffers / 2 ** 20);
     }
     process.stdout.write(String(Math.max(...used) - used[0]));`;
-  const grownMib = Number(execFileSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program]));
+  // Another thread would free the buffers a moment later, and blur the figure.
+  const flags = ['--no-concurrent-array-buffer-sweeping', '--import', 'tsx', '--input-type=module'];
+  const grownMib = Number(execFileSync(process.execPath, [...flags, '-e', program]));
   expect(grownMib).toBeLessThan(40);
 });

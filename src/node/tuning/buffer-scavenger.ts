@@ -13,12 +13,15 @@ const SCAVENGE_BYTES = 32 * 2 ** 20;
 
 type Collect = (options: { readonly type: 'minor' }) => void;
 
-let bytesLeft = Number.POSITIVE_INFINITY;
+let bytesLeft = SCAVENGE_BYTES;
 let collect: Collect | undefined;
 
-/** Only for a process that the broker owns. */
-export function startScavenging(): void {
-  bytesLeft = SCAVENGE_BYTES;
+/** Returns the flags that it has set. */
+export function startScavenging(): string[] {
+  const flag = '--expose-gc';
+  setFlagsFromString(flag);
+  collect = runInNewContext('globalThis.gc');
+  return [flag];
 }
 
 /** Reports bytes that were read into new buffers. */
@@ -26,11 +29,5 @@ export function noteBuffered(bytes: number): void {
   bytesLeft -= bytes;
   if (bytesLeft > 0) return;
   bytesLeft = SCAVENGE_BYTES;
-  collect ??= findCollector();
-  collect({ type: 'minor' });
-}
-
-function findCollector(): Collect {
-  setFlagsFromString('--expose-gc');
-  return (runInNewContext('globalThis.gc') as Collect | undefined) ?? (() => {});
+  collect?.({ type: 'minor' });
 }

@@ -10,13 +10,16 @@ const FLAGS = [
   { name: 'max-bytecode-size-for-early-opt', atStart: 0, usual: 81 },
 ];
 
-/** To be called once, when the program is loaded. */
-export function optimizeLessAtStart(): void {
+/** Returns the flags that hold during the start. */
+export function optimizeLessAtStart(): string[] {
   // The V8 of Node 20. Later ones count calls instead, and have no such flags.
-  if (!process.versions.v8.startsWith('11.3.')) return;
-  const set = (phase: 'atStart' | 'usual'): void => {
-    for (const flag of FLAGS) setFlagsFromString(`--${flag.name}=${flag[phase]}`);
-  };
-  set('atStart');
-  setTimeout(() => set('usual'), START_MS).unref();
+  if (!process.versions.v8.startsWith('11.3.')) return [];
+  setTimeout(() => setFlags('usual'), START_MS).unref();
+  return setFlags('atStart');
+}
+
+function setFlags(phase: 'atStart' | 'usual'): string[] {
+  const flags = FLAGS.map((flag) => `--${flag.name}=${flag[phase]}`);
+  for (const flag of flags) setFlagsFromString(flag);
+  return flags;
 }

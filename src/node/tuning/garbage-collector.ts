@@ -5,19 +5,9 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
+/** Buffers count as heap growth, which would otherwise trigger a full mark for every 20 MB of traffic. */
 const GROWTH_PERCENT = 500;
 const GROWTH_PERCENT_MIN = 100;
-
-const FLAGS = [
-  // Buffers count as heap growth, which would otherwise trigger a full mark for every 20 MB of traffic.
-  `--heap-growing-percent=${GROWTH_PERCENT}`,
-  // Buffers that another thread has freed still count against the 64 MB for a while.
-  '--no-concurrent-array-buffer-sweeping',
-  // Little survives a scavenge, and on a busy machine it would wait for helper threads to be scheduled.
-  '--no-parallel-scavenge',
-  // A lull shrinks the young generation to 1 MB. Until it has grown back, most buffers outlive two scavenges.
-  '--semi-space-growth-factor=16',
-];
 
 /**
  * The collection in a lull would drop the hidden classes of requests, and with them the optimized code of the whole
@@ -25,14 +15,10 @@ const FLAGS = [
  */
 const KEEP_CODE = '--no-memory-reducer-favors-memory';
 
-/** To be called once, before there is load. */
-export function tuneGarbageCollector(): void {
-  for (const flag of FLAGS) setFlagsFromString(flag);
-  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString(KEEP_CODE);
-}
-
-/** Collects sooner in a broker that can afford only `share` of the usual memory. Call it after the other tuning. */
-export function limitHeapGrowth(share: number): void {
-  if (share >= 1) return;
-  setFlagsFromString(`--heap-growing-percent=${Math.max(GROWTH_PERCENT_MIN, Math.round(GROWTH_PERCENT * share))}`);
+/** Returns the flags. A broker that can afford only a share of the usual memory collects sooner. */
+export function tuneGarbageCollector(memoryShare = 1): string[] {
+  const flags = [`--heap-growing-percent=${Math.max(GROWTH_PERCENT_MIN, Math.round(GROWTH_PERCENT * memoryShare))}`];
+  if (process.versions.v8.startsWith('13.6.')) flags.push(KEEP_CODE);
+  for (const flag of flags) setFlagsFromString(flag);
+  return flags;
 }

@@ -6,15 +6,16 @@
  * a socket to another process.
  */
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { whyUntuned } from './tuning-switch.ts';
 
 /**
  * Returns the socket that replaces `accepted`, which must be paused with nothing buffered. On a runtime without such
- * handles, returns `accepted` itself, which emits `data` events.
+ * handles, or without tuning, returns `accepted` itself, which emits `data` events.
  */
 export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
   const holder = accepted as { _handle?: { useUserBuffer?: unknown; reading?: boolean; readStop(): void } | null };
   const handle = holder._handle;
-  if (typeof handle?.useUserBuffer !== 'function') return accepted.resume();
+  if (whyUntuned() !== undefined || typeof handle?.useUserBuffer !== 'function') return accepted.resume();
   if (handle.reading) handle.readStop();
   handle.reading = false;
   holder._handle = null;
