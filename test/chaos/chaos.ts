@@ -81,7 +81,7 @@ const print = (line: string): void => {
 
 async function main(): Promise<number> {
   if (options.list) {
-    for (const { name, proves } of SCENARIOS) print(`${name.padEnd(24)} ${proves}`);
+    for (const { name, proves } of SCENARIOS) print(`${name.padEnd(26)} ${proves}`);
     return 0;
   }
   const out = resolve(options.out);

@@ -170,6 +170,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       recorder,
       random: random.fork(),
       durationMs: options.seconds * 1000,
+      consumerAllowanceMs: scenario.consumerAllowanceMs ?? 0,
       transactional,
       kafkajs: workload.kafkajs,
       lakeServer: lake?.server ?? tier?.server,
@@ -265,7 +266,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     failures.push(`Partition ${key} acknowledged nothing after everything was healed`);
   }
   const pauses = findPauses(recorder.events, [...Array(PARTITIONS).keys()], loadEnd);
-  failures.push(...checkProgress(pauses, faults, stalls));
+  failures.push(...checkProgress(pauses, faults, stalls, scenario.consumerAllowanceMs));
   const harnessStallMs = Math.round(Math.max(0, ...stalls.map(({ from, to }) => (to - from) / 1e6)));
   if (harnessStallMs > STALL_NOTED_MS)
     notes.push(`The harness itself stalled ${stalls.length} times, for up to ${harnessStallMs} ms`);

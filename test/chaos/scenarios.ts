@@ -98,6 +98,8 @@ export interface Scenario {
   readonly usesSocketFactory?: true;
   /** Consumers commit as kafkajs does by default. `commitOffsets()` retries a lost coordinator for ten seconds. */
   readonly commitsOnce?: true;
+  /** How much longer than other clients a kafkajs consumer may pause during a lasting fault. */
+  readonly consumerAllowanceMs?: number;
   /** A send of kafkajs that rejects is a violation. */
   readonly failsNoSend?: true;
   /** A healthy run has no fault to take effect. */
@@ -216,6 +218,18 @@ const PROGRESS_SCENARIOS: readonly Scenario[] = [
     ...links,
   },
 ];
+
+/** kafkajs makes five retries. It waits 300 ms before the first, and then twice as long, each time with 20% of jitter. */
+const KAFKAJS_RETRIES_MS = Math.ceil([0, 1, 2, 3, 4].reduce((sum, retry) => sum + 360 * 2.4 ** retry, 0));
+
+function withCommitOffsets({ commitsOnce: _, ...scenario }: Scenario): Scenario {
+  return {
+    ...scenario,
+    name: `${scenario.name}-commits`,
+    proves: `The same as ${scenario.name} with consumers that call commitOffsets(), which retries a lost coordinator`,
+    consumerAllowanceMs: KAFKAJS_RETRIES_MS,
+  };
+}
 
 export const SCENARIOS: readonly Scenario[] = [
   {
@@ -599,7 +613,9 @@ export const SCENARIOS: readonly Scenario[] = [
     act: squeezeMemory,
     memoryLimits: true,
   },
-  ...PROGRESS_SCENARIOS,
+  ...PROGRESS_SCENARIOS.flatMap((scenario) =>
+    scenario.commitsOnce ? [scenario, withCommitOffsets(scenario)] : scenario,
+  ),
   ...GATEWAY_SCENARIOS.flatMap((scenario): Scenario[] => [
     { ...scenario, isKafkajsBusy: true },
     {

@@ -20,10 +20,11 @@ type Hold = (victim: number, durationMs: number) => Promise<string | undefined>;
 async function repeat(context: NemesisContext, kind: string, hold: Hold, isEveryDiskSlow = false): Promise<void> {
   const { cluster } = context;
   const pauseMsMax = isEveryDiskSlow ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
+  const holdMs = pauseMsMax + context.consumerAllowanceMs + MARGIN_MS;
   for (let turn = 0; context.hasTime; turn++) {
     await context.sleep(CALM_MS);
     const victim = await context.who(ROLES[turn % ROLES.length]!);
-    await context.fault(kind, isEveryDiskSlow ? cluster.ids : [victim], () => hold(victim, pauseMsMax + MARGIN_MS), {
+    await context.fault(kind, isEveryDiskSlow ? cluster.ids : [victim], () => hold(victim, holdMs), {
       pauseMsMax,
     });
     await cluster.heal();

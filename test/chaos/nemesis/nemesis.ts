@@ -50,6 +50,7 @@ export interface NemesisOptions {
   readonly recorder: Recorder;
   readonly random: SeededRandom;
   readonly durationMs: number;
+  readonly consumerAllowanceMs: number;
   readonly kafkajs?: KafkajsLoad;
   readonly churn?: TopicChurn;
   readonly shrinking?: ShrinkingTopic;
@@ -90,6 +91,10 @@ export class NemesisContext {
 
   get network(): ClientNetwork {
     return this.#network;
+  }
+
+  get consumerAllowanceMs(): number {
+    return this.#options.consumerAllowanceMs;
   }
 
   get kafkajs(): KafkajsLoad {

@@ -86,12 +86,14 @@ export function checkProgress(
   pauses: readonly Pause[],
   faults: readonly FaultRecord[],
   stalls: readonly Stall[],
+  consumerAllowanceMs = 0,
 ): string[] {
   return faults.flatMap(({ kind, from, to, pauseMsMax = Number.POSITIVE_INFINITY }) =>
     pauses.flatMap((pause) => {
       const ms = Math.round(withoutStalls(Math.max(from, pause.from), Math.min(to, pause.to), stalls) / 1e6);
-      return ms > pauseMsMax
-        ? `${pause.client} made no progress for ${ms} ms during "${kind}", which allows ${pauseMsMax} ms`
+      const allowedMs = pauseMsMax + (pause.activity === 'kafkajsDelivery' ? consumerAllowanceMs : 0);
+      return ms > allowedMs
+        ? `${pause.client} made no progress for ${ms} ms during "${kind}", which allows ${allowedMs} ms`
         : [];
     }),
   );
