@@ -20,14 +20,78 @@ jobs:
           - name: Canaries
             command: npm run canaries
           - name: Properties with a new seed
-            command: FAST_CHECK_SEED=${{ github.run_number }}000 npm test
-    runs-on: ubuntu-latest
+            command: FAST_CHECK_SEED=${{ github.run_number }}000 npm run test:all
+          - name: Without the tuning of Node
+            command: FLOTILLA_NO_TUNING=1 npx vitest run --project smoke --project cluster
+          - name: Node 22
+            node: 22
+            command: npm run test:all
+          - name: Node 26
+            node: 26
+            command: npm run test:all
+          - name: arm64
+            os: ubuntu-24.04-arm
+            command: npm run test:all
+          - name: Vulnerabilities in the bundled libraries
+            command: npm audit --include=dev
+    runs-on: ${{ matrix.os || 'ubuntu-latest' }}
     timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node || 24 }}
+          cache: npm
+      - run: npm ci
+      - run: ${{ matrix.command }}
+
+  checks:
+    name: List the checks
+    runs-on: ubuntu-latest
+    outputs:
+      commands: ${{ steps.list.outputs.commands }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 24
           cache: npm
+      - run: npm ci
+      - id: list
+        shell: bash
+        run: |
+          commands=$(npm run --silent verify -- --list | jq -Rnc '[inputs | "npm run verify -- " + split(" ")[0]][1:]')
+          echo "commands=$commands" >> "$GITHUB_OUTPUT"
+
+  # These run as root on Debian, because they install its packages and create network namespaces.
+  real-brokers:
+    name: ${{ matrix.command }}
+    needs: checks
+    strategy:
+      fail-fast: false
+      matrix:
+        command: ${{ fromJSON(needs.checks.outputs.commands) }}
+        include:
+          # These two checks install the bucket and the catalog.
+          - command: npm run verify -- s3 iceberg && npm run chaos -- --all
+          - command: npm run chaos -- --cascade
+    runs-on: ubuntu-latest
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --shm-size=4g
+    timeout-minutes: 300
+    steps:
+      - run: >-
+          apt-get update && apt-get install -y --no-install-recommends
+          iproute2 maven openjdk-17-jdk-headless python3-venv systemd
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
       - run: npm ci
       - run: ${{ matrix.command }}
