@@ -1,4 +1,4 @@
-/** `npm test` runs the simulation at a low priority and raises its timeout, which a test's own would override. */
+/** `npm run test:rest` runs the simulation at a low priority and raises its timeout, which a test's own would override. */
 import { beforeEach, expect } from 'vitest';
 
 const TIMEOUT_MIN_MS = 180_000;

@@ -1,5 +1,5 @@
 import { sizeText } from '../../../std/size-text.ts';
-import { counted, short, whole } from '../../format.ts';
+import { counted, short, spelled, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
 import { Code, Command } from '../parts/command.tsx';
 import { Head, Section } from '../parts/layout.tsx';
