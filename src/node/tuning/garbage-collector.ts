@@ -9,16 +9,9 @@ import { setFlagsFromString } from 'node:v8';
 const GROWTH_PERCENT = 500;
 const GROWTH_PERCENT_MIN = 100;
 
-/**
- * The collection in a lull would drop the hidden classes of requests, and with them the optimized code of the whole
- * record path. Only the V8 of Node 24 has this flag.
- */
-const KEEP_CODE = '--no-memory-reducer-favors-memory';
-
 /** Returns the flags. A broker that can afford only a share of the usual memory collects sooner. */
 export function tuneGarbageCollector(memoryShare = 1): string[] {
-  const flags = [`--heap-growing-percent=${Math.max(GROWTH_PERCENT_MIN, Math.round(GROWTH_PERCENT * memoryShare))}`];
-  if (process.versions.v8.startsWith('13.6.')) flags.push(KEEP_CODE);
-  for (const flag of flags) setFlagsFromString(flag);
-  return flags;
+  const flag = `--heap-growing-percent=${Math.max(GROWTH_PERCENT_MIN, Math.round(GROWTH_PERCENT * memoryShare))}`;
+  setFlagsFromString(flag);
+  return [flag];
 }

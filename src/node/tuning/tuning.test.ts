@@ -56,33 +56,3 @@ test('V8 knows the flags that a broker sets', async () => {
   ]);
   expect(stderr.match(/flag --\S+/g)).toEqual(['flag --no-such-flag']);
 });
-
-test.runIf(process.version.startsWith('v24.'))(
-  'optimized code survives the collection in a lull',
-  async () => {
-    const program = `
-    (await import('${new URL('garbage-collector.ts', import.meta.url)}')).tuneGarbageCollector();
-    globalThis.Short = class { size = 1 };
-    const read = (object) => object.size;
-    (() => {
-      %PrepareFunctionForOptimization(read);
-      read(new Short());
-      %OptimizeFunctionOnNextCall(read);
-      read(new Short());
-    })();
-    // V8 looks for a lull only after its old generation has grown.
-    globalThis.kept = Array.from({ length: 30_000 }, () => ({}));
-    gc({ type: 'minor' });
-    gc({ type: 'minor' });
-    const { NODE_PERFORMANCE_GC_MAJOR } = (await import('node:perf_hooks')).constants;
-    new PerformanceObserver((list) => {
-      if (!list.getEntries().some(({ detail }) => detail.kind === NODE_PERFORMANCE_GC_MAJOR)) return;
-      process.stdout.write(String(%ActiveTierIsTurbofan(read)), () => process.exit());
-    }).observe({ type: 'gc' });
-    setTimeout(() => {}, 50_000);`;
-    const flags = ['--expose-gc', '--allow-natives-syntax', '--initial-old-space-size=64', '--input-type=module'];
-    const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', program]);
-    expect(stdout).toBe('true');
-  },
-  60_000,
-);
