@@ -219,8 +219,11 @@ const PROGRESS_SCENARIOS: readonly Scenario[] = [
   },
 ];
 
-/** kafkajs makes five retries. It waits 300 ms before the first, and then twice as long, each time with 20% of jitter. */
-const KAFKAJS_RETRIES_MS = Math.ceil([0, 1, 2, 3, 4].reduce((sum, retry) => sum + 360 * 2.4 ** retry, 0));
+/**
+ * One call retries for about 11 s. The consumers catch its error and go on, so they repeat that for each of the four
+ * partitions that they may have fetched.
+ */
+const KAFKAJS_RETRIES_MS = 4 * 11_000;
 
 function withCommitOffsets({ commitsOnce: _, ...scenario }: Scenario): Scenario {
   return {
