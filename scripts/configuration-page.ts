@@ -125,7 +125,7 @@ suspect a fault in Node. The guarantees stay, but writing large batches takes 30
 | \`--heap-growing-percent=500\`, or less in a small container | all | V8 would mark its whole heap for every 20 MB of records |
 | \`--expose-gc\` | all | The broker asks for a quick collection after each 32 MB that it reads |
 | \`--ticks-before-optimization\`, \`--max-bytecode-size-for-early-opt\` | 20 | Less code is optimized in the first four seconds, which shortens a restart |
-| \`--max-semi-space-size=16\`, unless \`NODE_OPTIONS\` has it | from 24 | It saves up to 96 MB. It is set like the variables above |
+| \`--max-semi-space-size=16\`, unless \`NODE_OPTIONS\` has it | 24 and 26, on Linux | It saves up to 96 MB. It is set like the variables above |
 | Accepted sockets are rebuilt around their handles | all | They then read straight into the broker's buffers |
 `;
 }

@@ -16,7 +16,7 @@ function packCopy() {
   const copy = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
   try {
     // The dry run builds the package, and lists its files.
-    for (const { path } of pack('.', '--dry-run').files) cpSync(path, join(copy, path));
+    for (const { path } of pack('.', '--dry-run --no-ignore-scripts').files) cpSync(path, join(copy, path));
     const { scripts: _, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
     writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
     const { filename } = pack(copy, '--pack-destination=.');

@@ -1,4 +1,4 @@
-/** Runs the tests of `npm test`, or with `--rest` all the others. Other arguments select tests for vitest. */
+/** Runs the tests of `npm test`, or with `--rest` all the others. Further arguments go to vitest. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
@@ -20,19 +20,31 @@ function only(projects: readonly string[]): string[] {
 }
 
 /** Tests with real brokers often wait, so the simulation runs beside them on the CPU time that they leave. */
-async function runRest(): Promise<boolean> {
+async function runRest(options: readonly string[]): Promise<boolean> {
   // Its report comes last, and is short so that the failures of the other tests stay in view.
-  const simulation = spawn(process.execPath, [...VITEST, ...only(['simulation']), '--reporter', 'dot', ...STARVED]);
+  const simulation = spawn(process.execPath, [
+    ...VITEST,
+    ...only(['simulation']),
+    '--reporter',
+    'dot',
+    ...STARVED,
+    ...options,
+  ]);
   setPriority(simulation.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
   process.on('exit', () => simulation.kill());
   const report: Buffer[] = [];
   for (const stream of [simulation.stdout, simulation.stderr]) stream.on('data', (chunk) => report.push(chunk));
   const others = Object.keys(PROJECTS).filter((name) => ![...FIRST, 'simulation'].includes(name));
-  const [[code], othersPassed] = await Promise.all([once(simulation, 'close'), vitest(only(others))]);
+  const [[code], othersPassed] = await Promise.all([once(simulation, 'close'), vitest([...only(others), ...options])]);
   process.stdout.write(Buffer.concat(report));
   return code === 0 && othersPassed;
 }
 
-const args = process.argv.slice(2);
-const hasPassed = await (args[0] === '--rest' ? runRest() : vitest(args.length === 0 ? only(FIRST) : args));
-process.exitCode = hasPassed ? 0 : 1;
+function run(args: readonly string[]): Promise<boolean> {
+  const options = args.filter((each) => each !== '--rest');
+  // A file pattern or a project selects from all tests.
+  if (options.some((each) => !each.startsWith('-') || each.startsWith('--project'))) return vitest(options);
+  return args.includes('--rest') ? runRest(options) : vitest([...only(FIRST), ...options]);
+}
+
+process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

@@ -40,11 +40,14 @@ it('npm run package builds a tarball without scripts', () => {
   expect(JSON.parse(read('package.json'))).not.toHaveProperty('scripts');
 });
 
-it.each(['pack', 'run package'])('npm %s builds the package, and never writes to package.json', (words) => {
-  const { mtimeMs } = statSync(join(cwd, 'package.json'));
-  expect(pack(...words.split(' '))(COMMAND)).not.toBe('');
-  expect(statSync(join(cwd, 'package.json')).mtimeMs).toBe(mtimeMs);
-});
+it.each(['pack', 'run package', 'run package --ignore-scripts'])(
+  'npm %s builds the package, and never writes to package.json',
+  (words) => {
+    const { mtimeMs } = statSync(join(cwd, 'package.json'));
+    expect(pack(...words.split(' '))(COMMAND)).not.toBe('');
+    expect(statSync(join(cwd, 'package.json')).mtimeMs).toBe(mtimeMs);
+  },
+);
 
 it.each([
   [{ npm_command: 'ci' }, false],

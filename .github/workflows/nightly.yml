@@ -73,7 +73,7 @@ jobs:
         command: ${{ fromJSON(needs.checks.outputs.commands) }}
         include:
           # These two checks install the bucket and the catalog.
-          - command: npm run verify -- s3 iceberg && npm run chaos -- --all
+          - command: npm run verify -- s3 iceberg && npm run chaos -- --all | tee chaos.log && ! grep ' not run,' chaos.log
           - command: npm run chaos -- --cascade
     runs-on: ubuntu-latest
     container:
@@ -95,3 +95,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: npm ci
       - run: ${{ matrix.command }}
+        shell: bash

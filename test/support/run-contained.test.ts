@@ -21,3 +21,12 @@ test.runIf(process.platform === 'linux').each([
   else runner.kill(signal);
   expect(await once(runner, 'close')).toEqual([exitCode, null]);
 });
+
+test.runIf(process.platform === 'linux')('a suite ends when the shell of its npm script is terminated', async () => {
+  const script = '"$0" --import tsx --input-type=module -e "$1" < /dev/zero; true';
+  const env = { ...process.env, npm_lifecycle_event: 'verify' };
+  const shell = spawn('sh', ['-c', script, process.execPath, RUNNER], { env });
+  await once(shell.stdout, 'data');
+  shell.kill();
+  expect(await once(shell, 'close')).toEqual([null, 'SIGTERM']);
+});

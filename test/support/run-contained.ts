@@ -9,6 +9,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const PARENT = process.ppid;
+const POLL_MS = 200;
 
 /** Resolves to whether the command succeeded. A signal ends this process too. */
 export async function runContained(
@@ -30,10 +32,14 @@ export async function runContained(
   const exit = (signal: NodeJS.Signals): never => process.exit(128 + constants.signals[signal]);
   process.on('exit', killAll);
   for (const signal of SIGNALS) process.on(signal, exit);
+  // npm passes a signal only to the shell that runs its script, and that shell may die without passing it on.
+  const isOrphan = (): boolean => process.env.npm_lifecycle_event !== undefined && process.ppid !== PARENT;
+  const poll = setInterval(() => isOrphan() && exit('SIGTERM'), POLL_MS);
   try {
     const [code] = await once(child, 'exit');
     return code === 0;
   } finally {
+    clearInterval(poll);
     killAll();
     process.off('exit', killAll);
     for (const signal of SIGNALS) process.off(signal, exit);

@@ -240,7 +240,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   },
   console: {
     minutes: 4,
-    needs: [],
+    needs: ['apt-get'],
     note: 'leaves screenshots in dist/screenshots',
     tests: ['states', 'stories', 'records', 'queues', 'cluster', 'lake', 'access', 'schemas'].map(
       (name) => `console/${name}.verify.ts`,
@@ -249,13 +249,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   },
   'console-kafka': {
     minutes: 1,
-    needs: ['java', 'mvn', 'python3'],
+    needs: ['apt-get', 'java', 'mvn', 'python3'],
     tests: ['console/kafka.verify.ts'],
     programs: { chromium: CHROMIUM, 'kafka-class': 'test/verify/security/install.sh' },
   },
   'console-figures': {
     minutes: 8,
-    needs: [],
+    needs: ['apt-get'],
     note: '4 GB of disk',
     tests: ['console/figures.verify.ts'],
     programs: { chromium: CHROMIUM },

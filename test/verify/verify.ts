@@ -70,6 +70,7 @@ function table(rows: readonly (readonly string[])[]): string {
 
 const command = new Command('npm run verify --')
   .description('Tests real brokers with third-party programs. Other options go to vitest, such as -t PATTERN.')
+  .usage('[CHECKS...] [options]')
   .argument('[CHECKS...]')
   .option('--list', 'show the checks, how long they take and what they need')
   .option('--all', 'run every check')

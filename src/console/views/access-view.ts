@@ -25,6 +25,8 @@ const LIMITS: Readonly<Record<string, (value: number) => string>> = {
 };
 const ENTITIES: Readonly<Record<string, string>> = { 'client-id': 'client', ip: 'address' };
 
+const LISTENER_HOST = /:\/\/\[?(.*?)\]?:\d+\s*$/;
+
 const answers = new WeakMap<ClusterWatch, LatestAnswer<AccessData>>();
 
 export async function accessView(context: ViewContext): Promise<AccessData> {
@@ -46,7 +48,7 @@ async function readAccess({ client }: ViewContext) {
     quotasIn(client).catch(unlessForbidden),
     rulesOf(client, controllerId < 0 ? brokers[0]?.nodeId : controllerId).catch(unlessForbidden),
   ]);
-  return { rights, users, quotas, rules, isOnLoopback: brokers.every(({ host }) => isLoopback(host)) };
+  return { rights, users, quotas, rules };
 }
 
 function unlessForbidden(error: unknown): undefined {
@@ -79,14 +81,15 @@ async function quotasIn(client: KafkaClient) {
   }));
 }
 
-/** The authorizer's settings. Apache Kafka does not reveal their values. */
+/** The settings that limit access. Apache Kafka does not reveal those of its authorizer. */
 async function rulesOf(client: KafkaClient, broker: number | undefined) {
   const configs = await describeConfigs(client, { kind: 'broker', name: `${broker ?? ''}` });
-  const [superUsers, openness] = ['super.users', 'allow.everyone.if.no.acl.found'].map((wanted) =>
-    configs.find(({ name }) => name === wanted),
+  const [superUsers, openness, listeners] = ['super.users', 'allow.everyone.if.no.acl.found', 'listeners'].map(
+    (wanted) => configs.find(({ name }) => name === wanted),
   );
   return {
     superUsers: (superUsers?.value ?? '').split(';').flatMap((each) => each.trim().replace(/^User:/, '') || []),
     isOpenWithoutAcl: openness?.value === null ? undefined : openness?.value === 'true',
+    isOnLoopback: listeners?.value?.split(',').every((each) => isLoopback(LISTENER_HOST.exec(each)?.[1] ?? '')),
   };
 }

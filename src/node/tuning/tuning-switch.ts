@@ -3,7 +3,7 @@ export const TUNED_VERSIONS: readonly number[] = [20, 22, 24, 26];
 
 /** Undefined if tuning is on. */
 export function whyUntuned({ env, version }: Pick<NodeJS.Process, 'env' | 'version'> = process): string | undefined {
-  if (env.FLOTILLA_NO_TUNING) return 'FLOTILLA_NO_TUNING is set';
+  if (!['', '0', 'false'].includes(env.FLOTILLA_NO_TUNING ?? '')) return 'FLOTILLA_NO_TUNING is set';
   const major = Number.parseInt(version.slice(1), 10);
   return TUNED_VERSIONS.includes(major) ? undefined : `it is untested on Node ${major}`;
 }

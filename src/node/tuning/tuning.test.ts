@@ -27,6 +27,7 @@ test.for([
 test.each([
   ['', process.version, whyUntuned({ env: {}, version: process.version }) === undefined],
   ['1', process.version, false],
+  ['0', 'v24.0.0', true],
   ['', 'v99.0.0', false],
 ])('with FLOTILLA_NO_TUNING=%j on Node %s, flags are changed and reported: %s', async (noTuning, version, isTuned) => {
   const program = `

@@ -109,12 +109,12 @@ export function Access({ data }: PageProps<'access'>) {
   );
 }
 
-function Today({ rights, rules, isOnLoopback }: Data) {
+function Today({ rights, rules }: Data) {
   if (rights === null)
     return (
       <Verdict level="watch" title="Anyone who can connect may read, write and delete">
-        To limit access, require a login{!isOnLoopback && ', or listen on loopback or a private network'}. To block
-        changes from this console, start it with <code>--read-only</code>.
+        To limit access, require a login{!rules?.isOnLoopback && ', or listen on loopback or a private network'}. To
+        block changes from this console, start it with <code>--read-only</code>.
       </Verdict>
     );
   const { superUsers = [], isOpenWithoutAcl } = rules ?? {};

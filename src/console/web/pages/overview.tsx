@@ -34,7 +34,7 @@ export function Overview({ data }: PageProps<'overview'>) {
       {data.isChecking
         ? 'Checking a group that is behind.'
         : problems.length > 0
-          ? 'Something is worth a look.'
+          ? 'Something is worth watching.'
           : 'Nothing needs you.'}
     </span>
   );
