@@ -1,4 +1,5 @@
 /** Which seeds end with a held fault, and what their clients can expect. */
+import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../../src/std/feature-level.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
 import { drawsOf } from '../draw.ts';
@@ -42,9 +43,16 @@ export function canHoldFault(plan: ClusterPlan, healthy: readonly SimulatedNode[
   return (
     plan.brokers >= 3 &&
     healthy.length === plan.brokers &&
+    !healthy.some(keepsSingleVoter) &&
     healthy.every((node) => imageOf(node)?.featureLevel === HIGHEST_FEATURE_LEVEL) &&
     Number(plan.properties['raft.liveness.timeout.ms']) <= 1_000 &&
     plan.clockRates.every((rate) => Math.abs(rate - 1) <= CLOCK_DRIFT_MAX) &&
     plan.users?.quota === undefined
   );
+}
+
+/** After a recovery, a drained broker gets no vote. The loss of the only voter then leaves no majority. */
+function keepsSingleVoter(node: SimulatedNode): boolean {
+  const voters = node.driver?.get(METADATA_GROUP_ID)?.membership.voters;
+  return voters?.length === 1 && (imageOf(node)?.drained.size ?? 0) > 0;
 }
