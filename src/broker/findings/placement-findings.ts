@@ -138,12 +138,13 @@ function* singleVoter({ cluster, raft }: Sources): Generator<Finding> {
   const voters = raft.get(METADATA_GROUP_ID)?.membership.voters;
   if (voters?.length !== 1 || hostCount(cluster.image) < 2) return;
   const unit = hostsOf(cluster.image).areShared ? 'hosts' : 'brokers';
+  const [drained] = cluster.image.drained;
   yield {
     code: 'single-voter',
     severity: 'notice',
     problem: `Broker ${voters[0]!.brokerId} is the only metadata voter`,
-    cause: `It formed or recovered the cluster alone, and voters are added only when three ${unit} are running`,
+    cause: `It formed or recovered the cluster alone, and voters are added only when three ${unit} are running and not drained`,
     consequence: 'If its disk is lost, the metadata is lost',
-    remedy: `Add ${unit} until three are running`,
+    remedy: `Add ${unit} until three are running${drained === undefined ? '' : `, and undrain broker ${drained}`}`,
   };
 }
