@@ -41,7 +41,7 @@ import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { ProgressCheck } from './progress/progress-check.ts';
-import { BOUND_MS, canHoldFault, drawProgress } from './progress/progress-plan.ts';
+import { canHoldFault, drawProgress } from './progress/progress-plan.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
@@ -102,6 +102,8 @@ const REPLAY_MS = 900_000;
 const BACKUP_MS = 600_000;
 /** The bounds of the single operations end a stalled check long before this. */
 const PROGRESS_MS = 3_600_000;
+/** How long one operation may take beside careless clients. */
+const BESIDE_CARELESS_MS = 20_000;
 const QUIET_MS = 4_000;
 const STEP_MS = 50;
 /** The slowdown during a calm period. */
@@ -642,7 +644,7 @@ export class ClusterSimulation {
     this.#faults.restartsCore = false;
     this.#network.breakMutedLinks();
     const client = { ...this.#clientOptions(), user: ADMIN_USER, random: drawsOf(this.#seed)('careless.clients') };
-    const check = new CarelessCheck({ client, oracle: this.#oracle, nodes, boundMs: BOUND_MS });
+    const check = new CarelessCheck({ client, oracle: this.#oracle, nodes, boundMs: BESIDE_CARELESS_MS });
     await this.#settle(check.run(), PROGRESS_MS, 'The check with careless clients');
     this.#coverage['careless clients'] = 1;
   }

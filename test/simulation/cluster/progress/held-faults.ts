@@ -20,7 +20,21 @@ export interface FaultScene {
   readonly flushMs: number;
 }
 
+interface Timeouts {
+  readonly livenessMs: number;
+  readonly stallMs: number;
+}
+
+const bySilence = ({ livenessMs }: Timeouts): number => livenessMs;
+const byStall = ({ stallMs }: Timeouts): number => stallMs;
+/** The controller and the gateways hand over after about a second of detour. */
+const byDetour = ({ livenessMs }: Timeouts): number => livenessMs + 1_000;
+/** A broker compares its delays with those of its peers for about three seconds. */
+const byDelays = (): number => 3_000;
+
 export interface HeldFault {
+  /** How long the brokers may take to notice it. */
+  readonly noticeMs: (timeouts: Timeouts) => number;
   /** The victim stays in the working majority, so a client that asks no other broker must make progress too. */
   readonly victimServes?: true;
   readonly hasSlowFlushes?: true;
@@ -29,29 +43,37 @@ export interface HeldFault {
 
 export const HELD_FAULTS = {
   slowDisks: {
+    noticeMs: () => 0,
     victimServes: true,
     hasSlowFlushes: true,
     begin: ({ victim, others, flushMs }) => slowDown([victim, ...others], flushMs),
   },
   deadAndSlow: {
+    noticeMs: bySilence,
     hasSlowFlushes: true,
     begin: ({ victim, others, flushMs, random }) => {
       slowDown(others, flushMs);
       victim.crash(random, false);
     },
   },
-  slowBroker: { hasSlowFlushes: true, begin: ({ victim, flushMs }) => slowDown([victim], flushMs) },
+  slowBroker: { noticeMs: byDelays, hasSlowFlushes: true, begin: ({ victim, flushMs }) => slowDown([victim], flushMs) },
   hangingDisk: {
+    noticeMs: byStall,
     begin: ({ victim, time }) => {
       victim.stalledUntilMs = time.now + HOUR_MS;
     },
   },
-  starved: { begin: starve },
-  isolated: { begin: ({ network, victim, others }) => cut(network, [victim], others) },
-  deaf: { begin: ({ network, victim, others }) => block(network, others, [victim]) },
-  mute: { begin: ({ network, victim, others }) => block(network, [victim], others) },
-  cut: { victimServes: true, begin: ({ network, victim, others }) => cut(network, [victim], others.slice(0, 1)) },
+  starved: { noticeMs: byDelays, begin: starve },
+  isolated: { noticeMs: bySilence, begin: ({ network, victim, others }) => cut(network, [victim], others) },
+  deaf: { noticeMs: bySilence, begin: ({ network, victim, others }) => block(network, others, [victim]) },
+  mute: { noticeMs: bySilence, begin: ({ network, victim, others }) => block(network, [victim], others) },
+  cut: {
+    noticeMs: byDetour,
+    victimServes: true,
+    begin: ({ network, victim, others }) => cut(network, [victim], others.slice(0, 1)),
+  },
   oneWayCut: {
+    noticeMs: byDetour,
     victimServes: true,
     begin: ({ network, victim, others }) => block(network, [victim], others.slice(0, 1)),
   },

@@ -6,9 +6,10 @@ import { drawsOf } from '../draw.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { HELD_FAULTS, type HeldFault } from './held-faults.ts';
-import type { ProgressCheckOptions } from './progress-check.ts';
+import type { ProgressBounds, ProgressCheckOptions } from './progress-check.ts';
 
-export const BOUND_MS = 20_000;
+/** For what no property sets: the clients' first retries, and the brokers' periodic checks. */
+const RETRIES_MS = 2_000;
 /** An election comes first, and kafkajs's backoff can double the wait. A transaction is a dozen writes in a row. */
 const FLUSHES = { send: 30, other: 80 };
 /** With more, heartbeats can miss the shortest liveness timeouts in a healthy cluster. */
@@ -31,11 +32,24 @@ export function drawProgress(
   const [victim, ...others] = random.shuffle(healthy);
   // A write also waits for the flush before its own, so all but the first of these exceed the limit.
   const flushMs = random.pick([0.2, 0.6, 0.8]) * Number(plan.properties['raft.disk.stall.limit.ms']);
-  const { hasSlowFlushes }: HeldFault = HELD_FAULTS[fault];
-  const boundMs = (flushes: number): number => BOUND_MS + (hasSlowFlushes ? flushes * flushMs : 0);
-  const bounds = { sendMs: boundMs(FLUSHES.send), otherMs: boundMs(FLUSHES.other) };
+  const bounds = boundsOf(HELD_FAULTS[fault], plan, flushMs);
   // The switch may have been left so that no client gets a gateway.
   return { random, fault, victim: victim!, others, flushMs, bounds, hasKafkajs: plan.kafkajs?.turnsSwitch !== true };
+}
+
+function boundsOf(
+  { noticeMs, hasSlowFlushes }: HeldFault,
+  { properties }: ClusterPlan,
+  flushMs: number,
+): ProgressBounds {
+  const livenessMs = Number(properties['raft.liveness.timeout.ms']);
+  const stallMs = Number(properties['raft.disk.stall.limit.ms']);
+  const failoverMs = noticeMs({ livenessMs, stallMs }) + Number(properties['raft.election.timeout.ms']);
+  // kafkajs's backoff can double the wait.
+  const pauseMs = 2 * failoverMs + RETRIES_MS;
+  const slowMs = hasSlowFlushes ? flushMs : 0;
+  // The other operations can wait for a coordinator, and then for a leader.
+  return { sendMs: pauseMs + FLUSHES.send * slowMs, otherMs: 2 * pauseMs + FLUSHES.other * slowMs };
 }
 
 /** The held fault must be the only reason to wait. Seeds with a calm period have four times the default timeouts. */
