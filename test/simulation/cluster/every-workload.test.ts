@@ -1,20 +1,31 @@
 import { expect, it } from 'vitest';
 import { drawPlan } from './cluster-plan.ts';
 import { expectSeeds, SEEDS_TIMEOUT_MS } from './expect-seeds.ts';
-import { FEATURES } from './seed-features.ts';
+import { FEATURES, featuresOf } from './seed-features.ts';
 
-const SEEDS = 17;
+const WANTED = [...Object.keys(FEATURES), 'kill', 'powerLoss'];
+/** Seeds with three brokers that no other test runs. */
+const CANDIDATES = Array.from({ length: 400 }, (_, at) => ({ seed: 200 + at, plan: drawPlan(200 + at) })).filter(
+  ({ plan }) => plan.brokers === 3,
+);
+
+/** Each seed is the one that adds the most of what is still missing. */
+function chooseSeeds(missing: readonly string[]): { seed: number; added: string[] }[] {
+  const best = CANDIDATES.map(({ seed, plan }) => ({
+    seed,
+    added: [...featuresOf(plan)].filter((name) => missing.includes(name)),
+  })).reduce((some, other) => (other.added.length > some.added.length ? other : some));
+  return best.added.length === 0 ? [] : [best, ...chooseSeeds(missing.filter((name) => !best.added.includes(name)))];
+}
+
+const chosen = chooseSeeds(WANTED);
 
 it('has every workload among its seeds', () => {
-  const plans = Array.from({ length: SEEDS }, (_, at) => drawPlan(1 + at));
-  expect(Object.entries(FEATURES).flatMap(([name, has]) => (plans.some(has) ? [] : name))).toEqual([]);
+  expect(chosen.flatMap(({ added }) => added).sort()).toEqual(WANTED.toSorted());
 });
 
-it(
-  `keeps its guarantees through kills, power losses and other faults (seeds 1 to ${SEEDS})`,
-  async () => {
-    const { faults } = await expectSeeds(1, SEEDS);
-    expect(Object.keys(faults)).toEqual(expect.arrayContaining(['kill', 'powerLoss']));
-  },
+it.each(chosen.map(({ seed, added }) => [seed, added.join(', ')] as const))(
+  'keeps its guarantees under faults in seed %i, with %s',
+  async (seed) => void (await expectSeeds(seed, seed)),
   SEEDS_TIMEOUT_MS,
 );
