@@ -8,7 +8,7 @@ const WORKERS_MAX = 8;
 /** A test file belongs to the first project that matches it. */
 export const PROJECTS = {
   /** The main job: kafkajs and metrics on real brokers, kills, a power loss, and seeds with every workload. */
-  smoke: ['test/compat/{kafkajs,metrics}', 'test/chaos/chaos', 'test/simulation/cluster/every-workload'],
+  smoke: ['test/compat/first-cluster', 'test/chaos/chaos', 'test/simulation/cluster/every-workload'],
   /** What users install, and what earlier releases have promised. */
   package: ['test/package*', 'test/{interfaces,stored-data}/**/*'],
   /** Real processes, threads, sockets and disks. */

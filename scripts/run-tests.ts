@@ -1,7 +1,7 @@
 /** Runs the tests of `npm test`, or with `--rest` all the others. Further arguments go to vitest. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { availableParallelism, constants, setPriority } from 'node:os';
+import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { runContained } from '../test/support/run-contained.ts';
 import { PROJECTS } from '../vitest.config.ts';
@@ -17,12 +17,6 @@ function vitest(args: readonly string[]): Promise<boolean> {
 
 function only(projects: readonly string[]): string[] {
   return projects.flatMap((name) => ['--project', name]);
-}
-
-/** The smoke tests often wait, so two cores have time for a third worker. */
-function runFirst(options: readonly string[]): Promise<boolean> {
-  if (availableParallelism() === 2) process.env.VITEST_MAX_WORKERS ??= '3';
-  return vitest([...only(FIRST), ...options]);
 }
 
 /** Tests with real brokers often wait, so the simulation runs beside them on the CPU time that they leave. */
@@ -50,7 +44,7 @@ function run(args: readonly string[]): Promise<boolean> {
   const options = args.filter((each) => each !== '--rest');
   // A file pattern or a project selects from all tests.
   if (options.some((each) => !each.startsWith('-') || each.startsWith('--project'))) return vitest(options);
-  return args.includes('--rest') ? runRest(options) : runFirst(options);
+  return args.includes('--rest') ? runRest(options) : vitest([...only(FIRST), ...options]);
 }
 
 process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { commaList, positiveNumber, seedRange, wholeNumber } from '../../src/cli/option-values.ts';
 import { CLUSTER_FAULTS, drawPlan } from './cluster/cluster-plan.ts';
+import { coveringSeeds } from './cluster/covering-seeds.ts';
 import type { PlanLimits } from './cluster/plan-limits.ts';
 import { runCluster } from './cluster/run-cluster.ts';
 import { FEATURE_NAMES, featuresOf } from './cluster/seed-features.ts';
@@ -22,6 +23,7 @@ interface Options {
   readonly commit?: string;
   readonly jobs: number;
   readonly require?: readonly string[];
+  readonly cover?: true;
   readonly hashes: boolean;
   readonly shrink: boolean;
   readonly onlyFaults?: readonly string[];
@@ -71,6 +73,9 @@ const command = new Command('npm run simulate --')
       .argParser((text, before: readonly string[] = []) => [...before, ...listOf(text, FEATURE_NAMES)])
       .conflicts('totals'),
   )
+  .addOption(
+    new Option('--cover', 'run only a few seeds that together have every workload').conflicts(['require', 'minutes']),
+  )
   .option('--hashes', 'print the hash of each seed', false)
   .option('--shrink', 'look for a smaller plan under which a failing seed still fails', false)
   .option('--only-faults <A,B|none>', 'limit the plan to these faults', (text) =>
@@ -103,7 +108,9 @@ function run(): Promise<number> {
     refuseClusterOptions();
     return runPlain({ ...range, scenario, name });
   }
+  const covering = options.cover && coveringSeeds(first, last);
   const isWanted = (seed: number): boolean => {
+    if (covering) return covering.includes(seed);
     if (options.require === undefined) return true;
     const features = featuresOf(drawPlan(seed));
     return options.require.every((name) => features.has(name));

@@ -42,7 +42,7 @@ export async function runCluster(options: ClusterRunOptions): Promise<number> {
   let failed = 0;
   let reportedMs = startedMs;
   const next = (): SeedTask | undefined => {
-    while (Number.isFinite(nextSeed) && !options.isWanted(nextSeed)) nextSeed++;
+    while (Number.isFinite(nextSeed) && nextSeed <= last && !options.isWanted(nextSeed)) nextSeed++;
     if (nextSeed > last || performance.now() >= untilMs) return undefined;
     const seed = nextSeed++;
     return { seed, limits, twice: options.repeatEvery > 0 && seed % options.repeatEvery === 0 };
