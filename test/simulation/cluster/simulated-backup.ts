@@ -25,8 +25,8 @@ const TIER_RULES = {
   deletedTopicsMs: 1_500,
   auditMs: 10_000,
   droppedMs: 1_500,
-  // Allow for clock drift and latency.
-  failedUploadsMs: 1.2 * LATE_MS,
+  // Allow for latency, and for a clock that runs 50% fast.
+  failedUploadsMs: 1.6 * LATE_MS,
 };
 const POINTS_KEPT = { recentPoints: 6, recentMs: 1_000, step: 4 };
 const SWEEP_MS = 1_500;
