@@ -2,6 +2,15 @@ import type { Canary } from './canaries.ts';
 
 export const PROGRESS_CANARIES: readonly Canary[] = [
   {
+    name: 'short-pauses-ignored',
+    bug: 'With a short liveness timeout, a starved gateway keeps its producers and closes their connections',
+    harness: 'story',
+    story: 'shortPauses',
+    file: 'src/raft/driver/delay-meter.ts',
+    find: 'Math.min(PAUSE_MS_MIN, livenessTimeoutMs / PAUSES_PER_TIMEOUT)',
+    replace: 'PAUSE_MS_MIN',
+  },
+  {
     name: 'doctor-asks-once',
     bug: 'Doctor reports a cut link while a restarted broker is still connecting',
     harness: 'story',

@@ -35,7 +35,7 @@ export class Degradation {
 
   constructor(context: DriverContext) {
     this.#context = context;
-    this.#meter = new DelayMeter(context.storage, context.config.flushWaitMaxMs, context.clock.monotonicMs());
+    this.#meter = new DelayMeter(context.storage, context.config, context.clock.monotonicMs());
   }
 
   /** Undefined unless this broker is degraded. */

@@ -8,6 +8,8 @@ const SAMPLES = 30;
 const SAMPLES_PER_PAUSE_MAX = 12;
 /** Shorter pauses are normal under full load. */
 const PAUSE_MS_MIN = 200;
+/** With a short liveness timeout, shorter pauses count too, because slightly longer ones already disrupt clients. */
+const PAUSES_PER_TIMEOUT = 5;
 /** A shorter delay is not worth a change of leaders. */
 const SLOW_MS_MIN = 50;
 const SLOWER_FACTOR = 4;
@@ -19,6 +21,11 @@ export function isMuchSlower(delayMs: number, thanMs: number): boolean {
 }
 
 type Disk = Pick<ReplicaStorage, 'oldestFlushWaitMs'> & { readonly stats: Pick<WalStats, 'flushes' | 'flushMsTotal'> };
+
+interface Timeouts {
+  readonly flushWaitMaxMs: number;
+  readonly livenessTimeoutMs: number;
+}
 
 interface Sample {
   readonly delayMs: number;
@@ -36,6 +43,7 @@ export class DelayMeter {
   slowDiskMs = 0;
   readonly #disk: Disk;
   readonly #stallMs: number;
+  readonly #pauseMsMin: number;
   readonly #samples = new Array<Sample>(SAMPLES).fill({ delayMs: 0, isPause: false });
   #sampledMs: number;
   #lateMs = 0;
@@ -44,9 +52,10 @@ export class DelayMeter {
   /** The mean flush times of the last two samples that had flushes. One slow flush does not make a slow disk. */
   #flushMs: readonly [number, number] = [0, 0];
 
-  constructor(disk: Disk, stallMs: number, realMs: number) {
+  constructor(disk: Disk, { flushWaitMaxMs, livenessTimeoutMs }: Timeouts, realMs: number) {
     this.#disk = disk;
-    this.#stallMs = stallMs;
+    this.#stallMs = flushWaitMaxMs;
+    this.#pauseMsMin = Math.min(PAUSE_MS_MIN, livenessTimeoutMs / PAUSES_PER_TIMEOUT);
     this.#sampledMs = realMs;
   }
 
@@ -66,7 +75,7 @@ export class DelayMeter {
     const hasFlushed = this.#takeFlushes();
     // While flushes complete, a long wait shows a backlog rather than a slow disk.
     const diskMs = Math.max(Math.min(...this.#flushMs), hasFlushed ? stalledMs : waitMs);
-    const isPause = this.#lateMs > Math.max(PAUSE_MS_MIN, diskMs);
+    const isPause = this.#lateMs > Math.max(this.#pauseMsMin, diskMs);
     const delayMs = isPause ? this.#lateMs : diskMs;
     for (let left = Math.min(count, SAMPLES_PER_PAUSE_MAX); left > 0; left--) {
       this.#samples.shift();

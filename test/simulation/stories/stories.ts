@@ -91,6 +91,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { hostLost, hostRenamed, idleLane, unequalHosts } from './shared-hosts.ts';
+import { shortPauses } from './short-pauses.ts';
 import { SLOW_STORIES } from './slow/slow-stories.ts';
 import { slowEndings } from './slow-endings.ts';
 import { smallProposalLimit } from './small-proposal-limit.ts';
@@ -116,6 +117,7 @@ import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
   ...CUT_STORIES,
+  shortPauses,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
