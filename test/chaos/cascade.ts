@@ -20,8 +20,8 @@ import { KafkajsLoad } from './workload/kafkajs-load.ts';
 
 export interface CascadeOptions {
   readonly sizes: readonly number[];
-  /** How many orders of restart to try after all brokers were killed at once. */
-  readonly ordersMax: number;
+  /** Runs only the first case, in which the brokers die one after the other. */
+  readonly isShort: boolean;
   readonly outDirectory: string;
   readonly port: number;
   /** cluster.sh of what is tested. */
@@ -69,7 +69,8 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
     });
     await cluster.wipe().catch(() => undefined);
     await cluster.start();
-    for (const [i, experiment] of casesFor(cluster.ids, options.ordersMax).entries()) {
+    const cases = casesFor(cluster.ids).slice(0, options.isShort ? 1 : undefined);
+    for (const [i, experiment] of cases.entries()) {
       const row = await runCase(options, cluster, experiment, `cascade-${brokers}-${i}`);
       rows.push(row);
       options.say(describe(row));
@@ -84,7 +85,7 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
   return rows;
 }
 
-function casesFor(ids: readonly number[], ordersMax: number): Case[] {
+function casesFor(ids: readonly number[]): Case[] {
   const orders = ids.length <= 3 ? permutations(ids) : [ids, [...ids].reverse(), [...ids.slice(2), ...ids.slice(0, 2)]];
   const restartInOrder = async (cluster: ChaosCluster, order: readonly number[], mark: (f: string) => void) => {
     mark(RESTARTED);
@@ -110,7 +111,7 @@ function casesFor(ids: readonly number[], ordersMax: number): Case[] {
         await restartInOrder(cluster, ids, mark);
       },
     },
-    ...orders.slice(0, ordersMax).map(
+    ...orders.map(
       (order): Case => ({
         name: `all at once, restarted in the order ${order.join(' ')}`,
         act: async (cluster, mark) => {

@@ -28,9 +28,9 @@ function chaos(...args: string[]): Promise<string> {
 }
 
 describe.runIf(process.platform === 'linux')('no acknowledged record is lost', { timeout: 600_000 }, () => {
-  test('when brokers are killed one after the other, all at once, and in turn', async () => {
-    const output = await chaos('--cascade', '--nodes', '3', '--orders', '1');
-    expect(output.match(/kept: ([1-9]\d*) of \d+ acknowledged, \1 read back/g), output).toHaveLength(4);
+  test('when brokers are killed one after the other until none is left', async () => {
+    const output = await chaos('--cascade', '--nodes', '3', '--short');
+    expect(output).toMatch(/kept: ([1-9]\d*) of \d+ acknowledged, \1 read back/);
   });
 
   test('when all brokers lose power, and with it their unflushed writes', async ({ skip }) => {

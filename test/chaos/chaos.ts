@@ -22,7 +22,7 @@ interface Options {
   readonly list: boolean;
   readonly cascade: boolean;
   readonly nodes: readonly number[];
-  readonly orders: number;
+  readonly short: boolean;
   readonly seconds: number;
   readonly seed?: number;
   readonly runs: number;
@@ -41,7 +41,7 @@ const command = new Command('npm run chaos --')
   .option('--list', 'show the scenarios', false)
   .option('--cascade', 'run the cascading failures instead', false)
   .option('--nodes <N,…>', 'cluster sizes for --cascade', nodeCounts, [3, 5, 7])
-  .option('--orders <N>', 'the most orders of restart for --cascade', wholeNumber(1), 6)
+  .option('--short', 'with --cascade, only kill the brokers one after the other', false)
   .option('--seconds <S>', 'length of a run', wholeNumber(1), 60)
   .option('--seed <N>', 'seed of the first run (default: from the clock)', wholeNumber(0))
   .option('--runs <N>', 'runs per scenario', wholeNumber(1), 1)
@@ -132,7 +132,7 @@ async function main(): Promise<number> {
 async function cascade(outDirectory: string, port: number, program: string, commit: string): Promise<number> {
   const rows = await runCascade({
     sizes: options.nodes,
-    ordersMax: options.orders,
+    isShort: options.short,
     outDirectory,
     port,
     program,

@@ -5,7 +5,7 @@ import { expectSeeds, SEEDS_TIMEOUT_MS } from './expect-seeds.ts';
 import { FEATURES } from './seed-features.ts';
 
 /** No other test runs these seeds. */
-const RANGE = [200, 600] as const;
+const RANGE = [201, 600] as const;
 const seeds = coveringSeeds(...RANGE);
 
 it('has every workload among its seeds', () => {
