@@ -9,6 +9,9 @@ import { type BucketFaults, HEALTHY_BUCKET, LATE_MS, SimulatedBucket } from '../
 import { BACKUP_BUCKET, type BackupPlan } from './backup-plan.ts';
 import type { Tempo } from './tempo.ts';
 
+/** This outlasts a late write and its latency, even on a clock that runs 50% fast. */
+export const FAILED_UPLOADS_MS = 1.6 * LATE_MS;
+
 const KIB = 1024;
 const RULES = {
   joined: 3,
@@ -25,8 +28,7 @@ const TIER_RULES = {
   deletedTopicsMs: 1_500,
   auditMs: 10_000,
   droppedMs: 1_500,
-  // Allow for latency, and for a clock that runs 50% fast.
-  failedUploadsMs: 1.6 * LATE_MS,
+  failedUploadsMs: FAILED_UPLOADS_MS,
 };
 const POINTS_KEPT = { recentPoints: 6, recentMs: 1_000, step: 4 };
 const SWEEP_MS = 1_500;

@@ -5,14 +5,15 @@
 import { isTiered } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
 import { recover } from '../cluster/recovery-operator.ts';
+import { FAILED_UPLOADS_MS } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
-import { LATE_MS, type SimulatedBucket } from '../simulated-object-store.ts';
+import type { SimulatedBucket } from '../simulated-object-store.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';
 import { fillTieredTopic, STEP_MS, TIERED_CONFIGS, TOPIC } from './tiered-topic.ts';
 
 /** Longer than a new leader waits before it deletes the objects of earlier ones. */
-const SWEPT_MS = 1.5 * LATE_MS;
+const SWEPT_MS = FAILED_UPLOADS_MS + 28_000;
 /** More than the simulated backup keeps without thinning them out. */
 const LATER_POINTS = 10;
 const POINT = /^(.*\/)points\/0*[1-9]/;

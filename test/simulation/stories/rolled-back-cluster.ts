@@ -2,6 +2,7 @@
  * All brokers start from volume snapshots, so the backup is ahead of them. It must keep its newer records, and must not
  * mix them with those that the cluster then writes at the same offsets.
  */
+import { FAILED_UPLOADS_MS } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster, restoreTopic } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';
@@ -16,7 +17,7 @@ import {
 } from './tiered-topic.ts';
 
 /** Longer than a new leader waits before it looks for objects that it does not know. */
-const SWEPT_MS = 100_000;
+const SWEPT_MS = FAILED_UPLOADS_MS + 28_000;
 
 /** The backup sees that the log of a tiered topic is behind. */
 export async function rolledBackCluster(seed: number): Promise<void> {
