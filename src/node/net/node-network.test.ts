@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { FrameParser } from '../../kafka-protocol/framing.ts';
 import type { Socket } from '../../std/network.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
@@ -8,6 +8,9 @@ import { NodeNetwork } from './node-network.ts';
 
 /** Both ends of a connection; `accept` sets the handlers of the listener's end. */
 async function connected(accept: (socket: Socket) => void) {
+  // Reading in place is part of the tuning.
+  vi.stubEnv('FLOTILLA_NO_TUNING', '');
+  onTestFinished(() => void vi.unstubAllEnvs());
   let didAccept: (socket: Socket) => void;
   const accepted = new Promise<Socket>((resolve) => {
     didAccept = resolve;
