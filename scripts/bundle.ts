@@ -19,6 +19,11 @@ const commit = buildCommit(root, process.env.FLOTILLA_COMMIT);
 
 // The directive counts only at the top of the file.
 const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
+/** Bundled into an ES module, a library has no file name. Its optional packages are then sought beside the program. */
+const PORTABLE_BANNER = banner.replace(
+  '__filename',
+  "typeof __filename === 'string' ? __filename : (process.argv[1] ?? '.')",
+);
 const options: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
@@ -100,7 +105,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
   'queue.cjs': {
     source: 'src/queue/queue.ts',
-    kind: { ...LIBRARY, banner: { js: banner } },
+    kind: { ...LIBRARY, banner: { js: PORTABLE_BANNER } },
     types: 'src/queue/queue.d.cts',
   },
   'testing.cjs': {

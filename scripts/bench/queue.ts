@@ -41,7 +41,7 @@ let groups = 0;
 
 async function rateOf(
   backlog: number,
-  start: (handler: () => Promise<unknown>) => Promise<Queue.Worker>,
+  start: (handler: () => Promise<unknown>) => Promise<Pick<Queue.Worker, 'stop'>>,
 ): Promise<Figures> {
   let done = 0;
   const worker = await start(async () => void done++);

@@ -41,8 +41,13 @@ const SOURCES: Readonly<Record<number, ConfigSource>> = {
 const SET = 0;
 const DELETE = 1;
 
-export async function describeConfigs(client: KafkaClient, resource: ConfigResource): Promise<Config[]> {
-  const body = { resources: [{ ...wireForm(resource), configurationKeys: null }], includeDocumentation: true };
+/** Without `names`, it returns all configs. */
+export async function describeConfigs(
+  client: KafkaClient,
+  resource: ConfigResource,
+  names: readonly string[] | null = null,
+): Promise<Config[]> {
+  const body = { resources: [{ ...wireForm(resource), configurationKeys: names }], includeDocumentation: true };
   const { results } = await askAbout(client, resource, { api: describeConfigsApi, body });
   const { errorCode, errorMessage, configs } = results[0]!;
   expectNone(subjectOf(resource), errorCode, errorMessage);

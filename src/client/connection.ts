@@ -10,6 +10,7 @@ import type { Socket } from '../std/network.ts';
 
 /** How long a broker may be silent while a request is pending. Longer than the wait time of any request. */
 const SILENCE_MAX_MS = 90_000;
+const READING_MS_MAX = 3000;
 const HTTP_START = Buffer.from('HTTP');
 
 /** Shared instances: a simulation closes thousands of connections, and stack traces would dominate the cost. */
@@ -33,6 +34,7 @@ export interface ConnectionOptions {
   readonly firstCorrelationId?: number;
   /** Called after a malformed or unexpected response. The connection is already closed. */
   readonly broken?: (error: Error) => void;
+  readonly onDisconnected?: ((error: Error) => void) | undefined;
 }
 
 export class Connection {
@@ -98,7 +100,7 @@ export class Connection {
   ): Promise<DecodedResponseOf<A>> {
     return new Promise((resolve, reject) => {
       if (timeoutMs === undefined) return this.send(api, version, body, resolve, reject);
-      const timer = this.#options.timers.after(timeoutMs, () => {
+      const timer = afterReading(this.#options.timers, timeoutMs, () => {
         reject(TIMED_OUT);
         this.close();
       });
@@ -159,7 +161,7 @@ export class Connection {
   /** Uses one timer for all requests, since thousands may be in flight. */
   #listen(): TimerHandle {
     this.#isHeard = false;
-    return this.#options.timers.after(SILENCE_MAX_MS, () => {
+    return afterReading(this.#options.timers, SILENCE_MAX_MS, () => {
       this.#silence = undefined;
       if (this.#pending.length === 0) return;
       if (this.#isHeard) this.#silence = this.#listen();
@@ -171,9 +173,20 @@ export class Connection {
   }
 
   #fail(error: Error): void {
-    this.#failure ??= error;
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
     this.#silence?.cancel();
     this.#silence = undefined;
-    for (const { fail } of this.#pending.splice(0)) fail(this.#failure);
+    for (const { fail } of this.#pending.splice(0)) fail(error);
+    this.#options.onDisconnected?.(error);
   }
+}
+
+/** A timer whose last part starts only after the first has ended, so that a blocked event loop cannot use it all up. */
+function afterReading(timers: Timers, delayMs: number, callback: () => void): TimerHandle {
+  const lastMs = Math.min(delayMs / 4, READING_MS_MAX);
+  let timer = timers.after(delayMs - lastMs, () => {
+    timer = timers.after(lastMs, callback);
+  });
+  return { cancel: () => timer.cancel() };
 }

@@ -32,6 +32,8 @@ export interface KafkaClientOptions {
   readonly timeoutMs: number;
   /** Until the first broker has responded, called whenever one fails or is silent for a second. */
   readonly onUnanswered?: ((endpoint: Endpoint, reason: string) => void) | undefined;
+  /** Called whenever a connection has ended. */
+  readonly onDisconnected?: ((error: Error) => void) | undefined;
 }
 
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
@@ -298,10 +300,10 @@ export class KafkaClient {
   }
 
   async #openBroker(endpoint: Endpoint, timeoutMs: number): Promise<OpenBroker> {
-    const { timers, clientId, connect, onUnanswered } = this.#options;
+    const { timers, clientId, connect, onUnanswered, onDisconnected } = this.#options;
     const silence = onUnanswered && timers.after(HEDGE_DELAY_MS, () => this.#reportUnanswered(endpoint, SILENT));
     try {
-      const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
+      const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId, onDisconnected });
       if (this.#isClosed) connection.close();
       // Every broker supports version 0.
       const { apiKeys } = await connection.request(apiVersionsApi, 0, {}, timeoutMs);

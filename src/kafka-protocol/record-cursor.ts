@@ -64,6 +64,11 @@ export class RecordCursor {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
+  /** The position after the current record. */
+  get end(): number {
+    return this.#end;
+  }
+
   get hasKey(): boolean {
     return this.#keyLength !== -1;
   }

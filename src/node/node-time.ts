@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import timers from 'node:timers';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 
 export const nodeClock: Clock = {
@@ -16,6 +17,19 @@ export const nodeTimers: Timers = {
   },
   soon(callback) {
     setImmediate(callback);
+  },
+};
+
+const { setTimeout: setRealTimeout, clearTimeout: clearRealTimeout, setImmediate: setRealImmediate } = timers;
+
+/** For code that runs inside applications, whose tests may install fake timers. */
+export const realTimers: Timers = {
+  after(delayMs, callback): TimerHandle {
+    const timer = setRealTimeout(callback, Math.min(delayMs, DELAY_MS_MAX));
+    return { cancel: () => clearRealTimeout(timer) };
+  },
+  soon(callback) {
+    setRealImmediate(callback);
   },
 };
 

@@ -1,81 +1,100 @@
 /**
- * The share session with one leader. It has one request at a time, and its locks end with its connection. Giving up on
- * a slow response would therefore cost attempts, so a second connection tells whether the broker is slow or silent.
+ * The share session with one leader. It claims each partition before it fetches from it, so that worker and leader
+ * agree on the leases, whichever responses were lost before.
  */
-import { addressOf, type Endpoint, isFinalError, type KafkaClient } from '../client/kafka-client.ts';
+import { addressOf, type Endpoint, isFinalError } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
+import type { DecodedResponseOf, EncodableRequestOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import {
   ACQUIRE_MODE,
-  type AcknowledgementBatch,
+  type LockedRange,
   SHARE_SESSION_EPOCH,
-  type ShareAcknowledgeRequest,
   shareAcknowledgeApi,
   shareFetchApi,
 } from '../kafka-protocol/messages/share-fetch.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import type { Clock } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
-import type { Member, Membership } from './membership.ts';
-import { type Lock, PartitionLocks } from './partition-locks.ts';
+import { LeaderLink, type NewClient } from './leader-link.ts';
+import type { Membership } from './membership.ts';
+import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
+import type { GroupRules } from './prepare-queue.ts';
 import type { Routes, Target } from './routes.ts';
 
-export const TICK_MS = 100;
-/** Silence is counted in ticks, so that a handler that blocks the event loop does not look like a silent broker. */
-const TICKS = { probe: 5, late: 8, silent: 30, keepAlive: 100 };
 const REQUEST_TIMEOUT_MS = 30_000;
 const REJECTED_PAUSE_MS = 1000;
+const RENEWAL = { share: 1 / 6, maxMs: 5000 };
 const FETCH_BYTES = 8 * 2 ** 20;
 const INT32_MAX = 2 ** 31 - 1;
-const PROBE = { api: apiVersionsApi, body: {}, maxVersion: 0 };
 const DEPOSED: readonly number[] = [
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
 ];
 
-export interface SessionHost extends Member {
+export interface SessionHost extends LockHolder {
+  readonly clock: Clock;
+  readonly rules: GroupRules;
   readonly membership: Membership;
   readonly routes: Routes;
-  readonly newClient: () => KafkaClient;
+  readonly newClient: NewClient;
+  readonly locksOf: (target: Target) => PartitionLocks;
   readonly run: (lock: Lock, record: LogRecord) => void;
   readonly wake: () => void;
 }
 
-type Acknowledged = Target & { readonly batches?: readonly AcknowledgementBatch[] };
+/** A fetch without slots only waits until the broker has records. */
+export interface Fetch {
+  readonly slots: number;
+  readonly waitMs: number;
+  readonly takesSuspect: boolean;
+}
+
+/** A partition's part of a request. */
+interface Part {
+  readonly locks: PartitionLocks;
+  readonly batches?: readonly Batch[];
+  readonly claimed?: readonly LockedRange[];
+}
+
 type Verdict = { readonly errorCode: number; readonly errorMessage: string | null };
+type Fetched = DecodedResponseOf<typeof shareFetchApi>['responses'][number]['partitions'][number];
+
+const NO_FETCH: Fetch = { slots: 0, waitMs: 0, takesSuspect: false };
 
 export class LeaderSession {
-  /** How many jobs the fetch in flight may bring. */
-  reserved = 0;
-  /** Whether the last fetch brought records. */
-  hasBacklog = false;
+  /** What the fetch in flight may bring. */
+  expected = NO_FETCH;
+  /** The broker knows the worker's extensions of the protocol. */
+  givesLeases = false;
+  /** Whether the broker has more records. Without leases, whether the last fetch brought any. */
+  hasRecords = false;
+  hasSuspects = false;
   fetchedMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
-  readonly #leader: Endpoint;
   readonly #address: string;
   readonly #host: SessionHost;
-  readonly #client: KafkaClient;
-  readonly #prober: KafkaClient;
-  readonly #partitions = new Map<string, PartitionLocks>();
+  readonly #link: LeaderLink;
   /** The partitions that the broker has in the session. */
-  #subscribed = new Map<string, Target>();
+  #subscribed = new Set<PartitionLocks>();
   #epoch: number = SHARE_SESSION_EPOCH.open;
   #lockMs = 30_000;
+  #deliveryLimit: number;
   #sentMs: number | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
-  #hasConnected = false;
-  #isProbing = false;
-  #ticks = 0;
-  #heardTick = 0;
+  #hasOpened = false;
 
   constructor(leader: Endpoint, host: SessionHost) {
-    this.#leader = leader;
     this.#address = addressOf(leader);
     this.#host = host;
-    this.#client = host.newClient();
-    this.#prober = host.newClient();
-    void this.#request(() => this.#connect());
+    this.#deliveryLimit = host.rules.deliveryLimit;
+    this.#link = new LeaderLink(leader, host.newClient, (error) => {
+      // A request in flight fails by itself, and knows the cause better.
+      if (this.#sentMs === undefined) this.#abandon(error);
+    });
+    void this.#request(() => this.#open());
   }
 
   get targets(): readonly Target[] {
@@ -92,187 +111,240 @@ export class LeaderSession {
   }
 
   get isLate(): boolean {
-    return (
-      this.#ticks - this.#heardTick >= TICKS.late || this.#nowMs - (this.#sentMs ?? Infinity) >= TICKS.late * TICK_MS
-    );
+    return this.#link.isLate;
+  }
+
+  get isResponsive(): boolean {
+    return this.#hasOpened && !this.isClosed && !this.#link.isSilent;
   }
 
   get hasLocks(): boolean {
-    return [...this.#partitions.values()].some(({ size }) => size > 0);
+    return this.#owned.some(({ size }) => size > 0);
   }
 
+  /** Closing a silent connection could end its locks, so it stays until they have ended or can move elsewhere. */
   tick(): void {
     if (this.isClosed) return;
-    const expiredMs = this.#nowMs - this.#lockMs;
-    for (const locks of this.#partitions.values()) {
-      // The old leader may still confirm an acknowledgement in flight.
-      if (this.#host.routes.hasMoved(locks.target, this.#address))
-        locks.lose('The partition has a new leader', (lock) => lock.outcome === undefined || this.isLate);
-      locks.lose('It was not renewed in time', (lock) => lock.outcome === undefined && lock.renewedMs <= expiredMs);
-    }
-    // Connecting has its own time limits, and a quota delays the probes too.
-    if (!this.#hasConnected || this.isPaused) this.#heardTick = this.#ticks;
-    const silentTicks = this.#ticks - this.#heardTick;
-    if (silentTicks >= TICKS.silent) this.#fail(new Error(`The broker at ${this.#address} is not responding`));
-    else if (this.isLate && this.targets.length === 0 && !this.hasLocks) this.close();
-    // The probes' connection must not be closed as idle.
-    else if (silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
-    this.#ticks++;
+    this.#link.tick();
+    if (this.isLate && this.targets.length === 0 && !this.hasLocks) this.close();
+    if (!this.#link.isSilent) return;
+    const fail = (): void => this.#fail(new Error(`The broker at ${this.#address} is not responding`));
+    this.expected = { ...this.expected, slots: 0 };
+    if (!this.#owned.some((locks) => locks.has(({ times }) => times.expiresMs > this.#nowMs))) fail();
+    else if (this.givesLeases || !this.#hasOpened)
+      void this.#link.isOutdated().then((isOutdated) => isOutdated && fail());
   }
 
-  /** Sends what is due, and fetches up to `slots` jobs with it. A renewal cannot be combined with a fetch. */
-  send(slots: number, maxWaitMs: number): void {
+  /** Sends what is due, and the fetch with it. A claim or a renewal cannot be combined with a fetch. */
+  send(fetch: Fetch | undefined): void {
+    if (this.#unclaimed.length > 0) return void this.#request(() => this.#claim());
     const nowMs = this.#nowMs;
-    const partitions = [...this.#partitions.values()];
-    const isRenewal = partitions.some((locks) =>
-      locks.has((lock) => lock.outcome === undefined && nowMs - lock.renewedMs >= this.#lockMs / 3),
+    const busy = this.#owned.filter(({ size }) => size > 0);
+    const isRenewal = busy.some((locks) =>
+      locks.has(({ outcome, times }) => outcome === undefined && times.renewAtMs <= nowMs),
     );
-    const acknowledged = partitions
-      .map((locks) => ({
-        ...locks.target,
-        batches: locks.nextAcknowledgements(isRenewal ? nowMs - this.#lockMs / 6 : -Infinity),
-      }))
+    const renewUpToMs = isRenewal ? nowMs + this.#renewalMs / 2 : Number.NEGATIVE_INFINITY;
+    const parts = busy
+      .map((locks) => ({ locks, batches: locks.nextAcknowledgements(renewUpToMs) }))
       .filter(({ batches }) => batches.length > 0);
-    if (slots > 0 && !isRenewal) void this.#request(() => this.#fetch(acknowledged, slots, maxWaitMs));
-    else if (acknowledged.length > 0) void this.#request(() => this.#acknowledge(acknowledged, isRenewal));
+    if (fetch !== undefined && !isRenewal) void this.#request(() => this.#fetch(parts, fetch));
+    else if (parts.length > 0) void this.#request(() => this.#acknowledge(parts, isRenewal));
   }
 
-  close(): void {
+  /** Ends the wait of the fetch in flight if something has to be sent, or if the fetch is `unwanted`. */
+  hurry(isUnwanted: boolean): void {
+    if (!this.givesLeases || !this.#link.mayInterrupt) return;
+    const nowMs = this.#nowMs;
+    const isDue = ({ outcome, times }: Lock): boolean => outcome !== undefined || times.renewAtMs <= nowMs;
+    if (isUnwanted || this.#unclaimed.length > 0 || this.#owned.some((locks) => locks.has(isDue)))
+      this.#link.interrupt();
+  }
+
+  close(reason = 'The session was closed'): void {
     this.isClosed = true;
-    this.reserved = 0;
-    this.#client.close();
-    this.#prober.close();
+    this.expected = NO_FETCH;
+    this.#link.close();
+    for (const locks of this.#owned) locks.disown(reason);
   }
 
   get #nowMs(): number {
-    return this.#client.clock.monotonicMs();
+    return this.#host.clock.monotonicMs();
+  }
+
+  get #owned(): PartitionLocks[] {
+    return [...this.#subscribed].filter(({ owner }) => owner === this);
+  }
+
+  get #unclaimed(): PartitionLocks[] {
+    return this.targets.map(this.#host.locksOf).filter(({ owner }) => owner !== this);
+  }
+
+  get #renewalMs(): number {
+    return this.#host.rules.mayRenew ? Math.min(RENEWAL.share * this.#lockMs, RENEWAL.maxMs) : Infinity;
+  }
+
+  /** It leaves time to claim the leases on another connection. */
+  get #timeoutMs(): number {
+    return Math.max(REQUEST_TIMEOUT_MS, this.#lockMs - 2 * RENEWAL.maxMs);
+  }
+
+  /** The broker has started the locks at some time between the request and its response. */
+  get #terms(): LockTerms {
+    const renewAtMs = this.#sentMs! + this.#renewalMs;
+    const expiresMs = this.#nowMs + this.#lockMs;
+    return { renewAtMs, expiresMs, isLease: this.givesLeases, deliveryLimit: this.#deliveryLimit };
   }
 
   async #request(exchange: () => Promise<unknown>): Promise<void> {
     this.#sentMs = this.#nowMs;
     await exchange().catch((error: Error) => this.#fail(error));
     this.#sentMs = undefined;
-    this.#heardTick = this.#ticks;
     this.#host.wake();
   }
 
-  async #fetch(acknowledged: readonly Acknowledged[], maxRecords: number, maxWaitMs: number): Promise<void> {
-    this.reserved = maxRecords;
-    this.fetchedMs = this.#nowMs;
-    const wanted = new Map<string, Acknowledged>([...this.targets, ...acknowledged].map((each) => [keyOf(each), each]));
-    const named = [...wanted.values()].filter((each) => each.batches || !this.#subscribed.has(keyOf(each)));
-    const forgotten = [...this.#subscribed.values()].filter((each) => !wanted.has(keyOf(each)));
-    this.#subscribed = wanted;
-    const body = {
-      ...this.#bodyWith(named),
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES,
-      maxRecords,
-      batchSize: maxRecords,
-      shareAcquireMode: ACQUIRE_MODE.recordLimit,
-      forgottenTopicsData: forgotten.map(({ topicId, partition }) => ({ topicId, partitions: [partition] })),
-    };
-    const response = await this.#client.askOnce(this.#leader, { api: shareFetchApi, body }, REQUEST_TIMEOUT_MS);
-    this.reserved = 0;
-    this.hasBacklog = false;
-    const jobs = this.#partitionsOf(response).flatMap(([locks, each]) => {
-      locks.confirm(each.acknowledgeErrorCode, each.acknowledgeErrorMessage, this.#sentMs!);
-      if (each.errorCode !== ErrorCode.NONE) this.#dropPartition(locks, each);
-      this.hasBacklog ||= each.acquiredRecords.length > 0;
-      return locks.acquire(each, this.#nowMs);
-    });
-    // This frees their decoded batches.
-    if (!this.hasBacklog) for (const [key, { size }] of this.#partitions) if (size === 0) this.#partitions.delete(key);
-    for (const [lock, record] of jobs) this.#host.run(lock, record);
+  async #open(): Promise<void> {
+    await this.#link.connect();
+    if (this.isClosed) return;
+    await this.#claim();
+    if (!this.givesLeases) {
+      // Only closing the session frees the locks of an earlier connection whose end this broker has missed.
+      const body = { ...this.#bodyWith([]), shareSessionEpoch: SHARE_SESSION_EPOCH.close };
+      await this.#link.ask({ api: shareAcknowledgeApi, body }, this.#timeoutMs);
+      this.#epoch = SHARE_SESSION_EPOCH.open;
+    }
+    this.#hasOpened = true;
   }
 
-  async #acknowledge(acknowledged: readonly Acknowledged[], isRenewAck: boolean): Promise<void> {
-    const body = { ...this.#bodyWith(acknowledged), isRenewAck };
-    const response = await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
+  async #claim(): Promise<void> {
+    const parts = this.#unclaimed.map((locks) => ({ locks, claimed: locks.claim(this) }));
+    const results = await this.#sendFetch(parts, NO_FETCH);
+    for (const { locks } of parts.filter((part) => part.locks.owner === this))
+      locks.confirmClaim(results.get(locks)?.keptRecords ?? [], this.#terms, this.#nowMs);
+  }
+
+  async #fetch(parts: readonly Part[], fetch: Fetch): Promise<void> {
+    if (fetch.slots > 0) this.fetchedMs = this.#nowMs;
+    const results = await this.#sendFetch(
+      parts,
+      parts.length > 0 && this.givesLeases ? { ...fetch, waitMs: 0 } : fetch,
+    );
+    const terms = this.#terms;
+    for (const [locks, each] of results) {
+      if (locks.owner !== this) continue;
+      locks.confirm(each.acknowledgeErrorCode, each.acknowledgeErrorMessage, terms);
+      for (const [lock, record] of locks.acquire(each, terms)) this.#host.run(lock, record);
+      if (!this.givesLeases) this.hasRecords ||= each.acquiredRecords.length > 0;
+    }
+    if (!this.hasRecords) for (const locks of this.#subscribed) locks.forgetBatches();
+  }
+
+  async #sendFetch(parts: readonly Part[], fetch: Fetch): Promise<Map<PartitionLocks, Fetched>> {
+    const { slots, waitMs, takesSuspect } = fetch;
+    const known = this.#epoch === SHARE_SESSION_EPOCH.open ? new Set<PartitionLocks>() : this.#subscribed;
+    const named = new Set(parts.map(({ locks }) => locks));
+    const wanted = new Set([...this.#owned, ...named]);
+    const added = [...wanted].filter((locks) => !known.has(locks) && !named.has(locks));
+    const forgotten = [...known].filter((locks) => !wanted.has(locks)).map(({ target }) => target);
+    this.#subscribed = wanted;
+    this.expected = fetch;
+    const body = {
+      ...this.#bodyWith([...parts, ...added.map((locks) => ({ locks }))]),
+      maxWaitMs: waitMs,
+      minBytes: 1,
+      maxBytes: FETCH_BYTES,
+      maxRecords: slots,
+      batchSize: Math.max(1, slots),
+      shareAcquireMode: ACQUIRE_MODE.recordLimit,
+      forgottenTopicsData: forgotten.map(({ topicId, partition }) => ({ topicId, partitions: [partition] })),
+      worker: { takesLeases: true, takesSuspect },
+    };
+    const response = await this.#link.ask({ api: shareFetchApi, body, waitMs }, this.#timeoutMs);
+    const results = this.#partitionsOf(response);
+    const { leaseMs, deliveryLimit, hasRecords, hasSuspects } = response.worker;
+    this.expected = NO_FETCH;
+    this.givesLeases = leaseMs > 0;
+    this.hasRecords = hasRecords;
+    this.hasSuspects = hasSuspects;
+    this.#lockMs = leaseMs || response.acquisitionLockTimeoutMs || this.#lockMs;
+    this.#deliveryLimit = deliveryLimit || this.#deliveryLimit;
+    for (const [locks, each] of results) {
+      const { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage } = each;
+      if (DEPOSED.includes(errorCode)) this.#dropPartition(locks, { errorCode, errorMessage });
+      else if (each.errorCode !== ErrorCode.NONE) {
+        locks.confirm(errorCode, errorMessage, this.#terms);
+        this.#dropPartition(locks, each);
+      }
+    }
+    return results;
+  }
+
+  async #acknowledge(parts: readonly Part[], isRenewAck: boolean): Promise<void> {
+    const body = { ...this.#bodyWith(parts), isRenewAck };
+    const response = await this.#link.ask({ api: shareAcknowledgeApi, body }, this.#timeoutMs);
     for (const [locks, each] of this.#partitionsOf(response)) {
-      locks.confirm(each.errorCode, each.errorMessage, this.#sentMs!);
       if (DEPOSED.includes(each.errorCode)) this.#dropPartition(locks, each);
+      else locks.confirm(each.errorCode, each.errorMessage, this.#terms);
     }
   }
 
-  async #connect(): Promise<void> {
-    // If the probes' connection were the younger one, it could reach the broker at a new address.
-    for (const client of [this.#prober, this.#client])
-      await client.askOnce(this.#leader, PROBE, TICKS.silent * TICK_MS);
-    this.#hasConnected = true;
-    // Closing the member's previous session frees the locks of a connection whose end the broker has missed.
-    const body = { ...this.#bodyWith([]), shareSessionEpoch: SHARE_SESSION_EPOCH.close };
-    await this.#client.askOnce(this.#leader, { api: shareAcknowledgeApi, body }, REQUEST_TIMEOUT_MS);
-  }
-
-  #bodyWith(targets: readonly Acknowledged[]): Omit<ShareAcknowledgeRequest, 'isRenewAck'> {
+  #bodyWith(parts: readonly Part[]): EncodableRequestOf<typeof shareAcknowledgeApi> {
     const topics = Array.from(
-      groupBy(targets, ({ topicId }) => topicId),
+      groupBy(parts, ({ locks }) => locks.target.topicId),
       ([topicId, same]) => ({
         topicId,
-        partitions: same.map(({ partition, batches = [] }) => ({
-          partitionIndex: partition,
+        partitions: same.map(({ locks, batches = [], claimed = null }) => ({
+          partitionIndex: locks.target.partition,
           acknowledgementBatches: batches,
+          claimedRecords: claimed,
         })),
       }),
     );
     return { groupId: this.#host.groupId, memberId: this.#host.memberId, shareSessionEpoch: this.#epoch, topics };
   }
 
-  /** Also advances the session, or throws if it has ended. */
-  #partitionsOf<Part extends { partitionIndex: number }>(
+  /** Only those that the session still owns. Also advances the session, or throws if it has ended. */
+  #partitionsOf<Result extends { partitionIndex: number }>(
     response: Verdict & {
       throttleTimeMs: number;
-      acquisitionLockTimeoutMs: number;
-      responses: readonly { topicId: string; partitions: readonly Part[] }[];
+      responses: readonly { topicId: string; partitions: readonly Result[] }[];
     },
-  ): (readonly [PartitionLocks, Part])[] {
-    if (this.isClosed) return [];
+  ): Map<PartitionLocks, Result> {
     expectNone(`The share session at ${this.#address}`, response.errorCode, response.errorMessage);
     this.#epoch = (this.#epoch % INT32_MAX) + 1;
-    this.#lockMs = response.acquisitionLockTimeoutMs || this.#lockMs;
     this.#pausedUntilMs = this.#nowMs + response.throttleTimeMs;
-    return response.responses.flatMap(({ topicId, partitions }) =>
-      partitions.map((each) => {
-        const target = { topicId, partition: each.partitionIndex };
-        const locks = this.#partitions.get(keyOf(target)) ?? new PartitionLocks(target, this.#host);
-        this.#partitions.set(keyOf(target), locks);
-        return [locks, each] as const;
-      }),
+    const results = response.responses.flatMap(({ topicId, partitions }) =>
+      partitions.map((each) => [this.#host.locksOf({ topicId, partition: each.partitionIndex }), each] as const),
     );
+    return new Map(results.filter(([{ owner }]) => owner === this));
   }
 
   #dropPartition(locks: PartitionLocks, { errorCode, errorMessage }: Verdict): void {
     const error = new RequestError(`Partition ${this.#host.topic}-${locks.target.partition}`, errorCode, errorMessage);
+    const isDeposed = DEPOSED.includes(errorCode);
     this.#host.routes.forget(locks.target, this.#address);
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_ID) locks.lose(error.message);
+    if (isDeposed || this.givesLeases || locks.size === 0) locks.disown(error.message);
+    // The partition stays in the session for the sake of its locks, and would fail each fetch at once.
+    else this.#pausedUntilMs = this.#nowMs + REJECTED_PAUSE_MS;
     // Kafka sets a group's partitions up before it assigns them, and has no better code for a fetch until then.
-    if (errorCode === ErrorCode.UNKNOWN_SERVER_ERROR && !this.#host.membership.hasBeenAssigned) return;
-    if (DEPOSED.includes(errorCode)) locks.lose(error.message);
-    else if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#host.report(error);
-  }
-
-  async #probe(): Promise<void> {
-    if (this.#isProbing) return;
-    this.#isProbing = true;
-    if (await this.#prober.askOnce(this.#leader, PROBE, REQUEST_TIMEOUT_MS).catch(() => false))
-      this.#heardTick = this.#ticks;
-    this.#isProbing = false;
+    const isEarly = errorCode === ErrorCode.UNKNOWN_SERVER_ERROR && !this.#host.membership.hasBeenAssigned;
+    if (!isDeposed && !isEarly) this.#host.report(error);
   }
 
   #fail(error: Error): void {
     if (this.isClosed) return;
-    this.close();
-    for (const target of this.targets) this.#host.routes.forget(target, this.#address);
     if (isFinalError(error)) this.#pausedUntilMs = this.#nowMs + REJECTED_PAUSE_MS;
-    if (!this.hasLocks)
+    // The report of lost locks has the cause too.
+    if (this.givesLeases || !this.hasLocks)
       this.#host.report(
         new Error(`Fetching from ${this.#address} failed, and is retried. ${error.message}`, { cause: error }),
       );
-    for (const locks of this.#partitions.values()) locks.lose(error.message);
+    this.#abandon(error);
   }
-}
 
-function keyOf({ topicId, partition }: Target): string {
-  return `${topicId} ${partition}`;
+  #abandon(error: Error): void {
+    if (this.isClosed) return;
+    this.close(error.message);
+    for (const target of this.targets) this.#host.routes.forget(target, this.#address);
+  }
 }

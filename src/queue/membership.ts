@@ -8,6 +8,9 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { shareGroupHeartbeatApi } from '../kafka-protocol/messages/share-group-heartbeat.ts';
 import type { TimerHandle } from '../std/environment.ts';
+import { messageOf } from '../std/message-of.ts';
+import { sleep } from '../std/sleep.ts';
+import { hasCode } from './permissions.ts';
 
 const EPOCH = { join: 0, leave: -1 };
 const FORGOTTEN: readonly number[] = [
@@ -38,18 +41,19 @@ export class Membership {
     this.#member = member;
   }
 
-  /** After one has succeeded, heartbeats go on until the worker leaves. */
-  async heartbeat(): Promise<void> {
-    const { errorCode, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = await this.#send();
-    if (this.#epoch === EPOCH.leave) return;
-    if (this.#epoch !== EPOCH.join && FORGOTTEN.includes(errorCode)) {
-      this.#epoch = EPOCH.join;
-      return this.heartbeat();
+  /** Killed workers keep their places until their sessions expire, so a full group is worth waiting for that long. */
+  async join(sessionMs: number): Promise<void> {
+    const { clock, timers, timeoutMs } = this.#client;
+    const deadlineMs = clock.monotonicMs() + sessionMs + timeoutMs;
+    for (;;) {
+      try {
+        return await this.#heartbeat();
+      } catch (error) {
+        if (!hasCode(error, ErrorCode.GROUP_MAX_SIZE_REACHED) || clock.monotonicMs() >= deadlineMs) throw error;
+        this.#member.report(new Error(`${messageOf(error)}. The worker waits for a place`));
+        await sleep(timers, RETRY_MS);
+      }
     }
-    expectNone(`Group ${this.#member.groupId}`, errorCode, errorMessage);
-    this.#epoch = memberEpoch;
-    this.hasBeenAssigned ||= Boolean(assignment?.topicPartitions.length);
-    this.#schedule(heartbeatIntervalMs);
   }
 
   async leave(): Promise<void> {
@@ -59,13 +63,31 @@ export class Membership {
       this.#timer = this.#client.timers.after(LEAVE_TIMEOUT_MS, () => resolve(undefined));
       this.#send().then(resolve, resolve);
     });
+  }
+
+  close(): void {
     this.#timer?.cancel();
+    this.#epoch = EPOCH.leave;
     this.#client.close();
+  }
+
+  /** After one has succeeded, heartbeats go on until the worker leaves. */
+  async #heartbeat(): Promise<void> {
+    const { errorCode, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = await this.#send();
+    if (this.#epoch === EPOCH.leave) return;
+    if (this.#epoch !== EPOCH.join && FORGOTTEN.includes(errorCode)) {
+      this.#epoch = EPOCH.join;
+      return this.#heartbeat();
+    }
+    expectNone(`Group ${this.#member.groupId}`, errorCode, errorMessage);
+    this.#epoch = memberEpoch;
+    this.hasBeenAssigned ||= Boolean(assignment?.topicPartitions.length);
+    this.#schedule(heartbeatIntervalMs);
   }
 
   #schedule(delayMs: number): void {
     this.#timer = this.#client.timers.after(delayMs, () =>
-      this.heartbeat().catch((error: Error) => {
+      this.#heartbeat().catch((error: Error) => {
         if (this.#epoch === EPOCH.leave) return;
         this.#schedule(RETRY_MS);
         this.#member.report(error);

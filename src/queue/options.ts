@@ -5,25 +5,26 @@ import type { WorkerOptions } from './queue.d.cts';
 type Rule = readonly [expected: string, accepts: (value: unknown) => boolean];
 
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== '';
+const isTopic = (value: unknown): boolean => isText(value) && /^[\w.-]{1,249}$/.test(value);
 const integer = (min: number, max = 2 ** 31 - 1): Rule => [
   `an integer from ${min} to ${max}`,
   (value) => typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max,
 ];
 const TEXT: Rule = ['a string that is not empty', isText];
-const TOPIC: Rule = ['the name of a topic', (value) => isText(value) && /^[\w.-]{1,249}$/.test(value)];
 const REQUIRED: readonly string[] = ['brokers', 'topic', 'group'];
 const RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
   brokers: [
     "an array of addresses, such as ['localhost:9092']",
     (value) => Array.isArray(value) && value.length > 0 && value.every((each) => isText(each) && parseEndpoint(each)),
   ],
-  topic: TOPIC,
+  topic: ['the name of a topic', isTopic],
   group: TEXT,
   concurrency: integer(1, 100_000),
   attempts: integer(1, 10_000),
   backoffMs: integer(0),
   maxBackoffMs: integer(0),
-  deadLetterTopic: TOPIC,
+  timeoutMs: integer(1),
+  deadLetterTopic: ['the name of a topic, or false', (value) => value === false || isTopic(value)],
   onError: ['a function', (value) => typeof value === 'function'],
   clientId: TEXT,
   ssl: ['a boolean, or options for tls.connect()', (value) => ['boolean', 'object'].includes(typeof value)],

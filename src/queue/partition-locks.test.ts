@@ -10,12 +10,14 @@ const batch = (baseOffset: number, length: number) =>
     { baseOffset },
   );
 
+const TERMS = { renewAtMs: 0, expiresMs: 1, isLease: false, deliveryLimit: 5 };
+
 function acquire(records: Uint8Array, lastOffset: number) {
   const errors: string[] = [];
   const member = { groupId: 'g', memberId: 'm', topic: 'jobs', report: ({ message }: Error) => errors.push(message) };
-  const locks = new PartitionLocks({ topicId: 'id', partition: 0 }, member);
-  const fetched = { records, acquiredRecords: [{ firstOffset: 0, lastOffset, deliveryCount: 1 }] };
-  return { locks, errors, fetched, jobs: locks.acquire(fetched, 0) };
+  const locks = new PartitionLocks({ topicId: 'id', partition: 0 }, { ...member, giveUp: () => expect.unreachable() });
+  const fetched = { records, acquiredRecords: [{ firstOffset: 0, lastOffset, deliveryCount: 1, isSuspect: false }] };
+  return { locks, errors, fetched, jobs: locks.acquire(fetched, TERMS) };
 }
 
 test('offsets without a record are gaps, but those of a corrupt batch are released', () => {
@@ -36,15 +38,15 @@ test('one expired lock does not cost the other acknowledgements', () => {
     const { firstOffset, lastOffset } = locks.nextAcknowledgements(-1)[0]!;
     const hasExpired = firstOffset <= 37 && lastOffset >= 37;
     if (!hasExpired) accepted += lastOffset - firstOffset + 1;
-    locks.confirm(hasExpired ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.NONE, null, 0);
+    locks.confirm(hasExpired ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.NONE, null, TERMS);
   }
   expect([accepted, locks.size]).toEqual([99, 0]);
 });
 
 test('a job that arrives again aborts its earlier run, and is not decoded again', () => {
   const { locks, jobs, fetched } = acquire(batch(0, 2), 0);
-  const again = locks.acquire(fetched, 0);
-  expect([...jobs, ...again].map(([{ lost }]) => lost.signal.aborted)).toEqual([true, false]);
+  const again = locks.acquire(fetched, TERMS);
+  expect([...jobs, ...again].map(([{ controller }]) => controller.signal.aborted)).toEqual([true, false]);
   expect(again[0]![1]).toBe(jobs[0]![1]);
 });
 
@@ -52,6 +54,9 @@ test('records are not taken for gaps because an earlier part of their batch had 
   const [first, second] = [batch(0, 1), batch(0, 2)];
   second.set(first.subarray(17, 21), 17);
   const { locks } = acquire(first, 0);
-  locks.acquire({ records: second, acquiredRecords: [{ firstOffset: 1, lastOffset: 1, deliveryCount: 1 }] }, 0);
+  locks.acquire(
+    { records: second, acquiredRecords: [{ firstOffset: 1, lastOffset: 1, deliveryCount: 1, isSuspect: false }] },
+    TERMS,
+  );
   expect(locks.nextAcknowledgements(-1)).toMatchObject([{ acknowledgeTypes: [ACKNOWLEDGE_TYPE.release] }]);
 });

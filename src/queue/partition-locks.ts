@@ -1,7 +1,8 @@
 /** The records of one partition that the worker has acquired, until their acknowledgements are confirmed. */
 import { RequestError } from '../client/request-error.ts';
+import { Codec, canDecompress } from '../kafka-protocol/compression.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import { ACKNOWLEDGE_TYPE, type AcknowledgementBatch } from '../kafka-protocol/messages/share-fetch.ts';
+import { ACKNOWLEDGE_TYPE, type Failure, type LockedRange } from '../kafka-protocol/messages/share-fetch.ts';
 import { iterateBatches, type RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
 import { counted } from '../std/counted.ts';
@@ -9,57 +10,113 @@ import { messageOf } from '../std/message-of.ts';
 import type { Member } from './membership.ts';
 import type { Target } from './routes.ts';
 
-/** A compressed batch arrives whole with each of its records. One batch has the new records, and one the retries. */
+/** Kafka sends a batch whole with each of its records. One batch has the new records, and one the retries. */
 const CACHED_BATCHES = 2;
+/** A leader that returns after an outage still has the leases, so the outcome of a finished job is worth keeping. */
+const OUTCOME_KEPT_MS = 3_600_000;
+const NOT_AN_ATTEMPT: Failure = { reason: '', delayMs: 0, isAttempt: false };
+const NO_ZSTD =
+  'The worker takes no more jobs, because they are compressed with zstd. Use Node.js 22.15 or later, or install @toondepauw/node-zstd beside the bundle';
+
+/** Both are on the monotonic clock. */
+export interface LockTimes {
+  readonly renewAtMs: number;
+  readonly expiresMs: number;
+}
+
+/** What the leader gives its locks. */
+export interface LockTerms extends LockTimes {
+  readonly isLease: boolean;
+  readonly deliveryLimit: number;
+}
 
 export interface Lock {
   readonly partition: number;
   readonly offset: number;
   readonly attempt: number;
-  readonly lost: AbortController;
+  readonly isLastAttempt: boolean;
+  /** It outlasts its leader and its connection, and can be handed back at no cost. */
+  readonly isLease: boolean;
+  /** The job may have crashed a worker, and has one attempt left. */
+  readonly isSuspect: boolean;
+  /** It fires the job's signal. */
+  readonly controller: AbortController;
   /** Undefined while the job runs. */
   outcome: Exclude<keyof typeof ACKNOWLEDGE_TYPE, 'renew'> | undefined;
-  renewedMs: number;
+  failure: Failure | undefined;
+  isOutcomeSent: boolean;
+  isLost: boolean;
+  times: LockTimes;
   /** The most acknowledgements that a request with this one may have for the partition. */
   lotSize: number;
 }
 
+export interface Batch {
+  readonly firstOffset: number;
+  lastOffset: number;
+  readonly acknowledgeTypes: readonly number[];
+  readonly failure: Failure | undefined;
+}
+
+export interface LockHolder extends Member {
+  /** The worker cannot run these jobs, and must leave them to others. */
+  readonly giveUp: (error: Error) => void;
+}
+
 interface Fetched {
   readonly records: Uint8Array | null;
-  readonly acquiredRecords: readonly { firstOffset: number; lastOffset: number; deliveryCount: number }[];
+  readonly acquiredRecords: readonly (LockedRange & { readonly isSuspect: boolean })[];
+}
+
+export function handBack(lock: Lock): void {
+  lock.outcome = 'release';
+  lock.failure = NOT_AN_ATTEMPT;
 }
 
 export class PartitionLocks {
   readonly target: Target;
+  /** The session that made the latest claim, until it fails. What others receive for this partition is ignored. */
+  owner: object | undefined;
   readonly #name: string;
-  readonly #report: Member['report'];
+  readonly #holder: LockHolder;
   readonly #locks = new Map<number, Lock>();
+  #isClaiming = false;
   #sent: (readonly [Lock, Lock['outcome']])[] = [];
   #decoded: { readonly bytes: Uint8Array; readonly records: readonly LogRecord[] }[] = [];
 
-  constructor(target: Target, { topic, report }: Member) {
-    this.target = target;
-    this.#name = `${topic}-${target.partition}`;
-    this.#report = report;
+  constructor({ topicId, partition }: Target, holder: LockHolder) {
+    this.target = { topicId, partition };
+    this.#name = `${holder.topic}-${partition}`;
+    this.#holder = holder;
   }
 
   get size(): number {
     return this.#locks.size;
   }
 
-  /** Returns the jobs. An offset without a record is a gap, and one whose batch cannot be read is released. */
-  acquire({ records, acquiredRecords }: Fetched, nowMs: number): [Lock, LogRecord][] {
-    const { partition } = this.target;
+  /** There are locks, and the worker does not know which broker has them. */
+  get isInDoubt(): boolean {
+    return this.size > 0 && (this.owner === undefined || this.#isClaiming);
+  }
+
+  /** Returns the jobs. An offset without a record is a gap. */
+  acquire({ records, acquiredRecords }: Fetched, terms: LockTerms): [Lock, LogRecord][] {
     const acquired = new Map<number, Lock>();
-    for (const { firstOffset, lastOffset, deliveryCount: attempt } of acquiredRecords) {
+    for (const { firstOffset, lastOffset, deliveryCount: attempt, isSuspect } of acquiredRecords) {
       for (let offset = firstOffset; offset <= lastOffset; offset++)
         acquired.set(offset, {
-          partition,
+          partition: this.target.partition,
           offset,
           attempt,
-          lost: new AbortController(),
+          isLastAttempt: attempt >= terms.deliveryLimit,
+          isLease: terms.isLease,
+          isSuspect,
+          controller: new AbortController(),
           outcome: 'gap',
-          renewedMs: nowMs,
+          failure: undefined,
+          isOutcomeSent: false,
+          isLost: false,
+          times: terms,
           lotSize: Infinity,
         });
     }
@@ -74,12 +131,7 @@ export class PartitionLocks {
           jobs.push([lock, record]);
         }
       } catch (error) {
-        const { baseOffset, lastOffset } = batch;
-        for (const [offset, lock] of acquired)
-          if (offset >= baseOffset && offset <= lastOffset) lock.outcome = 'release';
-        this.#report(
-          new Error(`Offsets ${baseOffset} to ${lastOffset} of ${this.#name} cannot be read. ${messageOf(error)}`),
-        );
+        this.#releaseUnreadable(batch, [...acquired.values()], error);
       }
     }
     for (const [offset, lock] of acquired) this.#locks.set(offset, lock);
@@ -91,51 +143,100 @@ export class PartitionLocks {
     return false;
   }
 
-  /** The outcomes of finished jobs, and renewals for the locks that are not newer than `renewUpToMs`. */
-  nextAcknowledgements(renewUpToMs: number): AcknowledgementBatch[] {
-    const due = [...this.#locks.values()].filter((lock) => lock.outcome !== undefined || lock.renewedMs <= renewUpToMs);
+  /** Moves the partition to a session, which must ask its broker for the returned leases. */
+  claim(owner: object): LockedRange[] {
+    this.disown('The partition has a new leader');
+    this.owner = owner;
+    this.#isClaiming = true;
+    return [...this.#locks.values()]
+      .sort((a, b) => a.offset - b.offset)
+      .map(({ offset, attempt }) => ({ firstOffset: offset, lastOffset: offset, deliveryCount: attempt }));
+  }
+
+  confirmClaim(kept: readonly LockedRange[], times: LockTimes, nowMs: number): void {
+    const offsets = new Set(kept.map(({ firstOffset }) => firstOffset));
+    this.#isClaiming = false;
+    for (const lock of this.#locks.values()) {
+      if (offsets.has(lock.offset)) lock.times = times;
+      // The acknowledgement was stored, and only its response was lost.
+      else if (lock.isOutcomeSent && nowMs < lock.times.expiresMs) this.#locks.delete(lock.offset);
+    }
+    this.lose('The leader no longer has it', ({ offset }) => !offsets.has(offset));
+  }
+
+  /** The session or its broker's leadership has ended, which only leases outlast. */
+  disown(reason: string): void {
+    this.owner = undefined;
+    this.#sent = [];
+    this.lose(reason, ({ isLease }) => !isLease);
+  }
+
+  /** The outcomes of finished jobs, and the renewals that are due by `renewUpToMs`. */
+  nextAcknowledgements(renewUpToMs: number): Batch[] {
+    const due = [...this.#locks.values()].filter(
+      ({ outcome, times }) => outcome !== undefined || times.renewAtMs <= renewUpToMs,
+    );
     const lot = due.slice(
       0,
       due.reduce((least, { lotSize }) => Math.min(least, lotSize), due.length),
     );
     this.#sent = lot.sort((a, b) => a.offset - b.offset).map((lock) => [lock, lock.outcome]);
-    const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = [];
-    for (const { offset, outcome } of lot) {
+    const batches: Batch[] = [];
+    for (const lock of lot) {
+      const { offset, outcome } = lock;
       const last = batches.at(-1);
       const type = ACKNOWLEDGE_TYPE[outcome ?? 'renew'];
-      if (last?.lastOffset === offset - 1 && last.acknowledgeTypes[0] === type) last.lastOffset = offset;
-      else batches.push({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type] });
+      const failure = lock.isLease ? lock.failure : undefined;
+      lock.isOutcomeSent = outcome !== undefined;
+      if (last?.lastOffset === offset - 1 && last.acknowledgeTypes[0] === type && isSame(last.failure, failure))
+        last.lastOffset = offset;
+      else batches.push({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type], failure });
     }
     return batches;
   }
 
   /** One lost lock fails all acknowledgements of its partition, so they are sent again in halves. */
-  confirm(code: number, message: string | null, sentMs: number): void {
-    const sent = new Map(this.#sent.splice(0));
+  confirm(code: number, message: string | null, times: LockTimes): void {
+    const sent = this.#sent.splice(0);
     if (code === ErrorCode.NONE) {
       for (const [lock, outcome] of sent) {
         if (outcome !== undefined) this.#locks.delete(lock.offset);
         else {
-          lock.renewedMs = sentMs;
+          lock.times = times;
           lock.lotSize = Infinity;
         }
       }
-    } else if (code === ErrorCode.INVALID_RECORD_STATE && sent.size > 1) {
-      for (const lock of sent.keys()) lock.lotSize = Math.ceil(sent.size / 2);
-    } else this.lose(new RequestError('The acknowledgement failed', code, message).message, (lock) => sent.has(lock));
+    } else if (code === ErrorCode.INVALID_RECORD_STATE && sent.length > 1) {
+      for (const [lock] of sent) lock.lotSize = Math.ceil(sent.length / 2);
+    } else {
+      const failed = new Map(sent);
+      this.lose(new RequestError('The acknowledgement failed', code, message).message, (lock) => failed.has(lock));
+    }
+  }
+
+  expire(nowMs: number): void {
+    this.lose(
+      'It was not renewed in time',
+      ({ outcome, times }) => nowMs >= times.expiresMs + (outcome === undefined ? 0 : OUTCOME_KEPT_MS),
+    );
   }
 
   lose(reason: string, matches: (lock: Lock) => boolean = () => true): void {
+    if (!this.has(matches)) return;
     const lost = [...this.#locks.values()].filter(matches);
-    if (lost.length === 0) return;
     const error = new Error(
       `The worker lost the lock of ${counted(lost.length, 'job')} in ${this.#name}, which may run again. ${reason}`,
     );
     for (const lock of lost) {
       this.#locks.delete(lock.offset);
-      if (lock.outcome === undefined) lock.lost.abort(error);
+      lock.isLost = true;
+      if (lock.outcome === undefined) lock.controller.abort(error);
     }
-    this.#report(error);
+    this.#holder.report(error);
+  }
+
+  forgetBatches(): void {
+    this.#decoded = [];
   }
 
   #decode(batch: RecordBatch): readonly LogRecord[] {
@@ -146,4 +247,20 @@ export class PartitionLocks {
     this.#decoded = [decoded, ...this.#decoded.filter((each) => each !== decoded)].slice(0, CACHED_BATCHES);
     return decoded.records;
   }
+
+  /** A missing codec is this worker's fault, and must not use up the jobs' attempts. */
+  #releaseUnreadable({ baseOffset, lastOffset, codec }: RecordBatch, acquired: readonly Lock[], error: unknown): void {
+    const lacksCodec = codec === Codec.zstd && !canDecompress(codec);
+    const reason = `Offsets ${baseOffset} to ${lastOffset} of ${this.#name} cannot be read. ${messageOf(error)}`;
+    for (const lock of acquired.filter(({ offset }) => offset >= baseOffset && offset <= lastOffset)) {
+      lock.outcome = 'release';
+      lock.failure = lacksCodec ? NOT_AN_ATTEMPT : { reason, delayMs: -1, isAttempt: true };
+    }
+    if (lacksCodec) this.#holder.giveUp(new Error(NO_ZSTD));
+    else this.#holder.report(new Error(reason));
+  }
+}
+
+function isSame(some: Failure | undefined, other: Failure | undefined): boolean {
+  return some?.reason === other?.reason && some?.delayMs === other?.delayMs && some?.isAttempt === other?.isAttempt;
 }

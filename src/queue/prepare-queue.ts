@@ -4,48 +4,141 @@
  */
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { RequestError, unlessRejected } from '../client/request-error.ts';
-import { createTopic } from '../client/topics.ts';
+import { RequestError } from '../client/request-error.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
+import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
+import type { TimerHandle } from '../std/environment.ts';
+import { messageOf } from '../std/message-of.ts';
+import { clusterPrefix, DEFAULT_PREFIX, defaultName, PREFIX, prepareDeadLetterTopic } from './dead-letter-setup.ts';
+import { find, missingDefaults } from './own-configs.ts';
+import { needs, SetupError } from './permissions.ts';
 import type { WorkerOptions } from './queue.d.cts';
 
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
-const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-const ENABLE = 'errors.deadletterqueue.group.enable';
+const COPY = 'errors.deadletterqueue.copy.record.enable';
+const LIMIT = 'share.delivery.count.limit';
 const GROUP_DEFAULTS = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' };
-/** Dead letters are not compressed, so one can be far larger than its job's batch was. */
-const TOPIC_DEFAULTS = { [ENABLE]: 'true', 'max.message.bytes': `${BATCH_BYTES_MAX}` };
-const DENIED = [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.GROUP_AUTHORIZATION_FAILED];
 const READ_BIT = 1 << 3;
+const RETRY_MS = 10_000;
 
-export async function prepareQueue(
-  client: KafkaClient,
-  options: WorkerOptions,
-  report: (error: Error) => void,
-): Promise<void> {
-  const { topic, group, deadLetterTopic } = options;
-  await expectReadable(client, topic).catch(needs(`Read on topic ${topic}`));
-  const resource = { kind: 'group', name: group } as const;
-  const configs = await describeConfigs(client, resource).catch(needs(`DescribeConfigs on group ${group}`));
-  const changes = [...missingDefaults(configs, GROUP_DEFAULTS), ...changesFor(options, configs)];
-  if (deadLetterTopic !== undefined) {
-    const isNew = find(configs, DEAD_LETTER_TOPIC)?.value !== deadLetterTopic;
-    if (isNew) await expectPrefix(client, deadLetterTopic, report);
-    await prepareDeadLetterTopic(client, deadLetterTopic, isNew);
-  }
-  if (changes.length > 0)
-    await alterConfigs(client, resource, changes).catch(needs(`AlterConfigs on group ${group}`, changes));
+/** From the group's configs at the worker's start. */
+export interface GroupRules {
+  readonly deliveryLimit: number;
+  readonly mayRenew: boolean;
+  readonly sessionMs: number;
 }
 
-/** A `catch` handler that names the permission if the request was denied. */
-export function needs(permission: string, changes: readonly ConfigChange[] = []): (cause: unknown) => never {
-  const purpose = changes.map(({ name, value }) => `${name}=${value}`).join(' ');
-  return (cause) => {
-    if (!hasCode(cause, ...DENIED)) throw cause;
-    throw new Error(`The worker needs the permission ${permission}${purpose && `, to set ${purpose}`}`, { cause });
-  };
+export class QueueSetup {
+  readonly #client: KafkaClient;
+  readonly #options: WorkerOptions;
+  readonly #report: (error: Error) => void;
+  /** The configs that the options have changed. */
+  #changed: readonly ConfigChange[] = [];
+  #retry: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(client: KafkaClient, options: WorkerOptions, report: (error: Error) => void) {
+    this.#client = client;
+    this.#options = options;
+    this.#report = report;
+  }
+
+  async prepare(): Promise<GroupRules> {
+    const { topic, deadLetterTopic } = this.#options;
+    await expectReadable(this.#client, topic).catch(needs(`Read on topic ${topic}`));
+    const configs = await this.#describeGroup();
+    this.#changed = changesFor(this.#options, configs);
+    if (deadLetterTopic) await this.#prepareChosenTopic(deadLetterTopic, configs);
+    await this.#alterGroup([...missingDefaults(configs, GROUP_DEFAULTS), ...this.#changed]);
+    if (deadLetterTopic === undefined) await this.#offerDeadLetters(configs);
+    const current = (name: string): string | undefined =>
+      [...this.#changed, ...configs].find((each) => each.name === name)?.value ?? undefined;
+    return {
+      deliveryLimit: Number(current(LIMIT) ?? 5),
+      mayRenew: current('share.renew.acknowledge.enable')?.toLowerCase() !== 'false',
+      sessionMs: Number(current('share.session.timeout.ms') ?? 45_000),
+    };
+  }
+
+  /** To be called after the join, so that one of two workers that start at once sees the other. */
+  async warnOfOtherTopics(): Promise<void> {
+    const { group, topic } = this.#options;
+    if (this.#changed.length === 0) return;
+    const request = { api: shareGroupDescribeApi, body: { groupIds: [group] } };
+    const response = await this.#client.askCoordinator(group, request).catch(() => undefined);
+    const topics = new Set(response?.groups[0]?.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames));
+    topics.delete(topic);
+    if (topics.size === 0) return;
+    const changes = this.#changed.map(({ name, value }) => `${name}=${value}`).join(' ');
+    this.#report(
+      new Error(
+        `Group ${group} also reads ${[...topics].join(', ')}, where the options for ${topic} now apply too (${changes}). Give each topic a group of its own`,
+      ),
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+  }
+
+  async #prepareChosenTopic(name: string, configs: readonly Config[]): Promise<void> {
+    const isNewToGroup = find(configs, DEAD_LETTER_TOPIC)?.value !== name;
+    const prefix = isNewToGroup ? await clusterPrefix(this.#client) : '';
+    if (prefix !== undefined && !name.startsWith(prefix))
+      throw new Error(`The option deadLetterTopic must start with "${prefix}", the cluster's ${PREFIX}`);
+    if (prefix === undefined && !name.startsWith(DEFAULT_PREFIX))
+      this.#report(
+        new Error(`Topic ${name} gets no dead letters unless the cluster's ${PREFIX} was changed from "dlq."`),
+      );
+    await prepareDeadLetterTopic(this.#client, { name, source: this.#options.topic, isNewToGroup, isChosen: true });
+  }
+
+  /** The user has not asked for these dead letters, so their failure does not stop the worker. */
+  async #offerDeadLetters(configs?: readonly Config[]): Promise<void> {
+    try {
+      await this.#prepareDefaultTopic(configs ?? (await this.#describeGroup()));
+    } catch (cause) {
+      if (this.#retry === undefined) {
+        const problem = `Jobs that are rejected or out of attempts are dropped, without dead letters. ${messageOf(cause)}`;
+        this.#report(new Error(`${problem}. To accept that, set deadLetterTopic: false`, { cause }));
+      }
+      if (!this.#isClosed && !(cause instanceof SetupError))
+        this.#retry = this.#client.timers.after(RETRY_MS, () => void this.#offerDeadLetters());
+    }
+  }
+
+  async #prepareDefaultTopic(configs: readonly Config[]): Promise<void> {
+    const config = find(configs, DEAD_LETTER_TOPIC);
+    const topic = { source: this.#options.topic, isChosen: false };
+    if (config === undefined) throw new SetupError(`This cluster lacks the group config ${DEAD_LETTER_TOPIC}`);
+    if (config.source === 'group') {
+      const name = defaultName(this.#options, undefined);
+      // The topic may have been deleted. While it is missing, the jobs wait and doctor reports them.
+      if (config.value === name)
+        await prepareDeadLetterTopic(this.#client, { ...topic, name, isNewToGroup: false }).catch(this.#report);
+      return;
+    }
+    const name = defaultName(this.#options, await clusterPrefix(this.#client));
+    const defaults = { [DEAD_LETTER_TOPIC]: name, [COPY]: 'true' };
+    await prepareDeadLetterTopic(this.#client, { ...topic, name, isNewToGroup: true });
+    // Another worker may have chosen a topic meanwhile.
+    await this.#alterGroup(missingDefaults(await this.#describeGroup(), defaults));
+  }
+
+  #describeGroup(): Promise<Config[]> {
+    const { group: name } = this.#options;
+    return describeConfigs(this.#client, { kind: 'group', name }).catch(needs(`DescribeConfigs on group ${name}`));
+  }
+
+  async #alterGroup(changes: readonly ConfigChange[]): Promise<void> {
+    const { group: name } = this.#options;
+    if (changes.length === 0) return;
+    await alterConfigs(this.#client, { kind: 'group', name }, changes).catch(
+      needs(`AlterConfigs on group ${name}`, changes),
+    );
+  }
 }
 
 async function expectReadable(client: KafkaClient, name: string): Promise<void> {
@@ -57,70 +150,22 @@ async function expectReadable(client: KafkaClient, name: string): Promise<void> 
 }
 
 function changesFor(options: WorkerOptions, configs: readonly Config[]): ConfigChange[] {
+  const { attempts, backoffMs, maxBackoffMs, deadLetterTopic } = options;
   const wanted = [
-    // Brokers allow no limit below 2, so with one attempt the worker rejects a job that fails.
-    ['attempts', 'share.delivery.count.limit', Math.max(2, options.attempts ?? 0)],
-    ['backoffMs', 'share.retry.backoff.ms', options.backoffMs],
-    ['maxBackoffMs', 'share.retry.backoff.max.ms', options.maxBackoffMs],
-    ['deadLetterTopic', DEAD_LETTER_TOPIC, options.deadLetterTopic],
-    ['deadLetterTopic', 'errors.deadletterqueue.copy.record.enable', true],
+    // With one attempt, the worker itself rejects a job that fails.
+    ['attempts', LIMIT, attempts === 1 ? undefined : attempts],
+    ['backoffMs', 'share.retry.backoff.ms', backoffMs],
+    ['maxBackoffMs', 'share.retry.backoff.max.ms', maxBackoffMs],
+    ['deadLetterTopic', DEAD_LETTER_TOPIC, deadLetterTopic],
+    ['deadLetterTopic', COPY, deadLetterTopic ? true : undefined],
   ] as const;
-  return wanted.flatMap(([option, name, value]) => {
+  return wanted.flatMap(([option, name, value]): ConfigChange[] => {
     const config = find(configs, name);
-    if (options[option] === undefined || (config?.value ?? '0') === `${value}`) return [];
+    // The config is deleted, so that removing the option brings the dead letters back.
+    if (value === false) return config?.value ? [{ name, value: null }] : [];
+    if (value === undefined || (config?.value ?? '0') === `${value}`) return [];
     if (config === undefined)
       throw new Error(`The option ${option} needs the group config ${name}, which this cluster lacks`);
-    return { name, value: `${value}` };
+    return [{ name, value: `${value}` }];
   });
-}
-
-async function expectPrefix(client: KafkaClient, topic: string, report: (error: Error) => void): Promise<void> {
-  const { brokers } = await client.metadata([]);
-  // Any one of them may be silent.
-  const own = client.fork();
-  const asked = brokers
-    .slice(0, 3)
-    .map(({ nodeId }) => describeConfigs(own, { kind: 'broker', name: `${nodeId}` }).catch(unlessRejected));
-  const prefix = find((await Promise.any(asked).catch(() => undefined)) ?? [], PREFIX)?.value ?? undefined;
-  own.close();
-  if (topic.startsWith(prefix ?? 'dlq.')) return;
-  if (prefix !== undefined)
-    throw new Error(`The option deadLetterTopic must start with "${prefix}", the cluster's ${PREFIX}`);
-  report(new Error(`Topic ${topic} gets no dead letters unless the cluster's ${PREFIX} was changed from "dlq."`));
-}
-
-async function prepareDeadLetterTopic(client: KafkaClient, name: string, isNewToGroup: boolean): Promise<void> {
-  const resource = { kind: 'topic', name } as const;
-  let configs: Config[];
-  try {
-    configs = await describeConfigs(client, resource);
-  } catch (error) {
-    // An administrator has set the group up, and brokers write the letters.
-    if (!isNewToGroup && hasCode(error, ...DENIED)) return;
-    if (!hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) needs(`DescribeConfigs on topic ${name}`)(error);
-    await createTopic(client, name, { configs: missingDefaults([], TOPIC_DEFAULTS) }).catch((cause) => {
-      if (!hasCode(cause, ErrorCode.TOPIC_ALREADY_EXISTS)) needs(`Create on topic ${name}`)(cause);
-    });
-    return;
-  }
-  const enable = find(configs, ENABLE);
-  if (enable?.value?.toLowerCase() === 'true') return;
-  if (enable?.source === 'topic') throw new Error(`The option deadLetterTopic names a topic with ${ENABLE}=false`);
-  const changes = missingDefaults(configs, TOPIC_DEFAULTS);
-  await alterConfigs(client, resource, changes).catch(needs(`AlterConfigs on topic ${name}`, changes));
-}
-
-/** A value that somebody has set for the group or topic stays. */
-function missingDefaults(configs: readonly Config[], defaults: Readonly<Record<string, string>>): ConfigChange[] {
-  return Object.entries(defaults)
-    .filter(([name]) => !['group', 'topic'].includes(find(configs, name)?.source ?? 'default'))
-    .map(([name, value]) => ({ name, value }));
-}
-
-function find(configs: readonly Config[], name: string): Config | undefined {
-  return configs.find((config) => config.name === name);
-}
-
-function hasCode(error: unknown, ...codes: readonly number[]): boolean {
-  return error instanceof RequestError && codes.includes(error.code);
 }

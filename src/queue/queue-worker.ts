@@ -1,110 +1,196 @@
-/**
- * Runs the jobs, and divides the free slots among the leaders. A fetch reserves a slot for each job that it may bring.
- */
+/** A worker from its start to its stop. It keeps a session with each leader that has its jobs or its locks. */
+import { CLOSED } from '../client/connection.ts';
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
 import { parseEndpoint } from '../client/parse-endpoint.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import { entryOf } from '../std/entry-of.ts';
 import type { Random, TimerHandle } from '../std/environment.ts';
-import { groupBy } from '../std/group-by.ts';
 import { Secret } from '../std/secret.ts';
-import { LeaderSession, type SessionHost, TICK_MS } from './leader-session.ts';
+import { divideSlots } from './divide-slots.ts';
+import { type JobMachine, JobRunner } from './job-runner.ts';
+import { type NewClient, TICK_MS } from './leader-link.ts';
+import { LeaderSession, type SessionHost } from './leader-session.ts';
 import { Membership } from './membership.ts';
-import type { Lock } from './partition-locks.ts';
-import { needs, prepareQueue } from './prepare-queue.ts';
-import type { Handler, Job, Worker, WorkerOptions } from './queue.d.cts';
+import { handBack, type Lock, PartitionLocks } from './partition-locks.ts';
+import { needs } from './permissions.ts';
+import { type GroupRules, QueueSetup } from './prepare-queue.ts';
+import type { Handler, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
+import { type Print, Reporter } from './reporter.ts';
 import { Routes } from './routes.ts';
 
 const TIMEOUT_MS = 15_000;
-/** An acknowledgement cannot pass a fetch that waits on its connection. */
-const WAIT_MS = { withLocks: 50, idle: 250 };
-const POLL_MS = 50;
-const REPEAT_REPORTS_MS = 30_000;
+/** Longer than a failover. */
+const DISCONNECTED_TICKS = 50;
+/** How long a stopping worker looks for a leader that takes its last acknowledgements. */
+const STOP_TICKS = { withoutLeader: 30, afterDeadline: 10 };
+/** Node 20 lacks the standard symbol inside jest's sandbox. */
+const DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
 
-export interface WorkerMachine extends Pick<KafkaClientOptions, 'clock' | 'timers' | 'connect'> {
+export interface WorkerMachine extends JobMachine, Pick<KafkaClientOptions, 'connect'> {
   readonly random: Random;
+  readonly print?: Print;
 }
 
-export class RejectJobError extends Error {
-  override name = 'RejectJobError';
+interface Parts {
+  readonly newClient: NewClient;
+  readonly client: KafkaClient;
+  readonly reporter: Reporter;
+  readonly setup: QueueSetup;
+  readonly rules: GroupRules;
 }
 
 export class QueueWorker {
-  readonly #options: WorkerOptions;
-  readonly #handler: Handler;
   readonly #machine: WorkerMachine;
-  readonly #client: KafkaClient;
   readonly #host: SessionHost;
+  readonly #runner: JobRunner;
+  readonly #setup: QueueSetup;
+  /** By the leader's address. */
   readonly #sessions = new Map<string, LeaderSession>();
-  readonly #reportedMs = new Map<string, number>();
-  /** The slots without a running job, including reserved ones. */
-  #vacant: number;
+  readonly #locks = new Map<string, PartitionLocks>();
+  #phase: Exclude<WorkerState, 'disconnected'> = 'running';
   #timer: TimerHandle | undefined;
   #isAwake = false;
-  /** It is set once the worker is stopping. */
-  #onDrained: (() => void) | undefined;
+  #ticks = 0;
+  /** When the worker last had a leader that it needed. */
+  #servedTick = 0;
+  #stopped: Promise<void> | undefined;
+  #onDrained: ((isConnected: boolean) => void) | undefined;
+  readonly #deadlines: TimerHandle[] = [];
+  #lastTick = Number.POSITIVE_INFINITY;
 
   /** The options must be valid. */
   static async start(options: WorkerOptions, handler: Handler, machine: WorkerMachine): Promise<Worker> {
-    const worker = new QueueWorker(options, handler, machine);
-    const { membership, routes, report } = worker.#host;
-    const client = worker.#client;
+    const newClient = clientsFor(options, machine);
+    const client = newClient();
+    const reporter = new Reporter(options.onError, machine);
+    const setup = new QueueSetup(client, options, reporter.report);
     try {
-      const metadata = await client.metadata([options.topic]);
-      await prepareQueue(client, options, report);
-      await membership.heartbeat().catch(needs(`Read on group ${options.group}`));
-      routes.learn(metadata);
+      const metadata = await client.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
+      const rules = await setup.prepare();
+      const worker = new QueueWorker(options, handler, machine, { newClient, client, reporter, setup, rules });
+      await worker.#host.membership.join(rules.sessionMs).catch(needs(`Read on group ${options.group}`));
+      await setup.warnOfOtherTopics();
+      worker.#host.routes.learn(metadata);
+      worker.#tick();
+      return worker.#controls();
     } catch (error) {
+      setup.close();
       client.close();
       throw error;
     }
-    worker.#tick();
-    let stopped: Promise<void> | undefined;
-    return { stop: () => (stopped ??= worker.#drain().then(() => membership.leave())) };
   }
 
-  private constructor(options: WorkerOptions, handler: Handler, machine: WorkerMachine) {
-    const { brokers, topic, group, sasl, concurrency = 1, clientId = 'flotilla-queue' } = options;
-    const { clock, timers, connect, random } = machine;
-    const bootstrap = brokers.map((address) => parseEndpoint(address)!);
-    const credentials = sasl && {
-      mechanism: sasl.mechanism.toUpperCase(),
-      user: sasl.username,
-      password: new Secret(sasl.password),
-    };
-    const login = credentials && { credentials, random };
-    const newClient = (): KafkaClient =>
-      new KafkaClient({ clock, timers, connect, bootstrap, clientId, login, timeoutMs: TIMEOUT_MS });
-    const memberId = Buffer.from(random.bytes(16)).toString('base64url');
-    const member = { groupId: group, memberId, topic, report: (error: Error) => this.#reportOnce(error) };
-    this.#options = options;
-    this.#handler = handler;
+  private constructor(options: WorkerOptions, handler: Handler, machine: WorkerMachine, parts: Parts) {
+    const { newClient, client, reporter, setup, rules } = parts;
+    const { report, reportFailure } = reporter;
+    const memberId = Buffer.from(machine.random.bytes(16)).toString('base64url');
+    const member = { groupId: options.group, memberId, topic: options.topic, report };
+    const wake = (): void => this.#wake();
     this.#machine = machine;
-    this.#vacant = concurrency;
-    this.#client = newClient();
+    this.#setup = setup;
+    this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, wake });
     this.#host = {
       ...member,
+      clock: machine.clock,
+      rules,
       newClient,
-      membership: new Membership(this.#client, member),
-      routes: new Routes(newClient(), bootstrap, member),
-      run: (lock, record) => void this.#run(lock, record),
-      wake: () => this.#wake(),
+      wake,
+      membership: new Membership(client, member),
+      routes: new Routes(newClient(), bootstrapOf(options), member),
+      locksOf: (target) =>
+        entryOf(this.#locks, `${target.topicId} ${target.partition}`, () => new PartitionLocks(target, this.#host)),
+      run: (lock, record) => this.#run(lock, record),
+      giveUp: (error) => {
+        this.#enter('failed');
+        report(error);
+      },
     };
+  }
+
+  /** Its functions need no `this`, so that they can be passed as listeners. */
+  #controls(): Worker {
+    const worker = this;
+    return {
+      get state() {
+        const isCutOff = worker.#ticks - worker.#servedTick >= DISCONNECTED_TICKS;
+        return worker.#phase === 'running' && isCutOff ? 'disconnected' : worker.#phase;
+      },
+      get runningJobs() {
+        return worker.#runner.size;
+      },
+      pause: () => this.#enter('paused'),
+      resume: () => this.#enter('running'),
+      stop: (options?: unknown) => this.#stop(Object(options)),
+      [DISPOSE]: () => this.#stop({}),
+    } as Worker;
+  }
+
+  #enter(phase: 'running' | 'paused' | 'failed' | 'stopping'): void {
+    const isFinal = this.#phase !== 'running' && this.#phase !== 'paused';
+    if (phase === this.#phase || (isFinal && phase !== 'stopping')) return;
+    this.#phase = phase;
+    this.#servedTick = this.#ticks;
+    if (phase !== 'running') this.#runner.handBackUnstarted();
+    this.#wake();
+  }
+
+  /** Without a lease, handing the job back would cost it an attempt. */
+  #run(lock: Lock, record: LogRecord): void {
+    const isWanted = this.#phase === 'running' && this.#runner.vacant > 0;
+    const isOverdue = Number.isFinite(this.#lastTick);
+    if (isWanted || (!lock.isLease && !isOverdue)) this.#runner.add(lock, record);
+    else handBack(lock);
+  }
+
+  #stop({ timeoutMs }: StopOptions): Promise<void> {
+    this.#stopped ??= this.#drain();
+    if (Number(timeoutMs ?? Number.NaN) >= 0 && this.#onDrained !== undefined) {
+      const abort = (): void => {
+        this.#lastTick = Math.min(this.#lastTick, this.#ticks + STOP_TICKS.afterDeadline);
+        this.#runner.abortAll(new Error(`The worker stops, and hands the job back after waiting ${timeoutMs} ms`));
+      };
+      this.#deadlines.push(this.#machine.timers.after(Number(timeoutMs), abort));
+    }
+    return this.#stopped;
   }
 
   async #drain(): Promise<void> {
-    await new Promise<void>((resolve) => {
+    const { routes, membership } = this.#host;
+    this.#enter('stopping');
+    const isConnected = await new Promise<boolean>((resolve) => {
       this.#onDrained = resolve;
-      this.#wake();
     });
-    this.#timer?.cancel();
-    this.#host.routes.close();
+    this.#onDrained = undefined;
+    for (const timer of [this.#timer, ...this.#deadlines]) timer?.cancel();
+    for (const locks of this.#locks.values()) locks.lose('No leader responded before the worker stopped');
+    for (const session of this.#sessions.values()) session.close();
+    this.#setup.close();
+    routes.close();
+    if (isConnected) await membership.leave();
+    membership.close();
+    this.#phase = 'stopped';
   }
 
   #tick(): void {
-    this.#timer = this.#machine.timers.after(TICK_MS, () => this.#tick());
-    for (const session of this.#sessions.values()) session.tick();
-    this.#host.routes.refreshIfDue([...this.#sessions.values()].some(({ isLate }) => isLate));
+    const { clock, timers } = this.#machine;
+    const sessions = [...this.#sessions.values()];
+    const nowMs = clock.monotonicMs();
+    this.#timer = timers.after(TICK_MS, () => this.#tick());
+    this.#ticks++;
+    for (const locks of this.#locks.values()) locks.expire(nowMs);
+    for (const session of sessions) session.tick();
+    if (this.#isServedBy(sessions.filter(({ isResponsive }) => isResponsive))) this.#servedTick = this.#ticks;
+    this.#host.routes.refreshIfDue(sessions.some(({ isLate }) => isLate) || this.#isInDoubt);
     this.#wake();
+  }
+
+  #isServedBy(sessions: readonly LeaderSession[]): boolean {
+    if (this.#phase !== 'stopping') return sessions.some(({ targets }) => targets.length > 0);
+    return this.#runner.size > 0 || sessions.some(({ hasLocks, expected }) => hasLocks || expected.slots > 0);
+  }
+
+  get #isInDoubt(): boolean {
+    return [...this.#locks.values()].some(({ isInDoubt }) => isInDoubt);
   }
 
   /** Jobs that end in the same turn share a request. */
@@ -114,109 +200,60 @@ export class QueueWorker {
     this.#machine.timers.soon(() => {
       this.#isAwake = false;
       this.#reviewSessions();
-      this.#dispatch();
-      if (this.#sessions.size === 0 && this.#vacant === (this.#options.concurrency ?? 1)) this.#onDrained?.();
+      divideSlots([...this.#sessions.values()], {
+        vacant: this.#phase === 'running' ? this.#runner.vacant : 0,
+        holdsSuspect: () => [...this.#locks.values()].some((locks) => locks.has(({ isSuspect }) => isSuspect)),
+        nowMs: this.#machine.clock.monotonicMs(),
+      });
+      if (this.#phase === 'stopping' && this.#runner.size === 0) this.#stopIfDone();
     });
   }
 
-  #wantsJobsOf(session: LeaderSession): boolean {
-    return this.#onDrained === undefined && !session.isClosed && session.targets.length > 0;
+  #stopIfDone(): void {
+    const lastTick = this.#deadlines.length > 0 ? this.#lastTick : this.#servedTick + STOP_TICKS.withoutLeader;
+    if (this.#sessions.size === 0 && !this.#isInDoubt) this.#onDrained?.(true);
+    else if (this.#ticks >= lastTick) this.#onDrained?.(false);
   }
 
   #reviewSessions(): void {
-    const isStopping = this.#onDrained !== undefined;
+    const { routes, locksOf } = this.#host;
+    const isNeeded = (address: string): boolean =>
+      routes.byLeader.get(address)?.some((route) => this.#phase === 'running' || locksOf(route).size > 0) === true;
     for (const [address, session] of this.#sessions) {
-      if (!this.#wantsJobsOf(session) && session.reserved === 0 && !session.hasLocks) session.close();
-      if (session.isClosed && (isStopping || !session.isPaused)) this.#sessions.delete(address);
+      const isUnused = !isNeeded(address) && session.expected.slots === 0 && !session.hasLocks;
+      // Its broker may turn out to have the leases still, and would end them with the connection.
+      if (isUnused && !this.#isInDoubt) session.close();
+      if (session.isClosed && (this.#phase === 'stopping' || !session.isPaused)) this.#sessions.delete(address);
     }
-    for (const [address, [route]] of isStopping ? [] : this.#host.routes.byLeader)
-      if (!this.#sessions.has(address)) this.#sessions.set(address, new LeaderSession(route!.leader, this.#host));
-  }
-
-  /**
-   * The leader that was asked longest ago comes first. Those with a backlog share the slots. The others are polled with
-   * one slot each, and may keep it to wait for a job only if no leader would go short.
-   */
-  #dispatch(): void {
-    const nowMs = this.#machine.clock.monotonicMs();
-    const sessions = [...this.#sessions.values()].sort((a, b) => a.fetchedMs - b.fetchedMs);
-    const sources = sessions.filter((session) => this.#wantsJobsOf(session));
-    const backlogs = sources.filter(({ hasBacklog }) => hasBacklog).length;
-    const mayWait = sources.length === 1 || (backlogs === 0 && this.#vacant >= sources.length);
-    const shareOf = (session: LeaderSession): number => {
-      if (!sources.includes(session)) return 0;
-      if (session.hasBacklog || sources.length === 1) return Math.ceil(this.#vacant / Math.max(1, backlogs));
-      return mayWait || nowMs - session.fetchedMs >= POLL_MS ? 1 : 0;
-    };
-    let free = sessions.reduce((left, { reserved }) => left - reserved, this.#vacant);
-    for (const session of sessions.filter(({ isReady }) => isReady)) {
-      session.send(Math.min(free, shareOf(session)), mayWait ? WAIT_MS[session.hasLocks ? 'withLocks' : 'idle'] : 0);
-      free -= session.reserved;
-    }
-  }
-
-  async #run(lock: Lock, record: LogRecord): Promise<void> {
-    // A release counts as an attempt, and any but the first could be the job's last.
-    if (this.#vacant === 0 || (this.#onDrained !== undefined && lock.attempt === 1)) {
-      lock.outcome = 'release';
-      return;
-    }
-    const job = jobOf(this.#options.topic, lock, record);
-    this.#vacant--;
-    try {
-      await this.#handler.call(undefined, job);
-      lock.outcome = 'accept';
-    } catch (cause) {
-      lock.outcome = cause instanceof RejectJobError || this.#options.attempts === 1 ? 'reject' : 'release';
-      void this.#report(cause, job);
-    }
-    this.#vacant++;
-    this.#wake();
-  }
-
-  #reportOnce(error: Error): void {
-    const nowMs = this.#machine.clock.monotonicMs();
-    for (const [message, atMs] of this.#reportedMs)
-      if (nowMs - atMs >= REPEAT_REPORTS_MS) this.#reportedMs.delete(message);
-    if (this.#reportedMs.has(error.message)) return;
-    this.#reportedMs.set(error.message, nowMs);
-    void this.#report(error);
-  }
-
-  async #report(cause: unknown, job?: Job): Promise<void> {
-    try {
-      await this.#options.onError?.(cause instanceof Error ? cause : new Error(String(cause), { cause }), job);
-    } catch {
-      // A broken logger must not stop the jobs.
+    for (const [address, [route]] of routes.byLeader) {
+      if (!this.#sessions.has(address) && isNeeded(address))
+        this.#sessions.set(address, new LeaderSession(route!.leader, this.#host));
     }
   }
 }
 
-/** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
-function jobOf(
-  topic: string,
-  { partition, offset, attempt, lost }: Lock,
-  { timestamp, key, value, headers }: LogRecord,
-): Job {
-  const named = Array.from(
-    groupBy(headers, (header) => header.key),
-    ([name, same]) => {
-      const values = same.map((header) => Buffer.from(header.value ?? []));
-      return [name, values.length === 1 ? values[0] : values];
-    },
-  );
-  return {
-    topic,
-    partition,
-    offset,
-    timestamp,
-    attempt,
-    key: key && Buffer.from(key),
-    value: value && Buffer.from(value),
-    headers: Object.fromEntries(named),
-    // Node creates a signal on first use, which costs more than the rest of a job.
-    get signal() {
-      return lost.signal;
-    },
+function bootstrapOf({ brokers }: WorkerOptions): KafkaClientOptions['bootstrap'] {
+  return brokers.map((address) => parseEndpoint(address)!);
+}
+
+function clientsFor(options: WorkerOptions, { clock, timers, connect, random }: WorkerMachine): NewClient {
+  const { sasl, clientId = 'flotilla-queue' } = options;
+  const bootstrap = bootstrapOf(options);
+  const credentials = sasl && {
+    mechanism: sasl.mechanism.toUpperCase(),
+    user: sasl.username,
+    password: new Secret(sasl.password),
   };
+  const login = credentials && { credentials, random };
+  return (onDisconnected) =>
+    new KafkaClient({ clock, timers, connect, bootstrap, clientId, login, timeoutMs: TIMEOUT_MS, onDisconnected });
+}
+
+/** A listener closes the connection of a client without TLS or SASL, and says nothing. */
+function suggestSecurity(error: Error, { ssl, sasl }: WorkerOptions): never {
+  const hints = [
+    ssl ? [] : 'If the listener requires TLS, set the option ssl',
+    sasl ? [] : 'If it requires authentication, set the option sasl',
+  ].flat();
+  throw error.cause === CLOSED ? new Error([error.message, ...hints].join('. '), { cause: error.cause }) : error;
 }

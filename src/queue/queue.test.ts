@@ -170,7 +170,7 @@ describe.concurrent('a worker', () => {
     await until(() => jobs.length === 3);
   });
 
-  test('releases a job that arrives after the stop', async (t) => {
+  test('hands back a job that arrives after the stop, at no cost', async (t) => {
     await fill('rest', [{ value: 'unstarted' }]);
     let stopped: Promise<void> | undefined;
     const worker = await startThrough(
@@ -192,13 +192,13 @@ describe.concurrent('a worker', () => {
     await until(() => stopped !== undefined);
     await stopped;
     const { tried } = await work(t, 'rest');
-    await until(() => tried().includes('unstarted 2'));
+    await until(() => tried().includes('unstarted 1'));
   });
 
   test('reads committed records, and keeps configs that the options do not name', async (t) => {
     await setConfig('kept', 'share.auto.offset.reset', 'latest');
     await setConfig('kept', 'share.delivery.count.limit', '7');
-    await work(t, 'kept');
+    await work(t, 'kept', { deadLetterTopic: false, attempts: 1 });
     const own = async () =>
       (await describeConfigs(client, { kind: 'group', name: 'kept' })).filter(({ source }) => source === 'group');
     await until(async () => (await own()).length === 3);
@@ -218,19 +218,24 @@ describe.concurrent('a worker', () => {
   );
 });
 
-test.concurrent('a worker aborts its job when the leader freezes, goes on elsewhere, and stops while the cluster is down', async (t) => {
+test.concurrent('a job outlasts a frozen leader, and its worker stops while the cluster is down', async (t) => {
   const own = await startCluster({ topics: { jobs: 1 } });
   t.onTestFinished(own.stop);
   await own.produce('jobs', many(1));
-  const { jobs, errors, stop } = await work(t, 'jobs', { brokers: own.brokers }, ({ signal }) =>
-    until(() => signal.aborted),
+  let isOver = false;
+  const { jobs, errors, stop } = await work(t, 'jobs', { brokers: own.brokers, concurrency: 2 }, () =>
+    until(() => isOver, 60_000),
   );
   await until(() => jobs.length > 0);
   await own.pause(await own.leader('jobs'));
-  const before = jobs.length;
-  await until(() => jobs.length > before);
+  await own.produce('jobs', many(1));
+  await until(() => jobs.length > 1);
   await own.stop();
+  isOver = true;
   await stop();
-  expect(jobs.map(({ signal }) => signal.aborted)).not.toContain(false);
-  expect(errors.join()).toContain('lost the lock of 1 job in jobs-0');
+  expect(jobs.map(({ offset, signal }) => [offset, signal.aborted])).toEqual([
+    [0, false],
+    [1, false],
+  ]);
+  expect(errors.join()).toContain('lost the lock of 2 jobs in jobs-0');
 });

@@ -47,19 +47,17 @@ export class Routes {
     return this.#byLeader;
   }
 
-  hasMoved({ partition }: Target, from: string): boolean {
-    const route = this.#routes.get(partition);
-    return route !== undefined && addressOf(route.leader) !== from;
-  }
-
   /** The partition rests until the next Metadata response. */
-  forget(target: Target, address: string): void {
-    if (!this.hasMoved(target, address) && this.#routes.delete(target.partition)) this.#byLeader = undefined;
+  forget({ partition }: Target, address: string): void {
+    const route = this.#routes.get(partition);
+    if (route === undefined || addressOf(route.leader) !== address) return;
+    this.#routes.delete(partition);
+    this.#byLeader = undefined;
   }
 
-  refreshIfDue(isLeaderLate: boolean): void {
+  refreshIfDue(mayHaveMoved: boolean): void {
     const nowMs = this.#client.clock.monotonicMs();
-    const isUrgent = isLeaderLate || this.#routes.size < this.#partitionCount;
+    const isUrgent = mayHaveMoved || this.#routes.size < this.#partitionCount;
     if (nowMs - this.#askedMs < REFRESH_MS[isUrgent ? 'urgent' : 'usual']) return;
     const server = this.#servers[this.#turn++ % this.#servers.length]!;
     if (this.#asking.has(addressOf(server))) return;

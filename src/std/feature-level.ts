@@ -58,6 +58,8 @@ export const LEVEL = {
   futureTimestamps: 16,
   /** The data directory has the position of an unfinished scrub. */
   scrubPosition: 16,
+  /** Share groups store the locks of queue workers and the details of failures, and retention can wait for them. */
+  leases: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -10,6 +10,8 @@ const UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
 /** A delivery count has 16 bits on the wire. */
 export const DELIVERIES_MAX = 10_000;
 export const RECORD_LOCKS_MAX = 100_000;
+/** Each waiting record can take memory on every replica. A group and partition gets `assured` whatever others use. */
+export const WAITING_RECORDS_MAX = { broker: 250_000, assured: 10_000 };
 
 /** The broker property `group.NAME` gives each of these its default. */
 const INHERITED = {
@@ -53,11 +55,10 @@ export const SHARE_PROPERTIES = {
     documentation: 'Maximum members of share groups that fetch from this broker.',
   }),
   'group.share.partition.max.waiting.records': int({
-    default: 10_000,
+    default: 200_000,
     min: 1,
-    max: 100_000,
-    documentation:
-      'A share group gets no new records from a partition while this many wait for another attempt or a dead letter.',
+    max: WAITING_RECORDS_MAX.broker,
+    documentation: `A share group gets no new records from a partition while this many wait for another attempt or a dead letter. Beyond ${WAITING_RECORDS_MAX.assured} each, the partitions that a broker leads share a limit of ${WAITING_RECORDS_MAX.broker}.`,
   }),
   'errors.deadletterqueue.auto.create.topics.enable': boolean({
     default: false,

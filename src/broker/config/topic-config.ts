@@ -221,6 +221,15 @@ export const TOPIC_CONFIGS = {
     { property: 'log.retention.minutes', factor: 60_000 },
     { property: 'log.retention.hours', factor: 3_600_000 },
   ),
+  'retention.unfinished.ms': since(
+    LEVEL.leases,
+    long({
+      default: 0,
+      min: 0,
+      documentation:
+        'How much longer than retention.ms the log is kept from the oldest record that a share group has not finished. retention.bytes still applies.',
+    }),
+  ),
   'segment.bytes': topic(
     int({ default: 2 ** 30, min: 14, documentation: 'Size at which a partition rolls a new segment.' }),
     'log.segment.bytes',
@@ -325,6 +334,7 @@ export function resolveTopicSettings(
     },
     retentionMs: policy === 'none' ? -1 : value('retention.ms'),
     retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
+    unfinishedRetentionMs: value('retention.unfinished.ms'),
     futureTimestamps: value('retention.future.timestamps'),
     segmentBytes: value('segment.bytes'),
     segmentMs: value('segment.ms'),

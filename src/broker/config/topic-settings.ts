@@ -22,6 +22,8 @@ export interface TopicSettings {
   readonly retentionMs: number;
   /** Per partition; -1: no limit. */
   readonly retentionBytes: number;
+  /** retention.unfinished.ms. The default is 0. */
+  readonly unfinishedRetentionMs?: number;
   /** retention.future.timestamps. The default is `auto`. */
   readonly futureTimestamps?: 'auto' | 'expire' | 'keep';
   readonly segmentBytes: number;

@@ -81,7 +81,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   softwareName: string | undefined;
   withheldResponses = 0;
   mayIdle = false;
-  hasShareSession = false;
+  holdsLocks: (() => boolean) | undefined;
   resendsSafely: boolean | undefined;
   /** Its user and the pattern of its client id, in words. */
   holder = clientName({});
@@ -179,7 +179,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   /** Undefined while closing the connection would interrupt a request or release locks. */
   get idleSinceMs(): number | undefined {
     const hasWork = this.#inFlight.length + this.#unservedBytes + this.#bufferedResponseBytes > 0;
-    return hasWork || this.#isMuted || this.hasShareSession ? undefined : this.#lastActiveMs;
+    return hasWork || this.#isMuted || this.holdsLocks !== undefined ? undefined : this.#lastActiveMs;
   }
 
   get space(): Uint8Array | undefined {
@@ -285,7 +285,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
       return nowMs - this.#oldestUnwrittenMs > allowedMs ? 'The client is not reading its responses' : undefined;
     }
     if (this.#inFlight.length > 0 || this.#isMuted || this.mayIdle) return undefined;
-    return nowMs - this.#lastActiveMs > this.#environment.limits.idleMs
+    return nowMs - this.#lastActiveMs > this.#environment.limits.idleMs && !this.holdsLocks?.()
       ? 'The connection was idle (connections.max.idle.ms)'
       : undefined;
   }
@@ -520,6 +520,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     // A connection that holds no memory may read one chunk, so that large requests cannot starve small ones.
     const noMemory = requestMemory.isExhausted && holdsMemory;
     const isBlocked = this.#isStopping || this.#isMuted || this.#backlogHead < this.#backlog.length;
+    if (isBlocked) this.#inFlight.at(-1)?.noteAwaited();
     const pause = isBlocked || (noMemory && (this.#inFlightBytes > 0 || !requestMemory.borrow(this.#memoryFreed)));
     if (noMemory) requestMemory.wait(this.#memoryFreed);
     if (pause === this.#isPaused) return;

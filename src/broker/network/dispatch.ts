@@ -27,8 +27,8 @@ export interface DirectConnection {
   readonly withheldResponses: number;
   /** Set to exempt the connection from connections.max.idle.ms, while the broker has room for it. */
   mayIdle: boolean;
-  /** Set to keep it from counting as idle at a connection limit, because closing it releases record locks. */
-  hasShareSession?: boolean;
+  /** Set once it has a share session. Closing it releases the record locks, so it is not idle while there are any. */
+  holdsLocks?: (() => boolean) | undefined;
   /** True if its client could safely have sent each Produce request again. Undefined before the first one. */
   resendsSafely?: boolean | undefined;
   whenClosed(listener: () => void): void;
@@ -61,6 +61,8 @@ export interface RequestContext extends Client {
   closeConnection(reason: string): void;
   /** Calls `listener` if the connection closes before the response. Returns a function that unsubscribes. */
   onClosed(listener: () => void): () => void;
+  /** Resolves once the client's next request, or the broker's shutdown, waits for this response. */
+  untilAwaited?(): Promise<void>;
 }
 
 export type HandlerResult<A extends AnyApi> = ResponseOf<A> | undefined | Promise<ResponseOf<A> | undefined>;

@@ -34,6 +34,8 @@ export class InFlightRequest implements RequestContext {
   closedListener: (() => void) | undefined;
   /** A raw SASL token: neither it nor its response has a header. */
   isBareToken = false;
+  #isAwaited = false;
+  #onAwaited: (() => void) | undefined;
 
   constructor(
     connection: RequestConnection,
@@ -110,6 +112,18 @@ export class InFlightRequest implements RequestContext {
 
   closeConnection(reason: string): void {
     this.#connection.close(reason);
+  }
+
+  untilAwaited(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isAwaited) resolve();
+      else this.#onAwaited = resolve;
+    });
+  }
+
+  noteAwaited(): void {
+    this.#isAwaited = true;
+    this.#onAwaited?.();
   }
 
   onClosed(listener: () => void): () => void {

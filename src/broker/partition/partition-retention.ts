@@ -1,4 +1,4 @@
-/** Enforces retention on the leader, except for records that are waiting for the Iceberg export. */
+/** Enforces retention on the leader, except for records that are waiting for a share group or the Iceberg export. */
 
 import { offset } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
@@ -50,7 +50,7 @@ export class PartitionRetention {
     if (!this.#expiresFuture && start !== this.#start(parts, limits, nowMs, true)) {
       this.#blockedBy = parts.find(({ nextOffset }) => nextOffset > (start ?? 0));
     }
-    const wanted = this.#heldStart(parts, start);
+    const wanted = this.#heldStart(parts, this.#sparingUnfinished(start, nowMs, adjust));
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
@@ -60,12 +60,12 @@ export class PartitionRetention {
     confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
   }
 
-  /** Where the log would start if retention kept only this fraction of its time and size. */
+  /** Where a share group's unfinished records would start if they had only this fraction of their time and size. */
   startAt(fraction: number, nowMs: number): number {
     const { log, settings } = this.#options;
-    const { cleanupPolicy, retentionMs, retentionBytes } = settings();
+    const { cleanupPolicy, retentionBytes } = settings();
     if (cleanupPolicy === 'compact') return 0;
-    const limits = { retentionMs: fraction * retentionMs, retentionBytes: fraction * retentionBytes };
+    const limits = { retentionMs: fraction * this.#unfinishedMs, retentionBytes: fraction * retentionBytes };
     return this.#start(log.parts, limits, nowMs, this.#expiresFuture) ?? 0;
   }
 
@@ -77,6 +77,26 @@ export class PartitionRetention {
   get #expiresFuture(): boolean {
     const { futureTimestamps = 'auto' } = this.#options.settings();
     return futureTimestamps === 'auto' ? this.#options.expiresFutureTimestamps : futureTimestamps === 'expire';
+  }
+
+  /** The age at which even unfinished records are deleted. */
+  get #unfinishedMs(): number {
+    const { retentionMs, unfinishedRetentionMs = 0 } = this.#options.settings();
+    return retentionMs < 0 ? retentionMs : retentionMs + unfinishedRetentionMs;
+  }
+
+  #sparingUnfinished(
+    wanted: number | undefined,
+    nowMs: number | undefined,
+    adjust: (retentionMs: number) => number,
+  ): number | undefined {
+    const { log, stateMachine, settings } = this.#options;
+    const needed = Math.min(...Array.from(stateMachine.shares.groups.values(), ({ startOffset }) => startOffset));
+    if (wanted === undefined || wanted <= needed) return wanted;
+    const { parts } = log;
+    const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(this.#unfinishedMs) };
+    const overdueTo = this.#start(parts, limits, nowMs, this.#expiresFuture) ?? 0;
+    return parts.findLast(({ nextOffset }) => nextOffset <= Math.max(needed, overdueTo))?.nextOffset;
   }
 
   #start(

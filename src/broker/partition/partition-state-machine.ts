@@ -582,7 +582,7 @@ export class PartitionStateMachine implements StateMachine {
       this.log.moveStart(to);
       this.#tier = this.#tier.moveLogStart(to, this.#index);
       this.#transactions.aborted.forgetBelow(to);
-      this.#shares.moveLogStart(to);
+      this.#shares.moveLogStart(to, this.timeMs);
     }
     return ErrorCode.NONE;
   }
@@ -686,7 +686,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#transactions = PartitionTransactions.decode(state.transactions, this.#producers);
     this.#shares = PartitionShares.decode(state.shares);
     // A backup may lack the oldest records.
-    this.#shares.moveLogStart(state.logStartOffset);
+    this.#shares.moveLogStart(state.logStartOffset, state.timeMs);
     this.#extension?.restoreState(state.extension);
     this.#timeMs = state.timeMs;
     this.#exportedOffset = state.exportedOffset;

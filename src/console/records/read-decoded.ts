@@ -2,7 +2,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { type ReadOptions, type ReadRange, readPartitions } from '../../client/read-partitions.ts';
 import { orNamesSchema } from '../../client/schemas/or-names-schema.ts';
 import { type DecodedPiece, RecordDecoder } from '../../client/schemas/record-decoder.ts';
-import { entryOf } from '../entry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 
 /** Each user has a client, and so a cache with only the schemas that this user may read. */
 const decoders = new WeakMap<KafkaClient, RecordDecoder>();

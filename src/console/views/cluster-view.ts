@@ -1,5 +1,5 @@
 import type { Metadata } from '../../client/kafka-client.ts';
-import { entryOf } from '../entry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import { MINUTE_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';

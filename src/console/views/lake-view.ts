@@ -1,5 +1,5 @@
 import type { TieredTopic } from '../../admin-api/doctor.ts';
-import { entryOf } from '../entry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import { sum } from '../sum.ts';
 import { LakeWatch } from '../watch/lake-watch.ts';
 import type { ViewContext } from './view.ts';

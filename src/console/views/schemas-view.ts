@@ -1,7 +1,7 @@
 import { listSubjects, type SubjectSummary } from '../../client/schemas/list-subjects.ts';
 import { isRegistryOff, registryOf } from '../../client/schemas/registry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import { topicOfSubject } from '../../std/schema-source.ts';
-import { entryOf } from '../entry-of.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';
 import { LatestAnswer } from '../watch/latest-answer.ts';
 import type { ViewContext } from './view.ts';

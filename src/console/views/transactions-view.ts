@@ -1,7 +1,7 @@
 import { nameOf } from '../../client/topic-partition.ts';
 import { listTransactions, type Transaction } from '../../client/transactions.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import { entryOf } from '../entry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';
 import { LatestAnswer } from '../watch/latest-answer.ts';
 import type { ViewContext } from './view.ts';

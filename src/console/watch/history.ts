@@ -1,4 +1,4 @@
-import { entryOf } from '../entry-of.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import { sum } from '../sum.ts';
 import { BrokerTrack } from './broker-track.ts';
 import { GroupTrack } from './group-track.ts';

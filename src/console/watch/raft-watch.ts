@@ -7,8 +7,8 @@ import type { CatchUp, ClusterEvent, RaftReport } from '../../admin-api/cluster-
 import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { runCommand } from '../../client/run-command.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import type { Context } from '../context.ts';
-import { entryOf } from '../entry-of.ts';
 import { LatestAnswer } from './latest-answer.ts';
 import { POLL_MS, type Poll } from './poll.ts';
 

@@ -1,4 +1,7 @@
-/** ShareFetch and ShareAcknowledge, the requests of a share session. v2 adds renewals and the exact record limit. */
+/**
+ * ShareFetch and ShareAcknowledge, the requests of a share session. v2 adds renewals and the exact record limit. The
+ * tags are Flotilla's own, and other brokers skip them. docs/internals/queues.md explains them.
+ */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bool, int8, int16, int32, int64, records, string, struct, text, uuid } from '../schema.ts';
 
@@ -7,11 +10,14 @@ export const ACKNOWLEDGE_TYPE = { gap: 0, accept: 1, release: 2, reject: 3, rene
 export const ACQUIRE_MODE = { batchOptimized: 0, recordLimit: 1 } as const;
 export const SHARE_SESSION_EPOCH = { open: 0, close: -1 } as const;
 
+const OWN = { tag: 10_000 } as const;
+
 const session = {
   groupId: string('0+', { nullable: '0+', default: null }),
   memberId: string('0+', { nullable: '0+' }),
   shareSessionEpoch: int32('0+'),
 };
+const lockedRange = { firstOffset: int64('0+'), lastOffset: int64('0+'), deliveryCount: int16('0+') };
 const topics = array('0+', {
   topicId: uuid('0+'),
   partitions: array('0+', {
@@ -21,7 +27,15 @@ const topics = array('0+', {
       firstOffset: int64('0+'),
       lastOffset: int64('0+'),
       acknowledgeTypes: array('0+', 'int8'),
+      /** The details of a release or a rejection. */
+      failure: struct(
+        '0+',
+        { reason: string('0+'), delayMs: int32('0+', { default: -1 }), isAttempt: bool('0+', { default: true }) },
+        OWN,
+      ),
     }),
+    /** All leases that the member knows of. It gives up any others. Only a fetch can claim them. */
+    claimedRecords: array('0+', lockedRange, { ...OWN, nullable: '0+', default: null }),
   }),
 });
 const error = { errorCode: int16('0+'), errorMessage: text('0+', { nullable: '0+', default: null }) };
@@ -49,6 +63,7 @@ export const shareFetchApi = defineApi({
     isRenewAck: bool('2+', { default: false }),
     topics,
     forgottenTopicsData: array('0+', { topicId: uuid('0+'), partitions: array('0+', 'int32') }),
+    worker: struct('0+', { takesLeases: bool('0+'), takesSuspect: bool('0+') }, OWN),
   },
   response: {
     throttleTimeMs: int32('0+', { default: 0 }),
@@ -63,10 +78,24 @@ export const shareFetchApi = defineApi({
         acknowledgeErrorMessage: text('0+', { nullable: '0+', default: null }),
         currentLeader,
         records: records('0+'),
-        acquiredRecords: array('0+', { firstOffset: int64('0+'), lastOffset: int64('0+'), deliveryCount: int16('0+') }),
+        acquiredRecords: array('0+', { ...lockedRange, isSuspect: bool('0+', OWN) }),
+        /** The claimed records that the member does hold. */
+        keptRecords: array('0+', lockedRange, OWN),
       }),
     }),
     nodeEndpoints,
+    worker: struct(
+      '0+',
+      {
+        /** How long a lease lasts. It is 0 if the broker gives none, and the other fields then mean nothing. */
+        leaseMs: int32('0+'),
+        deliveryLimit: int16('0+'),
+        /** Another fetch would get records at once. */
+        hasRecords: bool('0+'),
+        hasSuspects: bool('0+'),
+      },
+      OWN,
+    ),
   },
 });
 
@@ -88,8 +117,15 @@ export const shareAcknowledgeApi = defineApi({
   },
 });
 
+export interface LockedRange {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly deliveryCount: number;
+}
+
 export type ShareFetchRequest = RequestOf<typeof shareFetchApi>;
 export type ShareFetchResponse = ResponseOf<typeof shareFetchApi>;
 export type ShareAcknowledgeRequest = RequestOf<typeof shareAcknowledgeApi>;
 export type AcknowledgementBatch =
   ShareAcknowledgeRequest['topics'][number]['partitions'][number]['acknowledgementBatches'][number];
+export type Failure = AcknowledgementBatch['failure'];

@@ -1,8 +1,15 @@
 import type { OffsetRange } from '../../broker/partition/shares/offset-ranges.ts';
-import { ACKNOWLEDGE_TYPE, type AcknowledgementBatch } from '../../kafka-protocol/messages/share-fetch.ts';
+import {
+  ACKNOWLEDGE_TYPE,
+  type AcknowledgementBatch,
+  type Failure,
+} from '../../kafka-protocol/messages/share-fetch.ts';
 
 type AcknowledgeType = keyof typeof ACKNOWLEDGE_TYPE;
-export type Acknowledgement = OffsetRange<AcknowledgeType>;
+
+export interface Acknowledgement extends OffsetRange<AcknowledgeType> {
+  readonly failure: Failure;
+}
 
 const TYPES = Object.keys(ACKNOWLEDGE_TYPE) as readonly AcknowledgeType[];
 
@@ -11,8 +18,8 @@ export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
   mayRenew: boolean,
 ): Acknowledgement[] | string {
-  const runs: { from: number; to: number; value: AcknowledgeType }[] = [];
-  for (const { firstOffset, lastOffset, acknowledgeTypes: codes } of batches) {
+  const runs: { from: number; to: number; value: AcknowledgeType; failure: Failure }[] = [];
+  for (const { firstOffset, lastOffset, acknowledgeTypes: codes, failure } of batches) {
     if (firstOffset < (runs.at(-1)?.to ?? 0) || lastOffset < firstOffset)
       return 'AcknowledgementBatches must ascend without overlap';
     if (codes.length !== 1 && codes.length !== lastOffset - firstOffset + 1)
@@ -24,8 +31,8 @@ export function parseAcknowledgements(
       const from = firstOffset + at;
       const to = codes.length === 1 ? lastOffset + 1 : from + 1;
       const last = runs.at(-1);
-      if (last?.to === from && last.value === value) last.to = to;
-      else runs.push({ from, to, value });
+      if (last?.to === from && last.value === value && last.failure === failure) last.to = to;
+      else runs.push({ from, to, value, failure });
     }
   }
   return runs;

@@ -6,6 +6,7 @@ import type { Isolation, PartitionLog, ReadResult } from '../../broker/partition
 import { ErrorCode, errorName } from '../../kafka-protocol/error-codes.ts';
 import { iterateBatches, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { Timers } from '../../std/environment.ts';
+import { UNPACKED_BYTES_MAX, UnpackedBatch } from './unpacked-batch.ts';
 
 const WINDOW_BYTES = 512 * 1024;
 const RETRY_MS = 500;
@@ -55,10 +56,17 @@ export class BatchSource {
   readonly #options: BatchSourceOptions;
   /** The most recently used comes first. */
   #windows: Window[] = [];
+  /** Only batches of the windows, the oldest first. */
+  readonly #unpacked = new Map<RecordBatch, UnpackedBatch | undefined>();
+  #unpackedBytes = 0;
   #busy: NoBatch | undefined;
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
+  }
+
+  get isUnavailable(): boolean {
+    return this.#busy === 'unavailable';
   }
 
   /** The batch that contains the offset, or else the next one. */
@@ -75,6 +83,21 @@ export class BatchSource {
     if (batches[window.position]!.baseOffset > offset) window.position = 0;
     while (batches[window.position]!.lastOffset < offset) window.position++;
     return batches[window.position]!;
+  }
+
+  /** The result is kept as long as the batch's window, if there is room. */
+  unpack(batch: RecordBatch): UnpackedBatch | undefined {
+    if (this.#unpacked.has(batch)) return this.#unpacked.get(batch);
+    const unpacked = UnpackedBatch.of(batch);
+    if (!this.#windows.some(({ batches }) => batches.includes(batch))) return unpacked;
+    this.#unpackedBytes += unpacked?.sizeBytes ?? 0;
+    for (const older of this.#unpacked.keys()) {
+      if (this.#unpackedBytes <= UNPACKED_BYTES_MAX) break;
+      this.#forget(older);
+    }
+    this.#unpacked.set(batch, unpacked);
+    this.#setWindows(this.#windows);
+    return unpacked;
   }
 
   clear(): void {
@@ -115,11 +138,18 @@ export class BatchSource {
     this.#setWindows([window, ...this.#windows.slice(0, windowsMax - 1)]);
   }
 
+  #forget(batch: RecordBatch): void {
+    this.#unpackedBytes -= this.#unpacked.get(batch)?.sizeBytes ?? 0;
+    this.#unpacked.delete(batch);
+  }
+
   #setWindows(windows: Window[]): void {
+    for (const { batches } of this.#windows.filter((each) => !windows.includes(each)))
+      for (const batch of batches) this.#forget(batch);
     this.#windows = windows;
     this.#options.budget.set(
       this,
-      windows.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+      windows.reduce((sum, { sizeBytes }) => sum + sizeBytes, this.#unpackedBytes),
     );
   }
 }

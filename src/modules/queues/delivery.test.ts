@@ -1,24 +1,36 @@
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
-import { encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
+import { type BatchOptions, encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
 import { Allowance, Delivery } from './delivery.ts';
+import { UnpackedBatch } from './unpacked-batch.ts';
 
 const RECORDS = Array.from({ length: 100 }, (_, at) => ({ timestamp: 7 * at, value: Buffer.alloc(3 * at, at) }));
-const stored = () => RecordBatch.at(encodeRecordBatch(RECORDS, { baseOffset: 1000 }))!;
+const stored = (compression?: BatchOptions['compression']) =>
+  RecordBatch.at(encodeRecordBatch(RECORDS, { baseOffset: 1000, compression }))!;
 
 function deliver(batch: RecordBatch, offsets: readonly number[]): RecordBatch {
-  const delivery = new Delivery();
-  for (const from of offsets) delivery.add({ from, to: from + 1 }, 0, batch);
+  const delivery = new Delivery('member');
+  for (const from of offsets) delivery.add({ from, to: from + 1 }, 0, batch, { unpack: UnpackedBatch.of });
   return RecordBatch.at(Buffer.concat(delivery.records()))!;
 }
 
-it('sends only the acquired records of a large batch', () => {
-  const batch = stored();
+it.each([
+  ['plain', stored()],
+  ['compressed', stored({ codec: 1, compress: (bytes) => gzipSync(bytes, { level: 0 }) })],
+  [
+    'compacted',
+    deliver(
+      stored(),
+      RECORDS.slice(0, 33).map((_, at) => 1000 + 3 * at),
+    ),
+  ],
+])('sends only the acquired records of a %s batch', (_, batch) => {
   const plain = (of: RecordBatch) =>
     readRecords(of).map(({ offset, timestamp, value }) => ({ offset, timestamp, value: value!.join() }));
   fc.assert(
-    fc.property(fc.subarray(plain(batch), { minLength: 1, maxLength: 50 }), (acquired) => {
+    fc.property(fc.subarray(plain(batch), { minLength: 1, maxLength: batch.recordCount >> 1 }), (acquired) => {
       const sent = deliver(
         batch,
         acquired.map(({ offset }) => offset),

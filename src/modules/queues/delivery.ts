@@ -4,8 +4,12 @@ import {
   type OffsetSpan,
   sizeOf,
 } from '../../broker/partition/shares/offset-ranges.ts';
+import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RecordBatch } from '../../kafka-protocol/record-batch.ts';
-import { trimBatch } from './trim-batch.ts';
+import type { BatchSource } from './batch-source.ts';
+import { UNPACKED_BYTES_MAX } from './unpacked-batch.ts';
+
+type Unpacker = Pick<BatchSource, 'unpack'>;
 
 /** What one fetch may still take, from all of its partitions. */
 export class Allowance {
@@ -42,9 +46,18 @@ export class Allowance {
 
 /** The records of one partition that are on their way to a member. */
 export class Delivery {
+  readonly memberId: string;
+  /** It consists of one suspect. */
+  isSuspect = false;
+  /** The result of storing its lease, if it has one. */
+  lease: Promise<ErrorCode> | undefined;
   /** With the number of earlier deliveries. */
   readonly #ranges = new OffsetRanges<number>();
-  readonly #batches: RecordBatch[] = [];
+  readonly #batches: { readonly batch: RecordBatch; readonly source: Unpacker }[] = [];
+
+  constructor(memberId: string) {
+    this.memberId = memberId;
+  }
 
   get ranges(): readonly OffsetRange<number>[] {
     return this.#ranges.all;
@@ -56,18 +69,22 @@ export class Delivery {
 
   /** Batches are added in ascending order. */
   has({ baseOffset }: RecordBatch): boolean {
-    return this.#batches.at(-1)?.baseOffset === baseOffset;
+    return this.#batches.at(-1)?.batch.baseOffset === baseOffset;
   }
 
-  add(span: OffsetSpan, deliveries: number, batch: RecordBatch): void {
+  add(span: OffsetSpan, deliveries: number, batch: RecordBatch, source: Unpacker): void {
     this.#ranges.set(span, deliveries);
-    if (!this.has(batch)) this.#batches.push(batch);
+    if (!this.has(batch)) this.#batches.push({ batch, source });
   }
 
   records(): Uint8Array[] {
-    return this.#batches.map((batch) => {
+    let unpackedBytes = 0;
+    return this.#batches.map(({ batch, source }) => {
       const acquired = this.#ranges.within({ from: batch.baseOffset, to: batch.lastOffset + 1 });
-      return trimBatch(batch, acquired, sizeOf(acquired));
+      if (2 * sizeOf(acquired) > batch.recordCount || unpackedBytes >= UNPACKED_BYTES_MAX) return batch.bytes;
+      const unpacked = source.unpack(batch);
+      unpackedBytes += unpacked?.sizeBytes ?? UNPACKED_BYTES_MAX;
+      return unpacked?.trimmedTo(acquired) ?? batch.bytes;
     });
   }
 }

@@ -1,4 +1,4 @@
-/** The share groups of the partitions that this broker leads, and the fetches that wait for their records. */
+/** The share groups of the partitions that this broker leads. */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
@@ -6,6 +6,7 @@ import {
   type ResolveShareConfigs,
   type ShareConfigs,
   shareConfigsResolver,
+  WAITING_RECORDS_MAX,
 } from '../../broker/config/share-configs.ts';
 import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
 import { fullest, LimitMeter } from '../../broker/limits/limit-meter.ts';
@@ -17,6 +18,7 @@ import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
@@ -25,8 +27,10 @@ import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
 import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
 import { changeShare, startShare } from './start-share.ts';
+import { WaitingFetches } from './waiting-fetches.ts';
 
 const START_RETRY_MS = 200;
+const RECOUNT_MS = 100;
 
 export interface LedSharesOptions {
   readonly cluster: Cluster;
@@ -45,22 +49,22 @@ interface Running {
   readonly unsubscribe: () => void;
 }
 
-/** Gets the partition that has news. */
-type Waiter = (log: Partition) => void;
-
 export class LedShares {
   readonly budget = new WindowBudget();
+  readonly fetches: WaitingFetches;
   readonly limits: readonly LimitMeter[];
   readonly #groupMeter: LimitMeter;
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
   readonly #starting = new Set<string>();
-  readonly #waiters = new Map<string, Set<Waiter>>();
   readonly #resolveConfigs: ResolveShareConfigs;
+  /** The records of all partitions that wait for another attempt or a dead letter. */
+  #waiting = { count: 0, countedMs: Number.NEGATIVE_INFINITY };
   #isStopped = false;
 
   constructor(options: LedSharesOptions) {
     this.#options = options;
+    this.fetches = new WaitingFetches(options.timers);
     this.#resolveConfigs = shareConfigsResolver(options.config);
     this.#groupMeter = new LimitMeter(SHARE_GROUPS, options.clock, () => groupUsage(this.all()));
     this.limits = [
@@ -68,6 +72,10 @@ export class LedShares {
       new LimitMeter(RECORD_LOCKS, options.clock, () => fullest(this.all().map(lockUsage))),
       new LimitMeter(WAITING_RECORDS, options.clock, () => fullest(this.all().map(waitingUsage))),
     ];
+  }
+
+  get hasLeases(): boolean {
+    return this.#options.cluster.image.featureLevel >= LEVEL.leases;
   }
 
   /** Dead letters, metrics and findings must not wait for a member's fetch. */
@@ -125,19 +133,10 @@ export class LedShares {
       .then(async (isStarted) => {
         if (!isStarted) await sleep(timers, START_RETRY_MS);
         this.#starting.delete(key);
-        if (this.find(log, groupId) === undefined) this.#wake(log, groupId);
+        if (this.find(log, groupId) === undefined) this.fetches.wake(log, groupId);
       })
       .catch(fail);
     return true;
-  }
-
-  /** Waiters are called in the order of their arrival. Returns a function that unsubscribes. */
-  wait(groupId: string, waiter: Waiter): () => void {
-    const waiters = this.#waiters.get(groupId) ?? new Set();
-    this.#waiters.set(groupId, waiters.add(waiter));
-    return () => {
-      if (waiters.delete(waiter) && waiters.size === 0) this.#waiters.delete(groupId);
-    };
   }
 
   /** Serves the group's coordinator. */
@@ -153,7 +152,7 @@ export class LedShares {
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
-    const { clock, timers, config, stampMs, onDeadRecords, fail } = this.#options;
+    const { clock, timers, stampMs, onDeadRecords, fail } = this.#options;
     const term = log.leaderEpoch;
     const isCurrent = (): boolean =>
       this.#running.get(state) === running &&
@@ -171,11 +170,11 @@ export class LedShares {
       fail,
       budget: this.budget,
       skippedMsSince: this.#options.skippedMsSince,
-      waitingMax: config['group.share.partition.max.waiting.records'],
+      waitingMax: () => this.#waitingMaxOf(share),
+      hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
-      wake: (isWorthIt) => this.#wake(log, groupId, isWorthIt),
-      holdsSuspect: (memberId) => this.ofGroup(groupId).some((each) => each.holdsSuspect(memberId)),
+      wake: (available) => this.fetches.wake(log, groupId, available),
       onDeadRecords: () => onDeadRecords(share),
     });
     const running: Running = {
@@ -203,17 +202,15 @@ export class LedShares {
     running.unsubscribe();
     running.share.close();
     if (this.#running.get(state) === running) this.#running.delete(state);
-    this.#wake(log, groupId);
+    this.fetches.wake(log, groupId);
   }
 
-  /** Deferred, because a waiter may be the caller. */
-  #wake(log: Partition, groupId: string, isWorthIt = (): boolean => true): void {
-    if (!this.#waiters.has(groupId) || !isWorthIt()) return;
-    this.#options.timers.soon(() => {
-      for (const waiter of this.#waiters.get(groupId) ?? []) {
-        if (!isWorthIt()) break;
-        waiter(log);
-      }
-    });
+  #waitingMaxOf(share: SharePartition): number {
+    const { config, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#waiting.countedMs >= RECOUNT_MS)
+      this.#waiting = { count: this.all().reduce((sum, each) => sum + each.waitingCount, 0), countedMs: nowMs };
+    const room = share.waitingCount + WAITING_RECORDS_MAX.broker - this.#waiting.count;
+    return Math.min(config['group.share.partition.max.waiting.records'], Math.max(WAITING_RECORDS_MAX.assured, room));
   }
 }

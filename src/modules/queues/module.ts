@@ -36,9 +36,9 @@ export function queuesModule(
   const sessions = new ShareSessions({
     sessionsMax: config['group.share.max.share.sessions'],
     clock: environment.clock,
-    releaseLocks: ({ groupId, memberId }) =>
-      Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId))),
-    lockHolders: () => new Set(shares.all().flatMap(({ locks }) => locks.map(({ value }) => value.memberId))),
+    releaseLocks: ({ groupId, memberId }, cause) =>
+      Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId, cause))),
+    lockHolders: () => new Set(shares.all().flatMap(({ locks }) => locks.all.map(({ value }) => value.memberId))),
   });
   return {
     shares,

@@ -24,7 +24,7 @@ export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Gen
       severity: 'warning',
       ...about('cannot write the dead letters of'),
       cause,
-      consequence: `The records wait. A partition delivers no new ones to the group once ${first.host.waitingMax} are waiting`,
+      consequence: `The records wait. A partition delivers no new ones to the group once ${first.waitingMax} are waiting`,
       remedy,
       ...(command !== undefined && { command }),
     };
@@ -34,7 +34,7 @@ export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Gen
       code: 'queue-full-of-retries',
       severity: 'warning',
       ...about('gets no new records from'),
-      cause: `The records that wait for another attempt or a dead letter have reached group.share.partition.max.waiting.records=${first.host.waitingMax}`,
+      cause: `The records that wait for another attempt or a dead letter have reached group.share.partition.max.waiting.records=${first.waitingMax}`,
       consequence: 'New records are delivered as these succeed or are archived',
       ...advise(
         "Look for the failures in the workers' logs. To see the counts",

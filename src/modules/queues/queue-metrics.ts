@@ -6,7 +6,7 @@ import {
   type Sample,
 } from '../../broker/metrics/collected-metric.ts';
 import type { ShareCounts } from '../../kafka-protocol/messages/share-group-offsets.ts';
-import type { ShareServices } from './share-request.ts';
+import type { ShareServices } from './share-services.ts';
 
 type Sources = Pick<ShareServices, 'shares' | 'sessions'>;
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { NO_DETAILS } from '../../broker/partition/shares/settlement.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { Settler } from './settler.ts';
 import type { ShareHost } from './share-host.ts';
@@ -19,10 +20,12 @@ it('proposes again only when an overloaded partition has room', async () => {
     state: { epoch: 1 },
     stampMs: () => 0,
     metadataIndex: () => 0,
+    hasLeases: () => true,
     isCurrent: () => true,
   };
   const settler = new Settler(host as unknown as ShareHost, () => undefined);
-  const settled = settler.settle([{ from: 0, to: 1, outcome: 'accepted', deliveries: 1 }]);
+  const settled = settler.settle([{ from: 0, to: 1, outcome: 'accepted', deliveries: 1, details: NO_DETAILS }]);
+  await Promise.resolve();
   for (let pass = 0; pass < 3; pass++) waiting.pop()!();
   expect([proposals, settler.isBlocked]).toEqual([1, true]);
   hasRoom = true;

@@ -1,5 +1,7 @@
 /** Proposes a share group's settlements, and retries those that Raft has no room for. */
-import { encodeShareCommand, type Settlement, type ShareChange } from '../../broker/partition/shares/share-command.ts';
+import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
+import { encodeShareCommand, type ShareChange } from '../../broker/partition/shares/share-command.ts';
+import { awaitsAttempt } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ShareHost } from './share-host.ts';
 
@@ -11,6 +13,9 @@ export class Settler {
   readonly #host: ShareHost;
   readonly #onApplied: (settlements: readonly Settlement[]) => void;
   readonly #refused = new Set<(errorCode: ErrorCode) => void>();
+  /** The settlements of this turn. A fetch's acknowledgements and its new leases thus share an entry. */
+  #next: { readonly settlements: Settlement[]; readonly result: Promise<ErrorCode> } | undefined;
+  #allResults: Promise<ErrorCode> = Promise.resolve(ErrorCode.NONE);
   #isClosed = false;
 
   constructor(host: ShareHost, onApplied: (settlements: readonly Settlement[]) => void) {
@@ -23,17 +28,35 @@ export class Settler {
   }
 
   /** Fails only if the leadership ends or the group is reset. Some of the settlements may then have been applied. */
-  async settle(settlements: readonly Settlement[]): Promise<ErrorCode> {
-    const commands: Promise<ErrorCode>[] = [];
-    for (let at = 0; at < settlements.length; at += SETTLEMENTS_MAX) {
-      commands.push(new Promise((done) => this.#propose(settlements.slice(at, at + SETTLEMENTS_MAX), done)));
+  settle(settlements: readonly Settlement[]): Promise<ErrorCode> {
+    if (settlements.length === 0) return Promise.resolve(ErrorCode.NONE);
+    if (this.#next === undefined) {
+      const result = Promise.resolve().then(() => this.#proposeNext());
+      this.#next = { settlements: [], result };
+      this.#allResults = this.#allResults.then((errorCode) => errorCode || result);
     }
-    return (await Promise.all(commands)).find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE;
+    for (const each of settlements) this.#next.settlements.push(each);
+    return this.#next.result;
+  }
+
+  /** Waits for all settlements so far. */
+  settled(): Promise<ErrorCode> {
+    return this.#allResults;
   }
 
   close(): void {
     this.#isClosed = true;
     for (const done of this.#refused) done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  }
+
+  async #proposeNext(): Promise<ErrorCode> {
+    const { settlements } = this.#next!;
+    this.#next = undefined;
+    const commands: Promise<ErrorCode>[] = [];
+    for (let at = 0; at < settlements.length; at += SETTLEMENTS_MAX) {
+      commands.push(new Promise((done) => this.#propose(settlements.slice(at, at + SETTLEMENTS_MAX), done)));
+    }
+    return (await Promise.all(commands)).find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE;
   }
 
   /** Raft calls back in each of its passes, and a rejected proposal would cause the next pass at once. */
@@ -51,7 +74,7 @@ export class Settler {
       epoch: state.epoch,
       atMs: stampMs(),
       metadataIndex: metadataIndex(),
-      settlements,
+      settlements: settlements.map((each) => storedForm(each, this.#host.hasLeases())),
     };
     log.proposeShare(change, (outcome) => {
       this.#refused.delete(done);
@@ -66,4 +89,11 @@ export class Settler {
       else timers.after(RETRY_MS, retry);
     });
   }
+}
+
+/** Only a dead letter needs the reason later. */
+function storedForm(settlement: Settlement, mayHaveDetails: boolean): Settlement {
+  const { details } = settlement;
+  if (!mayHaveDetails) return { ...settlement, details: NO_DETAILS };
+  return awaitsAttempt(settlement) ? { ...settlement, details: { ...details, reason: '' } } : settlement;
 }

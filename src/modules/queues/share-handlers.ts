@@ -13,11 +13,14 @@ import {
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import { ID_BYTES_MAX, refuseShareGroup, type Verdict } from '../groups/share/refuse-share-group.ts';
-import { type AcknowledgedTarget, ShareRequest, type ShareServices } from './share-request.ts';
+import { type AcknowledgedTarget, ShareRequest } from './share-request.ts';
+import type { ShareServices } from './share-services.ts';
 import { keyOf, type Member } from './share-sessions.ts';
 
 /** Clients retry a rejected session at once. */
 const SESSION_LIMIT_WAIT_MAX_MS = 500;
+/** Each lease is stored with its member's id. */
+const WORKER_ID_LENGTH_MAX = 64;
 
 export function shareHandlers(services: ShareServices): AnyHandler[] {
   const access = [GROUP.read, TOPIC.read];
@@ -58,16 +61,18 @@ async function fetch(
     return failed({ errorCode });
   }
 
+  session.isWorker =
+    request.worker.takesLeases && services.shares.hasLeases && member.memberId.length <= WORKER_ID_LENGTH_MAX;
   const work = new ShareRequest(services, session, context);
   if (epoch === SHARE_SESSION_EPOCH.open) for (const target of targets) work.report(target);
-  const applied = Promise.all(
-    acknowledged.map(async (target) => {
-      const { errorCode, errorMessage = null } = await work.acknowledge(target, isRenewAck);
-      work.report(target, { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage });
-    }),
-  );
+  const steps = acknowledged.map(async (target) => {
+    const { errorCode, errorMessage = null } = await work.acknowledge(target, isRenewAck);
+    work.report(target, { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage });
+  });
+  for (const target of targets) if (target.claimed !== null) steps.push(work.claim(target, target.claimed));
+  const applied = Promise.all(steps);
   if (epoch === SHARE_SESSION_EPOCH.close) await Promise.all([applied, sessions.close(session)]);
-  else await work.fetch(request, acknowledged.length > 0 ? applied : undefined);
+  else await work.fetch(request, steps.length > 0 ? applied : undefined);
   return work.response();
 }
 
@@ -107,7 +112,12 @@ function memberOf(
 /** A partition that is named twice gets one result, for the batches of both. */
 function targetsOf({ topics }: ShareAcknowledgeRequest): AcknowledgedTarget[] {
   const named = topics.flatMap(({ topicId, partitions }) =>
-    partitions.map((each) => ({ topicId, partition: each.partitionIndex, batches: each.acknowledgementBatches })),
+    partitions.map((each) => ({
+      topicId,
+      partition: each.partitionIndex,
+      batches: each.acknowledgementBatches,
+      claimed: each.claimedRecords,
+    })),
   );
   return Array.from(groupBy(named, keyOf).values(), (same) => ({
     ...same[0]!,

@@ -12,8 +12,10 @@ export interface ShareHost {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly budget: WindowBudget;
-  /** group.share.partition.max.waiting.records */
-  readonly waitingMax: number;
+  /** group.share.partition.max.waiting.records, or less if many records wait in the broker's other partitions. */
+  readonly waitingMax: () => number;
+  /** Whether the feature level allows leases, and details in settlements. */
+  readonly hasLeases: () => boolean;
   readonly configs: () => ShareConfigs;
   /** The index of the metadata that the configs come from. */
   readonly metadataIndex: () => number;
@@ -23,10 +25,8 @@ export interface ShareHost {
   readonly skippedMsSince?: ((atMs: number) => number) | undefined;
   /** False for good once the term has ended, or the group's offsets have been reset or deleted. */
   readonly isCurrent: () => boolean;
-  /** Waiting fetches should try again, for as long as `isWorthIt`. */
-  readonly wake: (isWorthIt: () => boolean) => void;
-  /** Whether the member holds a suspect in any of the group's partitions on this broker. */
-  readonly holdsSuspect: (memberId: string) => boolean;
+  /** Waiting fetches should try again, for as long as records are `available`. Without that count, all of them should. */
+  readonly wake: (available?: () => number) => void;
   readonly onDeadRecords: () => void;
   readonly fail: (error: unknown) => void;
 }

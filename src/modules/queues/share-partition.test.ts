@@ -1,9 +1,10 @@
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import type { OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
+import { PartitionShares } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
-import { ShareState } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { InvariantError } from '../../std/assert.ts';
@@ -21,6 +22,7 @@ const CONFIGS = {
   'share.retry.backoff.max.ms': BACKOFF_MS,
   'share.renew.acknowledge.enable': true,
 };
+const FAILURE = { reason: 'It failed', delayMs: -1, isAttempt: true };
 const TYPES = ['accept', 'release', 'reject', 'renew'] as const;
 
 const offsetsOf = (spans: readonly OffsetSpan[]) =>
@@ -29,13 +31,14 @@ const offsetsOf = (spans: readonly OffsetSpan[]) =>
 /** A partition whose proposals are applied only on request. It checks each delivery against what was applied before. */
 class Queue {
   readonly time = new SimulatedTime();
-  readonly state = new ShareState(1, 0);
+  readonly shares = new PartitionShares();
+  readonly state = this.#start();
   /** The records that no member has accepted, and that have no dead letter. */
   readonly open = new Set<number>();
   readonly delivered = new Set<number>();
   readonly batches: { end: number; bytes: Uint8Array }[] = [];
   proposals: (() => void)[] = [];
-  fetches: { member: string; delivery: Delivery }[] = [];
+  fetches: { delivery: Delivery; isReady: boolean }[] = [];
   readonly log = {
     logStartOffset: 0,
     highWatermark: 0,
@@ -45,9 +48,10 @@ class Queue {
       const { bytes } = this.batches.find(({ end }) => end > offset)!;
       return { errorCode: ErrorCode.NONE, records: [bytes], sizeBytes: bytes.length };
     },
-    proposeShare: ({ settlements, atMs }: ShareChange & { kind: 'settle' }, done: (outcome: object) => void) => {
+    proposeShare: (change: ShareChange & { kind: 'settle' }, done: (outcome: object) => void) => {
       this.proposals.push(() => {
-        for (const each of settlements) this.state.settle(each, atMs);
+        const { settlements } = change;
+        this.shares.apply(change, 2, { startOffset: this.log.logStartOffset, endOffset: this.log.highWatermark });
         const finished = settlements.filter(({ outcome }) => outcome === 'accepted' || outcome === 'archived');
         for (const offset of offsetsOf(finished))
           expect(this.delivered.has(offset) && this.open.delete(offset)).toBe(true);
@@ -69,49 +73,65 @@ class Queue {
   }
 
   acquire(member: string, count: number) {
-    const taken = offsetsOf([...this.share.locks, ...this.fetches.flatMap(({ delivery }) => delivery.ranges)]);
-    const delivery = this.share.acquire(member, new Allowance(count, 1e6, true));
+    const taken = offsetsOf([...this.share.locks.all, ...this.fetches.flatMap(({ delivery }) => delivery.ranges)]);
+    const taker = { memberId: member, isWorker: member === 'worker', takesRetries: true, takesSuspect: true };
+    const delivery = this.share.acquire(taker, new Allowance(count, 1e6, true));
     if (delivery === undefined) return;
     expect(delivery.size).toBeLessThanOrEqual(Math.min(count, LOCKS - taken.length));
     expect(offsetsOf(delivery.ranges).filter((offset) => taken.includes(offset) || !this.open.has(offset))).toEqual([]);
     for (const range of delivery.ranges) {
       expect(range.value).toBeLessThan(ATTEMPTS);
       for (const { value: last } of this.state.unfinished.within(range)) {
-        expect(last).toMatchObject({ outcome: 'released', deliveries: range.value });
-        if (last.deliveries > 0) expect(this.time.now - last.atMs).toBeGreaterThanOrEqual(BACKOFF_MS);
+        expect(last).toMatchObject({ outcome: expect.stringMatching(/released|returned/), deliveries: range.value });
+        if (last.outcome === 'released' && last.deliveries > 0)
+          expect(this.time.now - last.atMs).toBeGreaterThanOrEqual(BACKOFF_MS);
       }
     }
-    this.fetches.push({ member, delivery });
+    const fetch = { delivery, isReady: !taker.isWorker };
+    void delivery.lease?.then(() => Object.assign(fetch, { isReady: true }));
+    this.fetches.push(fetch);
   }
 
   respond(isDelivered: boolean) {
-    const fetch = this.fetches.shift();
+    const fetch = this.fetches.find(({ isReady }) => isReady);
     if (fetch === undefined) return;
+    this.fetches.splice(this.fetches.indexOf(fetch), 1);
     if (!isDelivered) return this.share.giveBack(fetch.delivery);
-    this.share.deliver(fetch.delivery, fetch.member);
+    this.share.deliver(fetch.delivery);
     for (const offset of offsetsOf(fetch.delivery.ranges)) this.delivered.add(offset);
   }
 
-  acknowledge(member: string, choice: number, type: (typeof TYPES)[number]) {
-    const locked = offsetsOf(this.share.locks);
+  acknowledge(member: string, choice: number, type: (typeof TYPES)[number], failure = FAILURE) {
+    const locked = offsetsOf(this.share.locks.all).filter((offset) => this.delivered.has(offset));
     const from = locked[choice % locked.length];
-    if (from !== undefined) void this.share.acknowledge(member, [{ from, to: from + 1, value: type }]);
+    if (from !== undefined) void this.share.acknowledge(member, [{ from, to: from + 1, value: type, failure }]);
   }
 
-  apply(count = Number.POSITIVE_INFINITY) {
+  /** The worker knows only some of its leases. */
+  claim(count: number) {
+    const known = this.share.locks.all.slice(0, count);
+    void this.share.claim(
+      'worker',
+      known.map(({ from, to, value }) => ({ firstOffset: from, lastOffset: to - 1, deliveryCount: value.deliveries })),
+    );
+  }
+
+  async apply(count = Number.POSITIVE_INFINITY) {
+    await setImmediate();
     for (const apply of this.proposals.splice(0, count)) apply();
+    await setImmediate();
   }
 
   deleteRecords(count: number) {
     this.log.logStartOffset = Math.min(this.log.logStartOffset + count, this.log.highWatermark);
-    this.state.moveLogStart(this.log.logStartOffset);
+    this.state.moveLogStart(this.log.logStartOffset, 0);
     this.share.review();
   }
 
   /** The new leader has some of the old one's proposals. */
-  failOver(committed: number) {
+  async failOver(committed: number) {
     this.share.close();
-    this.apply(committed);
+    await this.apply(committed);
     this.proposals = [];
     this.fetches = [];
     this.share = this.#lead();
@@ -119,6 +139,7 @@ class Queue {
 
   /** The other members have died, and a new one accepts everything. */
   async drain() {
+    await this.apply();
     while (this.fetches.length > 0) this.respond(true);
     for (let round = 0; round < 200 && this.share.progress().lag > 0; round++) {
       this.acquire('last', LOCKS);
@@ -126,12 +147,17 @@ class Queue {
       this.respond(true);
       void this.share.acknowledge(
         'last',
-        ranges.map((range) => ({ ...range, value: 'accept' })),
+        ranges.map((range) => ({ ...range, value: 'accept', failure: FAILURE })),
       );
       void this.share.archive([...this.share.dead]);
-      this.apply();
+      await this.apply();
       await this.time.runFor(BACKOFF_MS);
     }
+  }
+
+  #start() {
+    this.shares.apply({ kind: 'start', groupId: 'workers', offset: 0 }, 1, { startOffset: 0, endOffset: 0 });
+    return this.shares.groups.get('workers')!;
   }
 
   #lead(): SharePartition {
@@ -142,13 +168,13 @@ class Queue {
       clock: this.time,
       timers: this.time,
       budget: new WindowBudget(),
-      waitingMax: 10,
+      waitingMax: () => 10,
+      hasLeases: () => true,
       configs: () => CONFIGS,
       metadataIndex: () => 0,
       stampMs: () => this.time.now,
       isCurrent: () => true,
       wake: () => undefined,
-      holdsSuspect: (member: string) => share.holdsSuspect(member),
       onDeadRecords: () => undefined,
       fail: expect.unreachable,
     };
@@ -163,12 +189,15 @@ const ACTIONS = {
   append: (queue, n) => queue.append(1 + (n % 5), n % 3),
   acquire: (queue, n, member) => queue.acquire(member, 1 + n),
   respond: (queue, n) => queue.respond(n % 2 === 0),
-  fetch: (queue, n, member) => {
+  fetch: async (queue, n, member) => {
     queue.acquire(member, 1 + n);
+    if (member === 'worker') await queue.apply();
     queue.respond(true);
   },
   acknowledge: (queue, n, member) => queue.acknowledge(member, n >> 2, TYPES[n % 4]!),
-  leave: (queue, _, member) => void queue.share.releaseAll(member),
+  leave: (queue, n, member) => void queue.share.releaseAll(member, n % 2 ? 'closed' : 'disconnected'),
+  handBack: (queue, n, member) => queue.acknowledge(member, n, 'release', { ...FAILURE, isAttempt: false }),
+  claim: (queue, n) => queue.claim(n % 3),
   archive: (queue) => void queue.share.archive(queue.share.dead.slice(0, 1)),
   apply: (queue, n) => queue.apply(n),
   wait: (queue, n) => queue.time.runFor(n * 250),
@@ -179,7 +208,7 @@ const NAMES = Object.keys(ACTIONS) as (keyof typeof ACTIONS)[];
 const step = fc.tuple(
   fc.constantFrom(...NAMES, 'fetch', 'acknowledge', 'apply'),
   fc.nat(15),
-  fc.constantFrom('a', 'b'),
+  fc.constantFrom('a', 'b', 'worker', 'worker'),
 );
 
 test('a record has one holder, keeps its backoff and attempts, and is finished once unless it is deleted', async () => {
@@ -202,12 +231,12 @@ test('records that were delivered cannot also be given back', () => {
   expect(() => queue.share.giveBack(delivery)).toThrow(InvariantError);
 });
 
-test('a locked record cannot also become ready', () => {
+test('a locked record cannot also become ready', async () => {
   const queue = new Queue();
   queue.append(2);
   queue.acquire('a', 2);
   queue.respond(true);
   queue.acknowledge('a', 1, 'accept');
-  queue.apply();
+  await queue.apply();
   expect(() => queue.share.start()).toThrow('offsets 0 to 0 in two places');
 });

@@ -6,7 +6,7 @@
  * A record is in one place at a time. After a settlement, and in a new term, the replicated state says where.
  */
 
-import { RECORD_LOCKS_MAX } from '../../broker/config/share-configs.ts';
+import { RECORD_LOCKS_MAX, WAITING_RECORDS_MAX } from '../../broker/config/share-configs.ts';
 import { confirmed } from '../../broker/handlers/partition-access.ts';
 import type { Isolation } from '../../broker/partition/partition-log.ts';
 import {
@@ -15,75 +15,76 @@ import {
   type OffsetSpan,
   sizeOf,
 } from '../../broker/partition/shares/offset-ranges.ts';
-import type { Settlement, ShareOutcome } from '../../broker/partition/shares/share-command.ts';
-import type { LastAttempt } from '../../broker/partition/shares/share-state.ts';
+import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
+import { awaitsAttempt, type LastAttempt } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
 import { assert, violated } from '../../std/assert.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareProgress } from '../groups/share/share-calls.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
+import { Backoffs } from './backoffs.ts';
 import { BatchSource } from './batch-source.ts';
 import { type Allowance, Delivery } from './delivery.ts';
-import { backoffMs, isExhausted, lotSize } from './retry-rules.ts';
+import { ShareHealth } from './health/share-health.ts';
+import { type Departure, leased, type NewLock, RecordLocks, returned } from './record-locks.ts';
+import { lotSize } from './retry-rules.ts';
 import { Settler } from './settler.ts';
 import type { ShareHost } from './share-host.ts';
 
-/** A sweep visits every lock and delayed record. The upper bound lets a change of the backoff take effect. */
+/** A sweep visits every lock. The upper bound is the shortest lock, and lets a change of the backoff take effect. */
 const SWEEP_MS = { min: 10, max: 1000 };
 /** Each round of retries is at its own place in the log. */
 const RETRY_WINDOWS = 8;
-const OUTCOMES = { accept: 'accepted', gap: 'skipped', reject: 'rejected', release: 'released' } as const;
 
-interface Lock {
+/** The member that fetches. */
+export interface Taker {
   readonly memberId: string;
-  readonly deliveries: number;
-  /** On the monotonic clock. */
-  readonly untilMs: number;
-}
-
-interface Delay {
-  readonly deliveries: number;
-  /** On the cluster's clock. */
-  sinceMs: number;
+  /** It gets leases, and acknowledges each record by itself. */
+  readonly isWorker: boolean;
+  readonly takesRetries: boolean;
+  readonly takesSuspect: boolean;
 }
 
 export class SharePartition {
   readonly host: ShareHost;
+  readonly locks: RecordLocks;
+  readonly health: ShareHealth;
   /** The records that are due for another attempt, with the number of deliveries so far. */
   readonly #ready = new OffsetRanges<number>();
+  /** The same for suspects, which a member gets one at a time. */
+  readonly #suspects = new OffsetRanges<number>();
   /** The records that a fetch has acquired, and has neither delivered nor given back. */
   readonly #inDelivery = new OffsetRanges<true>();
-  readonly #locked = new OffsetRanges<Lock>();
-  readonly #delayed = new OffsetRanges<Delay>();
+  readonly #delayed: Backoffs;
   readonly #dead = new OffsetRanges<LastAttempt>();
-  readonly #places = [this.#ready, this.#inDelivery, this.#locked, this.#delayed, this.#dead];
-  /**
-   * Marks the records that have one attempt left after their member died or hung. One of them may be the cause, so a
-   * member gets one at a time.
-   */
-  readonly #suspects = new OffsetRanges<true>();
+  readonly #places: readonly { overlaps(span: OffsetSpan): boolean }[];
   readonly #settler: Settler;
   readonly #newBatches: BatchSource;
   readonly #readyBatches: BatchSource;
   #firstNewOffset: number;
+  #retriesSinceMs = 0;
   #hasCurrentConfigs = false;
   #sweep: { readonly atMs: number; readonly timer: TimerHandle } | undefined;
 
   constructor(host: ShareHost) {
-    const sources = { ...host, onReady: () => host.wake(() => true) };
+    const sources = { ...host, onReady: () => host.wake() };
     this.host = host;
-    this.#settler = new Settler(host, (settlements) => {
-      for (const each of settlements) if (each.outcome !== 'released') this.#suspects.take(each);
-      this.#load(settlements);
-    });
+    this.locks = new RecordLocks(host);
+    this.health = new ShareHealth(host);
+    this.#delayed = new Backoffs(host, (range) =>
+      this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
+    );
+    this.#places = [this.#ready, this.#suspects, this.#inDelivery, this.locks, this.#delayed, this.#dead];
+    this.#settler = new Settler(host, (settlements) => this.#didSettle(settlements));
     this.#newBatches = new BatchSource({ ...sources, windowsMax: 1 });
     this.#readyBatches = new BatchSource({ ...sources, windowsMax: RETRY_WINDOWS });
     this.#firstNewOffset = host.state.nextOffset;
   }
 
   start(): void {
-    this.#load([{ from: 0, to: this.#firstNewOffset }]);
+    this.#load(this.host.state.unfinished.all);
   }
 
   /** Nothing is delivered before this call. */
@@ -101,19 +102,17 @@ export class SharePartition {
 
   /** So many records wait for another attempt or a dead letter that no new ones are delivered. */
   get isFull(): boolean {
-    return this.waitingCount >= this.host.waitingMax;
+    return this.waitingCount > 0 && this.waitingCount >= this.waitingMax;
   }
 
   get waitingCount(): number {
-    return this.#ready.size + this.#delayed.size + this.#dead.size;
+    return this.#retryCount + this.#delayed.size + this.#dead.size;
   }
 
-  get locks(): readonly OffsetRange<Lock>[] {
-    return this.#locked.all;
-  }
-
-  get lockCount(): number {
-    return this.#locked.size;
+  /** Fewer may wait for their dead letters, because each is stored with its reason. */
+  get waitingMax(): number {
+    const { assured } = WAITING_RECORDS_MAX;
+    return Math.min(this.host.waitingMax(), this.#dead.size >= assured ? assured : Number.POSITIVE_INFINITY);
   }
 
   get locksMax(): number {
@@ -125,10 +124,27 @@ export class SharePartition {
     return this.#dead.all;
   }
 
+  /** The monotonic time since which retries have been due without a break. Undefined if none is. */
+  get retriesSinceMs(): number | undefined {
+    return this.#retryCount > 0 ? this.#retriesSinceMs : undefined;
+  }
+
+  /** A fetch would get a suspect. */
+  get hasSuspects(): boolean {
+    return this.#countOf(this.#suspects) > 0 && this.#lockRoom > 0;
+  }
+
+  /** How many offsets fetches would get, not counting suspects. */
+  available(withRetries: boolean): number {
+    const fresh = this.#newBatches.isUnavailable ? undefined : this.#newRange();
+    const count = (fresh ? fresh.to - fresh.from : 0) + (withRetries ? this.#countOf(this.#ready) : 0);
+    return Math.max(0, Math.min(count, this.#lockRoom));
+  }
+
   progress(): ShareProgress {
     const { log, state } = this.host;
     const lag = state.unfinished.size + Math.max(0, this.#endOffset - state.nextOffset);
-    const running = this.#locked.size;
+    const running = this.locks.size;
     const delayed = this.#delayed.size;
     const archiving = this.#dead.size;
     const waiting = Math.max(0, lag - running - delayed - archiving);
@@ -139,40 +155,48 @@ export class SharePartition {
   /** To be called when a test has skipped time. */
   sweepNow(): void {
     this.#sweep?.timer.cancel();
+    this.#delayed.reschedule();
     this.#endLocksAndDelays();
   }
 
   /** To be called when the log's start or end has moved. */
   review(): void {
     this.#dropDeleted();
-    const isIdle = this.#ready.size + this.#delayed.size + this.#locked.size === 0;
+    const isIdle = this.#retryCount + this.#delayed.size + this.locks.size === 0;
     if (isIdle) this.#readyBatches.clear();
-    this.host.wake(() => this.#lockRoom > 0 && (this.#readyRange() ?? this.#newRange()) !== undefined);
+    this.health.noteBacklog({ from: this.#firstNewOffset, to: this.#endOffset });
+    this.host.wake(() => this.available(true) + Number(this.hasSuspects));
   }
 
   /** Takes the oldest available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
-  acquire(memberId: string, allowance: Allowance): Delivery | undefined {
-    const delivery = new Delivery();
-    const skipped = new OffsetRanges<number>();
+  acquire({ memberId, isWorker, takesRetries, takesSuspect }: Taker, allowance: Allowance): Delivery | undefined {
+    const delivery = new Delivery(memberId);
+    const lotOf = (deliveries: number): number => (isWorker ? Infinity : lotSize(deliveries, this.host.configs()));
     this.#dropDeleted();
-    const skipsSuspects = this.#suspects.size > 0 && this.host.holdsSuspect(memberId);
-    this.#collect(() => this.#readyRange(skipsSuspects), this.#readyBatches, allowance, delivery, skipped);
-    this.#collect(() => this.#newRange(), this.#newBatches, allowance, delivery, skipped);
+    if (takesSuspect) this.#collect(this.#suspects, () => 1, allowance, delivery);
+    delivery.isSuspect = delivery.size > 0;
+    if (takesRetries) this.#collect(this.#ready, lotOf, allowance, delivery);
+    this.#collect(undefined, lotOf, allowance, delivery);
     if (this.#newRange() === undefined) this.#newBatches.clear();
-    if (skipped.size > 0) void this.#settler.settle(skipped.all.map((span) => this.#settlement(span, 'skipped', 0)));
-    return delivery.size === 0 ? undefined : delivery;
+    if (delivery.size === 0) return undefined;
+    if (isWorker) delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map(leased));
+    return delivery;
   }
 
-  deliver(delivery: Delivery, memberId: string): void {
+  deliver(delivery: Delivery): void {
     this.#end(delivery);
-    for (const range of delivery.ranges) this.#lock(range, memberId, range.value + 1);
+    for (const range of this.#locksFor(delivery, delivery.lease === undefined ? 'plain' : 'lease'))
+      this.#put(this.locks, range, range.value);
+    this.#sweepWithin(SWEEP_MS.max);
   }
 
   /** The member never got the records, so they have lost no attempt. */
   giveBack(delivery: Delivery): void {
     this.#end(delivery);
-    for (const range of delivery.ranges) this.#put(this.#ready, range, range.value);
-    this.review();
+    if (delivery.lease === undefined) {
+      for (const range of delivery.ranges) this.#makeReady(range, range.value, delivery.isSuspect);
+      this.review();
+    } else void this.#settler.settle(this.#locksFor(delivery, 'lease').map((range) => returned(range)));
   }
 
   /** Takes all of the acknowledgements or none, and resolves once they are applied. */
@@ -181,30 +205,30 @@ export class SharePartition {
       const refusal = this.#refuse(memberId, each);
       if (refusal !== undefined) return refusal;
     }
-    const settlements: Settlement[] = [];
-    for (const each of acknowledgements) {
-      for (const range of this.#locksOf(memberId, each)) {
-        this.#locked.take(range);
-        if (each.value === 'renew') this.#lock(range, memberId, range.value.deliveries);
-        else settlements.push(this.#settlement(range, OUTCOMES[each.value], range.value.deliveries));
-      }
-    }
+    const settlements = acknowledgements.flatMap((each) => this.locks.acknowledge(memberId, each));
     if (settlements.length > 0) return { errorCode: await this.#settler.settle(settlements) };
-    return { errorCode: (await confirmed(this.host.log)) ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER };
+    return { errorCode: await this.#confirm() };
   }
 
-  holdsSuspect(memberId: string): boolean {
-    return this.#suspects.all.some((span) => this.#locksOf(memberId, span).length > 0);
+  /** Returns the claimed leases that the member holds. Its other leases end, and cost no attempt. */
+  async claim(memberId: string, claimed: readonly LockedRange[]): Promise<LockedRange[] | ErrorCode> {
+    const { kept, settlements } = this.locks.claim(memberId, claimed);
+    void this.#settler.settle(settlements);
+    if (claimed.length === 0) return kept;
+    // A lease is also missing while its acknowledgement is being stored, which could still fail.
+    const errorCodes = await Promise.all([this.#settler.settled(), this.#confirm()]);
+    return errorCodes.every((errorCode) => errorCode === ErrorCode.NONE) ? kept : ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
-  releaseAll(memberId: string): Promise<ErrorCode> {
-    return this.#release((lock) => lock.memberId === memberId);
+  releaseAll(memberId: string, cause: Departure): Promise<ErrorCode> {
+    return this.#settler.settle(this.locks.releaseAll(memberId, cause));
   }
 
   /** For records whose dead letters are committed. */
   archive(spans: readonly OffsetSpan[]): Promise<ErrorCode> {
-    return this.#settler.settle(
-      spans.flatMap((span) => this.#dead.take(span)).map((span) => this.#settlement(span, 'archived', 0)),
+    return this.#finish(
+      spans.flatMap((span) => this.#dead.take(span)),
+      'archived',
     );
   }
 
@@ -216,15 +240,22 @@ export class SharePartition {
     return this.#isolation === 'committed' ? this.host.log.lastStableOffset : this.host.log.highWatermark;
   }
 
+  get #retryCount(): number {
+    return this.#ready.size + this.#suspects.size;
+  }
+
   /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
     if (!this.#hasCurrentConfigs) return 0;
-    return this.#settler.isBlocked ? 0 : this.locksMax - this.#locked.size - this.#inDelivery.size;
+    return this.#settler.isBlocked ? 0 : this.locksMax - this.locks.size - this.#inDelivery.size;
   }
 
-  #readyRange(skipsSuspects = false): OffsetRange<number> | undefined {
-    const range = this.#ready.all.find((span) => !skipsSuspects || !this.#suspects.overlaps(span));
-    return range !== undefined && range.from < this.#endOffset ? range : undefined;
+  #countOf(retries: OffsetRanges<number>): number {
+    return this.#firstOf(retries) === undefined || this.#readyBatches.isUnavailable ? 0 : retries.size;
+  }
+
+  #firstOf({ first }: OffsetRanges<number>): OffsetRange<number> | undefined {
+    return first !== undefined && first.from < this.#endOffset ? first : undefined;
   }
 
   #newRange(): OffsetRange<number> | undefined {
@@ -232,45 +263,58 @@ export class SharePartition {
     return range.from < range.to && !this.isFull ? range : undefined;
   }
 
+  /** Without `retries`, it takes new records. */
   #collect(
-    next: () => OffsetRange<number> | undefined,
-    source: BatchSource,
+    retries: OffsetRanges<number> | undefined,
+    lotOf: (deliveries: number) => number,
     allowance: Allowance,
     delivery: Delivery,
-    skipped: OffsetRanges<number>,
   ): void {
-    for (let range = next(); range !== undefined && allowance.isOpen && this.#lockRoom > 0; range = next()) {
+    const source = retries ? this.#readyBatches : this.#newBatches;
+    const skipped = new OffsetRanges<true>();
+    while (allowance.isOpen && this.#lockRoom > 0) {
+      const range = retries ? this.#firstOf(retries) : this.#newRange();
+      if (range === undefined) break;
       const { from, value: deliveries } = range;
       const batch = source.batchAt(from, this.#isolation);
       allowance.isReading = batch === 'reading';
-      if (typeof batch === 'string') return;
+      if (typeof batch === 'string') break;
       // Compaction and aborted transactions leave gaps before a batch.
       const isGap = from < batch.baseOffset;
       const span = { from, to: Math.min(range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
       const isSkipped = isGap || batch.isControl || batch.recordCount === 0;
-      if (isSkipped) skipped.set(span, 0);
-      else {
+      if (!isSkipped) {
         const bytes = delivery.has(batch) ? 0 : batch.sizeBytes;
-        const count = allowance.take(
-          Math.min(span.to - from, this.#lockRoom),
-          bytes,
-          this.#suspects.overlaps(span) ? 1 : lotSize(deliveries, this.host.configs()),
-        );
-        if (count === 0) return;
-        span.to = from + count;
-        delivery.add(span, deliveries, batch);
+        span.to = from + allowance.take(Math.min(span.to - from, this.#lockRoom), bytes, lotOf(deliveries));
+        if (span.to === from) break;
+        delivery.add(span, deliveries, batch, source);
       }
-      if (from === this.#firstNewOffset) this.#firstNewOffset = span.to;
-      else this.#ready.take(span);
-      if (!isSkipped) this.#put(this.#inDelivery, span, true);
+      if (retries) retries.take(span);
+      else this.#firstNewOffset = span.to;
+      this.#put(isSkipped ? skipped : this.#inDelivery, span, true);
     }
+    if (skipped.size > 0) void this.#finish(skipped.all, 'skipped');
   }
 
-  #put<Value>(place: OffsetRanges<Value>, span: OffsetSpan, value: Value): void {
+  #put<Value>(place: { set(span: OffsetSpan, value: Value): void }, span: OffsetSpan, value: Value): void {
     if (span.to > this.#firstNewOffset || this.#places.some((each) => each.overlaps(span))) {
       violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
     }
     place.set(span, value);
+  }
+
+  #makeReady(span: OffsetSpan, deliveries: number, isSuspect: boolean): void {
+    if (this.#retryCount === 0) this.#retriesSinceMs = this.host.clock.monotonicMs();
+    this.#put(isSuspect ? this.#suspects : this.#ready, span, deliveries);
+  }
+
+  #locksFor({ ranges, memberId, isSuspect }: Delivery, kind: NewLock['kind']): OffsetRange<NewLock>[] {
+    const sinceMs = this.host.stampMs();
+    return ranges.map(({ from, to, value }) => ({
+      from,
+      to,
+      value: { memberId, deliveries: value + 1, kind, isSuspect, sinceMs },
+    }));
   }
 
   #end({ ranges, size }: Delivery): void {
@@ -278,12 +322,22 @@ export class SharePartition {
     assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
   }
 
+  #finish(spans: readonly OffsetSpan[], outcome: 'skipped' | 'archived'): Promise<ErrorCode> {
+    return this.#settler.settle(
+      spans.map(({ from, to }) => ({ from, to, outcome, deliveries: 0, details: NO_DETAILS })),
+    );
+  }
+
+  async #confirm(): Promise<ErrorCode> {
+    return (await confirmed(this.host.log)) ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER;
+  }
+
   /** A locked record stays with its member, which can still finish it. */
   #dropDeleted(): void {
     const deleted = { from: 0, to: this.host.log.logStartOffset };
     this.#ready.take(deleted);
-    this.#delayed.take(deleted);
     this.#suspects.take(deleted);
+    this.#delayed.drop(deleted);
     this.#firstNewOffset = Math.max(this.#firstNewOffset, deleted.to);
   }
 
@@ -296,60 +350,33 @@ export class SharePartition {
       return invalid('The group has share.renew.acknowledge.enable=false');
     // As in Kafka, offsets below the start are passed over.
     const first = type === 'renew' ? from : Math.max(from, state.startOffset, log.logStartOffset);
-    if (sizeOf(this.#locksOf(memberId, { from: first, to })) >= to - first) return undefined;
+    if (this.locks.holdsAll(memberId, { from: first, to })) return undefined;
     return invalid(`The member does not hold all locks from offset ${first} to ${to - 1}`);
   }
 
-  #locksOf(memberId: string, span: OffsetSpan): OffsetRange<Lock>[] {
-    return this.#locked.within(span).filter(({ value }) => value.memberId === memberId);
-  }
-
-  #lock(span: OffsetSpan, memberId: string, deliveries: number): void {
-    const durationMs = this.host.configs()['share.record.lock.duration.ms'];
-    this.#put(this.#locked, span, { memberId, deliveries, untilMs: this.host.clock.monotonicMs() + durationMs });
-    this.#sweepWithin(durationMs);
-  }
-
-  #release(matches: (lock: Lock) => boolean): Promise<ErrorCode> {
-    const settlements = this.#locked
-      .takeWhere(matches)
-      .map((range) => this.#settlement(range, 'released', range.value.deliveries));
-    for (const each of settlements) {
-      if (each.outcome === 'released' && isExhausted(each.deliveries + 1, this.host.configs()))
-        this.#suspects.set(each, true);
-    }
-    return this.#settler.settle(settlements);
-  }
-
-  #settlement({ from, to }: OffsetSpan, outcome: ShareOutcome, deliveries: number): Settlement {
-    const isLast = outcome === 'released' && isExhausted(deliveries, this.host.configs());
-    return { from, to, outcome: isLast ? 'exhausted' : outcome, deliveries };
+  /** A lease stays with its delivery. Below feature level 16, only this leader knows which records are suspects. */
+  #didSettle(settlements: readonly Settlement[]): void {
+    const ended = settlements.filter(({ outcome }) => outcome !== 'leased');
+    this.health.noteSettled(ended);
+    this.#load(
+      ended.flatMap(({ from, to, details }) => {
+        const ranges = this.host.state.unfinished.within({ from, to });
+        return details.isSuspect ? ranges.map((range) => ({ ...range, value: { ...range.value, details } })) : ranges;
+      }),
+    );
   }
 
   /** Puts the records where the replicated state says that they belong. */
-  #load(spans: readonly OffsetSpan[]): void {
-    const nowMs = this.host.stampMs();
-    for (const range of spans.flatMap((span) => this.host.state.unfinished.within(span))) {
-      const { outcome, deliveries, atMs } = range.value;
-      if (outcome === 'released') this.#retry(range, { deliveries, sinceMs: atMs }, nowMs);
-      else this.#put(this.#dead, range, range.value);
+  #load(ranges: readonly OffsetRange<LastAttempt>[]): void {
+    for (const range of ranges) {
+      const { outcome, deliveries, details, atMs: sinceMs } = range.value;
+      const { memberId, isSuspect } = details;
+      if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#delayed : this.#dead, range, range.value);
+      else this.#put(this.locks, range, { memberId, deliveries, kind: 'inherited', isSuspect, sinceMs });
     }
+    if (ranges.length > 0) this.#sweepWithin(this.#delayed.leftMs);
     if (this.#dead.size > 0) this.host.onDeadRecords();
     this.review();
-  }
-
-  #retry(span: OffsetSpan, delay: Delay, nowMs: number): void {
-    const leftMs = this.#leftMs(delay, nowMs);
-    if (leftMs <= 0) return this.#put(this.#ready, span, delay.deliveries);
-    this.#put(this.#delayed, span, delay);
-    this.#sweepWithin(leftMs);
-  }
-
-  /** If the clock was set back, the delay starts again. */
-  #leftMs(delay: Delay, nowMs: number): number {
-    delay.sinceMs = Math.min(delay.sinceMs, nowMs);
-    const skippedMs = this.host.skippedMsSince?.(delay.sinceMs) ?? 0;
-    return delay.sinceMs + backoffMs(delay.deliveries, this.host.configs()) - nowMs - skippedMs;
   }
 
   #sweepWithin(leftMs: number): void {
@@ -362,17 +389,11 @@ export class SharePartition {
   }
 
   #endLocksAndDelays(): void {
-    const monotonicMs = this.host.clock.monotonicMs();
-    const nowMs = this.host.stampMs();
     this.#sweep = undefined;
-    void this.#release((lock) => lock.untilMs <= monotonicMs);
-    const due = this.#delayed.takeWhere((delay) => this.#leftMs(delay, nowMs) <= 0);
-    for (const range of due) this.#put(this.#ready, range, range.value.deliveries);
-
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (const { value } of this.#locked.all) nextMs = Math.min(nextMs, value.untilMs - monotonicMs);
-    for (const { value } of this.#delayed.all) nextMs = Math.min(nextMs, this.#leftMs(value, nowMs));
-    if (Number.isFinite(nextMs)) this.#sweepWithin(nextMs);
+    void this.#settler.settle(this.locks.takeExpired());
+    this.#delayed.passDue();
+    const leftMs = Math.min(this.locks.leftMs, this.#delayed.leftMs);
+    if (Number.isFinite(leftMs)) this.#sweepWithin(leftMs);
     this.review();
   }
 }

@@ -1,16 +1,13 @@
 /** One ShareFetch or ShareAcknowledge within its session: the work on each partition, and the response. */
 
-import { responseLimit } from '../../broker/handlers/fetch/response-limit.ts';
-import type { HandlerServices } from '../../broker/handlers/handler-services.ts';
 import { confirmed, endpointsOf, otherLeaderHint } from '../../broker/handlers/partition-access.ts';
 import type { RequestContext } from '../../broker/network/dispatch.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
-import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
 import { TOPIC } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
-  ACQUIRE_MODE,
   type AcknowledgementBatch,
+  type LockedRange,
   type ShareFetchRequest,
   type ShareFetchResponse,
 } from '../../kafka-protocol/messages/share-fetch.ts';
@@ -18,47 +15,29 @@ import { groupBy } from '../../std/group-by.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
 import { parseAcknowledgements } from './acknowledgements.ts';
-import { Allowance, type Delivery } from './delivery.ts';
-import type { LedShares } from './led-shares.ts';
+import { leaseMs } from './record-locks.ts';
+import { type Acquired, RecordSearch } from './record-search.ts';
+import { deliveryLimit } from './retry-rules.ts';
 import type { SharePartition } from './share-partition.ts';
-import { keyOf, type ShareSession, type ShareSessions } from './share-sessions.ts';
+import type { ShareServices } from './share-services.ts';
+import { keyOf, type ShareSession } from './share-sessions.ts';
 
-/** How long a fetch waits beyond its time for records that are being read from the local disk. */
-const READ_GRACE_MS = 500;
 const NO_LEADER = { leaderId: -1, leaderEpoch: -1 };
-/** Java's client throws on all codes that would fit better. */
-const NO_ROOM: Verdict = {
-  errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
-  errorMessage: `The partition has reached its limit of ${SHARE_GROUPS_PER_PARTITION_MAX} share groups. Delete one that is no longer used`,
-};
-
-export interface ShareServices
-  extends Pick<HandlerServices, 'cluster' | 'config' | 'timers' | 'records' | 'responseMemory'> {
-  readonly shares: LedShares;
-  readonly sessions: ShareSessions;
-}
 
 export interface AcknowledgedTarget extends ShareTarget {
   readonly batches: readonly AcknowledgementBatch[];
+  readonly claimed: readonly LockedRange[] | null;
 }
 
 type PartitionResponse = ShareFetchResponse['responses'][number]['partitions'][number];
-
-interface Acquired {
-  readonly share: SharePartition;
-  readonly delivery: Delivery;
-  readonly records: readonly Uint8Array[];
-  /** The result of acknowledgements that went to the same partition at the moment of the acquisition. */
-  readonly verdict: Promise<Verdict> | undefined;
-}
 
 export class ShareRequest {
   readonly #services: ShareServices;
   readonly #session: ShareSession;
   readonly #context: RequestContext;
   readonly #responses = new Map<string, PartitionResponse & { readonly topicId: string }>();
-  readonly #acquired: Acquired[] = [];
   readonly #verdicts = new Map<SharePartition, Promise<Verdict>>();
+  #worker: ShareFetchResponse['worker'];
 
   constructor(services: ShareServices, session: ShareSession, context: RequestContext) {
     this.#services = services;
@@ -82,29 +61,50 @@ export class ShareRequest {
 
   /** The locks are given up before this returns its promise. */
   async acknowledge(target: AcknowledgedTarget, mayRenew: boolean): Promise<Verdict> {
+    const { groupId, memberId, isWorker, streak } = this.#session;
     const log = this.#partitionOf(target);
     if (typeof log === 'number') return { errorCode: log };
     const acknowledgements = parseAcknowledgements(target.batches, mayRenew);
     if (typeof acknowledgements === 'string')
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements };
     if (acknowledgements.length === 0) return { errorCode: ErrorCode.NONE };
-    const share = this.#services.shares.find(log, this.#session.groupId);
-    if (share === undefined) return { errorCode: ErrorCode.INVALID_RECORD_STATE };
-    const verdict = share.acknowledge(this.#session.memberId, acknowledgements);
+    const share = this.#services.shares.find(log, groupId);
+    // The next ready leader may have the worker's leases.
+    if (share === undefined)
+      return { errorCode: isWorker ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.INVALID_RECORD_STATE };
+    streak.note(acknowledgements);
+    const verdict = share.acknowledge(memberId, acknowledgements);
     this.#verdicts.set(share, verdict);
     return verdict;
   }
 
+  async claim(target: ShareTarget, claimed: readonly LockedRange[]): Promise<void> {
+    const kept = await this.#keptOf(target, claimed);
+    this.report(target, typeof kept === 'number' ? { acknowledgeErrorCode: kept } : { keptRecords: kept });
+  }
+
   /** The wait for records ends once the request's acknowledgements are applied, so as not to delay their results. */
   async fetch(request: ShareFetchRequest, acknowledged: Promise<unknown> | undefined): Promise<void> {
-    const { responseMemory } = this.#services;
-    await this.#awaitRecords(request, acknowledged);
-    const [isConfirmed] = await Promise.all([Promise.all(this.#acquired.map(isFromLeader)), acknowledged]);
-    for (const [at, each] of this.#acquired.entries()) {
-      responseMemory.release(bytesOf(each));
+    const { responseMemory, shares } = this.#services;
+    const search = new RecordSearch(this.#services, this.#session, this.#context, request, {
+      partitionOf: (target) => this.#partitionOf(target),
+      report: (target, verdict) => this.report(target, verdict),
+    });
+    // Acknowledgements vouch for the leader only if they were made at the moment of the acquisition.
+    if (!search.tryNow()) this.#verdicts.clear();
+    const acquired = await search.wait(acknowledged);
+    const [isConfirmed] = await Promise.all([
+      Promise.all(acquired.map((each) => this.#isFromLeader(each))),
+      acknowledged,
+    ]);
+    for (const [at, each] of acquired.entries()) {
+      responseMemory.release(each.sizeBytes);
       if (isConfirmed[at] && this.#mayDeliver(each.share)) this.#deliver(each);
-      else each.share.giveBack(each.delivery);
+      else this.#giveBack(each);
     }
+    if (!this.#session.isWorker) return;
+    const configs = shares.configsOf(this.#session.groupId);
+    this.#worker = { leaseMs: leaseMs(configs), deliveryLimit: deliveryLimit(configs), ...search.remaining() };
   }
 
   response(): ShareFetchResponse {
@@ -123,77 +123,51 @@ export class ShareRequest {
       acquisitionLockTimeoutMs: shares.configsOf(this.#session.groupId)['share.record.lock.duration.ms'],
       responses: Array.from(byTopic, ([topicId, partitions]) => ({ topicId, partitions })),
       nodeEndpoints: endpointsOf(cluster, hinted, this.#context.listener),
+      worker: this.#worker,
     };
   }
 
-  async #awaitRecords(request: ShareFetchRequest, acknowledged: Promise<unknown> | undefined): Promise<void> {
-    const { shares, timers } = this.#services;
-    this.#session.fetches++;
-    let state = this.#acquire(request);
-    this.#verdicts.clear();
-    const waitWhile = (states: readonly (typeof state)[], waitMs: number, end?: Promise<unknown>): Promise<void> =>
-      new Promise((resolve) => {
-        const finish = (): void => {
-          for (const undo of undos.splice(0)) undo();
-          resolve();
-        };
-        const timer = timers.after(waitMs, finish);
-        const undos = [
-          () => timer.cancel(),
-          this.#context.onClosed(finish),
-          shares.wait(this.#session.groupId, (log) => {
-            if (this.#session.targets.has(keyOf(log))) state = this.#acquire(request);
-            if (!states.includes(state)) finish();
-          }),
-        ];
-        void end?.then(finish, finish);
-      });
-    if (state !== 'done' && request.maxWaitMs > 0)
-      await waitWhile(['empty', 'reading'], request.maxWaitMs, acknowledged);
-    if (state === 'reading' && !this.#context.isClosed) await waitWhile(['reading'], READ_GRACE_MS);
+  async #keptOf(target: ShareTarget, claimed: readonly LockedRange[]): Promise<LockedRange[] | ErrorCode> {
+    const { groupId, memberId } = this.#session;
+    const log = this.#partitionOf(target);
+    if (typeof log === 'number') return log;
+    const isAscending = claimed.every(
+      (each, at) => each.firstOffset > (claimed[at - 1]?.lastOffset ?? -1) && each.lastOffset >= each.firstOffset,
+    );
+    if (!isAscending) return ErrorCode.INVALID_REQUEST;
+    if (log.isReady && !log.shares.has(groupId)) return [];
+    return this.#services.shares.find(log, groupId)?.claim(memberId, claimed) ?? ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
-  /** `done`: there are records or errors to respond with. */
-  #acquire({ maxRecords, maxBytes, shareAcquireMode }: ShareFetchRequest): 'done' | 'reading' | 'empty' {
-    const { shares, responseMemory } = this.#services;
-    const { groupId, memberId, fetches } = this.#session;
-    const bytesMax = responseLimit(this.#services, this.#context, maxBytes);
-    const allowance = new Allowance(maxRecords, bytesMax, shareAcquireMode === ACQUIRE_MODE.recordLimit);
-    const targets = [...this.#session.targets.values()];
-    let hasFailed = false;
-    for (let at = 0; at < targets.length && allowance.isOpen; at++) {
-      const target = targets[(fetches + at) % targets.length]!;
-      const log = this.#partitionOf(target);
-      if (typeof log === 'number') {
-        this.report(target, { errorCode: log });
-        hasFailed = true;
-        continue;
-      }
-      const share = shares.find(log, groupId);
-      if (share === undefined && !shares.start(log, groupId)) this.report(target, NO_ROOM);
-      const delivery = share?.acquire(memberId, allowance);
-      if (share === undefined || delivery === undefined) continue;
-      this.#acquired.push({ share, delivery, records: delivery.records(), verdict: this.#verdicts.get(share) });
-      responseMemory.take(bytesOf(this.#acquired.at(-1)!));
-    }
-    if (hasFailed || this.#acquired.length > 0) return 'done';
-    return allowance.isReading ? 'reading' : 'empty';
+  /**
+   * A deposed leader would deliver records that its successor has seen accepted. Leases and acknowledgements succeed
+   * only with a quorum, so they save the round trip.
+   */
+  async #isFromLeader({ share, delivery }: Acquired): Promise<boolean> {
+    if (delivery.lease !== undefined) return (await delivery.lease) === ErrorCode.NONE;
+    return (await this.#verdicts.get(share))?.errorCode === ErrorCode.NONE || confirmed(share.host.log);
   }
 
   #mayDeliver({ host }: SharePartition): boolean {
     return host.isCurrent() && !this.#context.isClosed && this.#services.sessions.isOpen(this.#session);
   }
 
-  #deliver(acquired: Acquired): void {
-    const { share, delivery, records } = acquired;
-    share.deliver(delivery, this.#session.memberId);
+  #giveBack({ share, delivery }: Acquired): void {
+    share.giveBack(delivery);
+    // The lease may have been stored. The error makes the worker tell the next leader which ones it really has.
+    if (delivery.lease !== undefined) this.report(share.host.log, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
+  }
+
+  #deliver({ share, delivery, records, sizeBytes }: Acquired): void {
+    share.deliver(delivery);
     const acquiredRecords = delivery.ranges.map(({ from, to, value }) => ({
       firstOffset: from,
       lastOffset: to - 1,
       deliveryCount: value + 1,
+      isSuspect: delivery.isSuspect && this.#session.isWorker,
     }));
     this.report(share.host.log, { errorCode: ErrorCode.NONE, errorMessage: null, records, acquiredRecords });
-    this.#services.records.recordBytesOut += bytesOf(acquired);
+    this.#services.records.recordBytesOut += sizeBytes;
   }
 
   #partitionOf(target: ShareTarget): Partition | ErrorCode {
@@ -203,16 +177,4 @@ export class ShareRequest {
       ? this.#services.shares.partitionOf(target)
       : TOPIC.read.errorCode;
   }
-}
-
-/**
- * A deposed leader would deliver records that its successor has seen accepted. Acknowledgements succeed only with a
- * quorum, so they save the round trip.
- */
-async function isFromLeader({ share, verdict }: Acquired): Promise<boolean> {
-  return (await verdict)?.errorCode === ErrorCode.NONE || confirmed(share.host.log);
-}
-
-function bytesOf({ records }: Acquired): number {
-  return records.reduce((sum, piece) => sum + piece.length, 0);
 }

@@ -1,4 +1,4 @@
-/** A share session has a member's partitions on this broker. It ends with its connection, which releases the locks. */
+/** A share session has a member's partitions on this broker. It ends with its connection, and so do its locks. */
 import { type Holder, heaviestOf, namePattern } from '../../broker/limits/holders.ts';
 import { LimitMeter } from '../../broker/limits/limit-meter.ts';
 import type { DirectConnection, RequestContext } from '../../broker/network/dispatch.ts';
@@ -6,7 +6,9 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { SHARE_SESSION_EPOCH } from '../../kafka-protocol/messages/share-fetch.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
+import { FailureStreak } from './failure-streak.ts';
 import { SHARE_SESSION_PARTITIONS, SHARE_SESSIONS } from './queue-limits.ts';
+import type { Departure } from './record-locks.ts';
 
 const EPOCH_MAX = 0x7fff_ffff;
 /** In all sessions of a broker. */
@@ -27,12 +29,16 @@ export interface ShareSession extends Member {
   /** Rotates the first partition. */
   fetches: number;
   connection: DirectConnection | undefined;
+  connectionId: number;
+  /** The member is a queue worker that has asked for leases, and the cluster can give them. */
+  isWorker: boolean;
+  readonly streak: FailureStreak;
 }
 
 export interface ShareSessionsOptions {
   readonly sessionsMax: number;
   readonly clock: Clock;
-  releaseLocks(member: Member): Promise<unknown>;
+  releaseLocks(member: Member, cause: Departure): Promise<unknown>;
   /** The ids of the members that hold locks. */
   lockHolders(): ReadonlySet<string>;
 }
@@ -75,14 +81,30 @@ export class ShareSessions {
   }
 
   /** A member that opens another session keeps its locks. */
-  enter(member: Member, epoch: number, { direct }: Pick<RequestContext, 'direct'>): ShareSession | ErrorCode {
+  enter(
+    member: Member,
+    epoch: number,
+    { direct, connectionId }: Pick<RequestContext, 'direct' | 'connectionId'>,
+  ): ShareSession | ErrorCode {
     let session = this.#sessions.get(idOf(member));
+    // A late claim on an abandoned connection would give up the leases that the worker has got since.
+    if (session?.isWorker && connectionId < session.connectionId) return ErrorCode.SHARE_SESSION_NOT_FOUND;
     if (epoch === SHARE_SESSION_EPOCH.open) {
       if (session !== undefined) this.#forget(session);
       const holder = `group ${namePattern(member.groupId)}`;
       if (this.isFull && !this.#makeRoom(holder, this.#countMeter, BY_COUNT))
         return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
-      session = { ...member, holder, targets: new Map(), epoch, fetches: 0, connection: direct };
+      session = {
+        ...member,
+        holder,
+        targets: new Map(),
+        epoch,
+        fetches: 0,
+        connection: direct,
+        connectionId,
+        isWorker: false,
+        streak: new FailureStreak(),
+      };
       this.#sessions.set(idOf(member), session);
     }
     if (session === undefined) return ErrorCode.SHARE_SESSION_NOT_FOUND;
@@ -108,14 +130,22 @@ export class ShareSessions {
     return true;
   }
 
+  /** Whether another member that reads the partition fails much less than this one. */
+  hasBetterThan({ groupId, streak }: ShareSession, target: ShareTarget): boolean {
+    const key = keyOf(target);
+    for (const other of this.#sessions.values())
+      if (other.groupId === groupId && streak.isWorseThan(other.streak) && other.targets.has(key)) return true;
+    return false;
+  }
+
   isOpen(session: ShareSession): boolean {
     return this.#sessions.get(idOf(session)) === session;
   }
 
-  async close(session: ShareSession): Promise<void> {
+  async close(session: ShareSession, cause: Departure = 'closed'): Promise<void> {
     if (!this.isOpen(session)) return;
     this.#forget(session);
-    await this.#options.releaseLocks(session);
+    await this.#options.releaseLocks(session, cause);
   }
 
   #heaviest(measure: Measure): Holder | undefined {
@@ -149,9 +179,10 @@ export class ShareSessions {
   #watch(connection: DirectConnection): void {
     if (this.#watched.has(connection)) return;
     this.#watched.add(connection);
-    connection.hasShareSession = true;
+    const own = (): ShareSession[] => [...this.#sessions.values()].filter((each) => each.connection === connection);
+    connection.holdsLocks = () => own().some(({ memberId }) => this.#options.lockHolders().has(memberId));
     connection.whenClosed(() => {
-      for (const session of this.#sessions.values()) if (session.connection === connection) void this.close(session);
+      for (const session of own()) void this.close(session, 'disconnected');
     });
   }
 }

@@ -28,12 +28,12 @@ export function groupUsage(shares: readonly SharePartition[]): Usage | undefined
 
 export function lockUsage(share: SharePartition): Usage {
   return {
-    used: share.lockCount,
+    used: share.locks.size,
     max: share.locksMax,
     subject: subjectOf(share),
     heaviest: () =>
       heaviestOf(
-        share.locks,
+        share.locks.all,
         ({ value }) => `member ${shortened(value.memberId)}`,
         ({ from, to }) => to - from,
       ),
@@ -41,7 +41,7 @@ export function lockUsage(share: SharePartition): Usage {
 }
 
 export function waitingUsage(share: SharePartition): Usage {
-  return { used: share.waitingCount, max: share.host.waitingMax, subject: subjectOf(share) };
+  return { used: share.waitingCount, max: share.waitingMax, subject: subjectOf(share) };
 }
 
 function heaviestGroup({ shares }: Partition): Holder | undefined {

@@ -19,6 +19,8 @@ export class NodeSocket implements Socket {
   certificate: PeerCertificate | undefined;
   secure: Socket['secure'];
   #socket: TcpSocket;
+  /** Runs the uncorking. */
+  #defer: (callback: () => void) => void = process.nextTick;
   #corked = false;
   #isPaused = false;
   /** Data arrives through {@link #onread} instead of `data` events. */
@@ -31,6 +33,8 @@ export class NodeSocket implements Socket {
 
   static connected(socket: TcpSocket): NodeSocket {
     const connected = new NodeSocket(socket);
+    // Clients run inside applications, where jest's fake timers replace nextTick.
+    connected.#defer = (callback) => void Promise.resolve().then(callback);
     connected.#listenTo(socket);
     return connected;
   }
@@ -53,7 +57,7 @@ export class NodeSocket implements Socket {
     if (!this.#corked) {
       this.#corked = true;
       socket.cork();
-      process.nextTick(() => {
+      this.#defer(() => {
         this.#corked = false;
         socket.uncork();
       });

@@ -12,12 +12,12 @@
  */
 
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendRange } from '../core/types.ts';
 import { CHANNEL } from '../transport.ts';
 import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import type { ControlSender } from './control-sender.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact } from './entry-checksum.ts';
 import { cutMessage, sizeOf } from './message-parts.ts';

@@ -1,11 +1,11 @@
 /** What the driver offers to all its parts, apart from the replicas. Only raft-driver.ts runs passes. */
 import type { BrokerId, Lsn } from '../../std/brands.ts';
+import type { DeadlineHeap } from '../../std/deadline-heap.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { DegradedBy } from '../raft-group.ts';
 import type { Channel, Transport } from '../transport.ts';
-import type { DeadlineHeap } from './deadline-heap.ts';
 import type { Peer } from './peer.ts';
 import type { PeerItem } from './peer-codec.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';

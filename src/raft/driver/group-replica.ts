@@ -12,6 +12,7 @@ import {
   type ReplicaId,
   type Term,
 } from '../../std/brands.ts';
+import { type Deadline, DeadlineTimer } from '../../std/deadline-heap.ts';
 import { ENTRY_KIND, type ReplicaDamage } from '../../wal/replica-storage.ts';
 import { allMembers, allVoters } from '../core/membership.ts';
 import type { RaftCore } from '../core/raft-core.ts';
@@ -19,7 +20,6 @@ import type { ConfirmedRead, Effects, Member, Membership, RaftEvent, ReplicaProg
 import type { InitialState, ProposalOptions, ProposalOutcome } from '../raft-group.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { AppendStream } from './append-stream.ts';
-import { type Deadline, DeadlineTimer } from './deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
 import { awaitsFlushes } from './flush-patience.ts';
 import { activeReplicas, hasQuorumWithSpace, inSyncBrokers, isKeepingUp, isListedInSync } from './in-sync.ts';

@@ -6,10 +6,10 @@
  * that the others elected may send a catch-up, so a late replica does not depend on the backup.
  */
 import { assert } from '../../std/assert.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import { CatchUpDataError } from '../catch-up-data-error.ts';
 import type { InitialState, RaftGroup } from '../raft-group.ts';
 import type { StateCheckpoint } from '../state-machine.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';

@@ -3,7 +3,7 @@
  * either way, because the core rejects proposals meanwhile and keeps leading if the target does not win.
  */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
 import type { ReplicaView } from './replica-view.ts';
 

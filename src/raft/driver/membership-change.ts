@@ -3,9 +3,10 @@
  * promotes them (thesis, section 4.3). A group runs one change at a time. If leadership is lost, the caller must ask
  * the new leader, which resumes from the current configuration.
  */
+
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
 import { activeReplicas } from './in-sync.ts';
 import type { ReplicaView } from './replica-view.ts';

@@ -3,9 +3,9 @@
  * ones the bulk channel. If the link goes down, a request rejects and its outcome is unknown.
  */
 import type { BrokerId } from '../../std/brands.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { BulkSender } from './bulk-sender.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { Peer } from './peer.ts';
 import type { RequestItem } from './peer-codec.ts';

@@ -13,6 +13,7 @@
 import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId, LogIndex, Lsn, ReplicaId } from '../../std/brands.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
+import { DeadlineHeap } from '../../std/deadline-heap.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
@@ -48,7 +49,6 @@ import { CatchUpReceiver } from './catch-up-receiver.ts';
 import { CatchUpSender } from './catch-up-sender.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { ControlSender } from './control-sender.ts';
-import { DeadlineHeap } from './deadline-heap.ts';
 import { Degradation } from './degradation.ts';
 import type { DriverContext } from './driver-context.ts';
 import { DriverTime } from './driver-time.ts';

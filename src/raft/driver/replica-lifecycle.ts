@@ -14,6 +14,7 @@ import {
   type ReplicaId,
   type Term,
 } from '../../std/brands.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import type { Random } from '../../std/environment.ts';
 import type { HardState, RecoveredReplica } from '../../wal/replica-storage.ts';
 import { RaftCore } from '../core/raft-core.ts';
@@ -23,7 +24,6 @@ import type { CreateGroup, InitialState, RaftGroup } from '../raft-group.ts';
 import { StateDamageError } from '../state-damage-error.ts';
 import type { StateCheckpoint, StateMachine } from '../state-machine.ts';
 import type { ApplyLoop } from './apply-loop.ts';
-import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { sealEntry } from './entry-checksum.ts';
 import { GroupReplica } from './group-replica.ts';

@@ -1,4 +1,4 @@
-import { DeadlineTimer } from './deadline-heap.ts';
+import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import type { DriverServices } from './driver-services.ts';
 import type { Peer } from './peer.ts';
 

@@ -54,8 +54,9 @@ export class ClientRequests {
       case ApiKey.Fetch:
         return this.#fetch(handler, request as FetchRequest, context);
       case ApiKey.ShareFetch: {
-        // Acknowledgements queue up behind a fetch that waits.
+        // Acknowledgements queue up behind a fetch that waits, unless the member can end the wait.
         const fetch = request as ShareFetchRequest;
+        if (fetch.worker.takesLeases) return handler.handle(request, context);
         return handler.handle({ ...fetch, maxWaitMs: Math.min(fetch.maxWaitMs, this.#fetchWaitMsMax) }, context);
       }
       case ApiKey.Metadata:

@@ -8,10 +8,14 @@ export interface OffsetRange<Value> extends OffsetSpan {
   readonly value: Value;
 }
 
+/** A change moves all later entries of its array, so many ranges are kept in several. */
+const CHUNK_RANGES_MAX = 512;
+
 /** A map from offsets to values, in which neighbours with the same value share one entry. */
 export class OffsetRanges<Value> {
   readonly #isSame: (some: Value, other: Value) => boolean;
-  #ranges: OffsetRange<Value>[] = [];
+  /** In ascending order. None is empty. */
+  #chunks: OffsetRange<Value>[][] = [];
   #size = 0;
 
   constructor(isSame: (some: Value, other: Value) => boolean = Object.is) {
@@ -23,22 +27,26 @@ export class OffsetRanges<Value> {
     return this.#size;
   }
 
+  get first(): OffsetRange<Value> | undefined {
+    return this.#chunks[0]?.[0];
+  }
+
   /** In ascending order. Valid until the next change. */
   get all(): readonly OffsetRange<Value>[] {
-    return this.#ranges;
+    return this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
   }
 
   overlaps({ from, to }: OffsetSpan): boolean {
-    const index = this.#indexOf(from);
-    return from < to && index < this.#ranges.length && this.#ranges[index]!.from < to;
+    return from < to && (this.#rangeFrom(from)?.from ?? to) < to;
   }
 
   within({ from, to }: OffsetSpan): OffsetRange<Value>[] {
     const found: OffsetRange<Value>[] = [];
-    for (let index = this.#indexOf(from); from < to && index < this.#ranges.length; index++) {
-      const range = this.#ranges[index]!;
-      if (range.from >= to) break;
+    for (let next = from; next < to; ) {
+      const range = this.#rangeFrom(next);
+      if (range === undefined || range.from >= to) break;
       found.push({ from: Math.max(from, range.from), to: Math.min(to, range.to), value: range.value });
+      next = range.to;
     }
     return found;
   }
@@ -46,25 +54,19 @@ export class OffsetRanges<Value> {
   /** Removes and returns what lies within the span. */
   take(span: OffsetSpan): OffsetRange<Value>[] {
     const taken = this.within(span);
-    if (taken.length === 0) return taken;
-    const index = this.#indexOf(span.from);
-    const first = this.#ranges[index]!;
-    const last = this.#ranges[index + taken.length - 1]!;
-    const rest: OffsetRange<Value>[] = [];
-    if (first.from < span.from) rest.push({ from: first.from, to: span.from, value: first.value });
-    if (last.to > span.to) rest.push({ from: span.to, to: last.to, value: last.value });
-    this.#ranges.splice(index, taken.length, ...rest);
-    this.#size -= sizeOf(taken);
+    for (const { from, to, value } of taken) {
+      const whole = this.#rangeFrom(from)!;
+      const rest: OffsetRange<Value>[] = [];
+      if (whole.from < from) rest.push({ from: whole.from, to: from, value });
+      if (whole.to > to) rest.push({ from: to, to: whole.to, value });
+      this.#splice(from, 1, rest);
+      this.#size -= to - from;
+    }
     return taken;
   }
 
   takeWhere(matches: (value: Value) => boolean): OffsetRange<Value>[] {
-    const taken: OffsetRange<Value>[] = [];
-    const kept: OffsetRange<Value>[] = [];
-    for (const range of this.#ranges) (matches(range.value) ? taken : kept).push(range);
-    this.#ranges = kept;
-    this.#size -= sizeOf(taken);
-    return taken;
+    return this.all.filter(({ value }) => matches(value)).flatMap((range) => this.take(range));
   }
 
   set(span: OffsetSpan, value: Value): void {
@@ -72,31 +74,56 @@ export class OffsetRanges<Value> {
     if (from >= to) return;
     this.take(span);
     this.#size += to - from;
-    let start = this.#indexOf(from);
-    let end = start;
-    const before = start > 0 ? this.#ranges[start - 1] : undefined;
-    const after = this.#ranges[end];
+    const before = this.#rangeFrom(from - 1);
+    const after = this.#rangeFrom(to);
     if (before?.to === from && this.#isSame(before.value, value)) {
       from = before.from;
-      start = start - 1;
+      this.#splice(from, 1, []);
     }
     if (after?.from === to && this.#isSame(after.value, value)) {
       to = after.to;
-      end = end + 1;
+      this.#splice(after.from, 1, []);
     }
-    this.#ranges.splice(start, end - start, { from, to, value });
+    this.#splice(from, 0, [{ from, to, value }]);
   }
 
   /** The first range that contains the offset or lies after it. */
-  #indexOf(offset: number): number {
+  #rangeFrom(offset: number): OffsetRange<Value> | undefined {
+    if (this.#chunks.length === 0) return undefined;
+    const chunk = this.#chunks[this.#chunkOf(offset)]!;
+    return chunk[indexIn(chunk, offset)];
+  }
+
+  /** Splices at the position of that range. */
+  #splice(offset: number, removed: 0 | 1, added: readonly OffsetRange<Value>[]): void {
+    if (this.#chunks.length === 0) this.#chunks = [[]];
+    const at = this.#chunkOf(offset);
+    const chunk = this.#chunks[at]!;
+    chunk.splice(indexIn(chunk, offset), removed, ...added);
+    if (chunk.length === 0) this.#chunks.splice(at, 1);
+    else if (chunk.length > CHUNK_RANGES_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_RANGES_MAX / 2));
+  }
+
+  /** The first chunk that ends after the offset, or else the last one. */
+  #chunkOf(offset: number): number {
     let low = 0;
-    for (let high = this.#ranges.length; low < high; ) {
+    for (let high = this.#chunks.length - 1; low < high; ) {
       const middle = (low + high) >>> 1;
-      if (this.#ranges[middle]!.to <= offset) low = middle + 1;
+      if (this.#chunks[middle]!.at(-1)!.to <= offset) low = middle + 1;
       else high = middle;
     }
     return low;
   }
+}
+
+function indexIn(spans: readonly OffsetSpan[], offset: number): number {
+  let low = 0;
+  for (let high = spans.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (spans[middle]!.to <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 export function sizeOf(spans: readonly OffsetSpan[]): number {

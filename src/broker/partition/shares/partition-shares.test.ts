@@ -2,10 +2,12 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { PartitionShares, SHARE_GROUPS_PER_PARTITION_MAX } from './partition-shares.ts';
+import { NO_DETAILS } from './settlement.ts';
 import { decodeShareChange, encodeShareCommand, type ShareChange } from './share-command.ts';
 
 const LOG = { startOffset: 0, endOffset: 30 };
 const groupId = 'g';
+const NEW = `released 0 ${JSON.stringify(NO_DETAILS)}`;
 const apply = (shares: PartitionShares, change: ShareChange, index = 1) =>
   shares.apply(decodeShareChange(encodeShareCommand(change))!, index, LOG);
 
@@ -18,6 +20,8 @@ it('agrees with a list of all records, through checkpoints, and merges equal nei
     'released',
     'rejected',
     'exhausted',
+    'leased',
+    'returned',
     'trim',
   );
   const step = fc.record({
@@ -25,17 +29,18 @@ it('agrees with a list of all records, through checkpoints, and merges equal nei
     count: fc.integer({ min: 1, max: 6 }),
     outcome,
     deliveries: fc.nat(2),
+    details: fc.constantFrom(NO_DETAILS, { memberId: 'm', reason: 'größer', delayMs: 7, isSuspect: true }),
     restarts: fc.boolean(),
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
-      const model: string[] = Array(LOG.endOffset).fill('released 0');
+      const model: string[] = Array(LOG.endOffset).fill(NEW);
       let shares = new PartitionShares();
       apply(shares, { kind: 'start', groupId, offset: 0 });
-      for (const { from, count, outcome, deliveries, restarts } of steps) {
+      for (const { from, count, outcome, deliveries, details, restarts } of steps) {
         if (outcome === 'trim') {
-          shares.moveLogStart(count);
-          for (let at = 0; at < count; at++) if (model[at]!.startsWith('released')) model[at] = 'deleted';
+          shares.moveLogStart(count, 0);
+          for (let at = 0; at < count; at++) if (/^(released|returned)/.test(model[at]!)) model[at] = 'deleted';
         } else {
           apply(shares, {
             kind: 'settle',
@@ -43,16 +48,19 @@ it('agrees with a list of all records, through checkpoints, and merges equal nei
             epoch: 1,
             atMs: 0,
             metadataIndex: 0,
-            settlements: [{ from, to: from + count, outcome, deliveries }],
+            settlements: [{ from, to: from + count, outcome, deliveries, details }],
           });
-          const next = ['accepted', 'skipped', 'archived'].includes(outcome) ? outcome : `${outcome} ${deliveries}`;
+          const next = ['accepted', 'skipped', 'archived'].includes(outcome)
+            ? outcome
+            : `${outcome} ${deliveries} ${JSON.stringify(details)}`;
           for (let at = from; at < from + count; at++) if (model[at]!.includes(' ')) model[at] = next;
         }
         if (restarts) shares = PartitionShares.decode(shares.encode());
       }
       const { unfinished, nextOffset, totals } = shares.groups.get(groupId)!;
-      const actual = model.map((_, at): string => (at < nextOffset ? '' : 'released 0'));
-      for (const { from, to, value } of unfinished.all) actual.fill(`${value.outcome} ${value.deliveries}`, from, to);
+      const actual = model.map((_, at): string => (at < nextOffset ? '' : NEW));
+      for (const { from, to, value } of unfinished.all)
+        actual.fill(`${value.outcome} ${value.deliveries} ${JSON.stringify(value.details)}`, from, to);
       expect(actual).toEqual(model.map((each) => (each.includes(' ') ? each : '')));
       const below = actual.slice(0, nextOffset);
       expect(unfinished.size).toBe(below.filter(Boolean).length);
@@ -69,7 +77,7 @@ it('keeps the first start, and rejects a settlement from before a reset', () => 
   apply(shares, { kind: 'start', groupId, offset: 9 }, 2);
   expect(shares.groups.get(groupId)).toMatchObject({ epoch: 1, startOffset: 5 });
   apply(shares, { kind: 'reset', groupId, offset: 0 }, 3);
-  const settlements = [{ from: 0, to: 9, outcome: 'accepted', deliveries: 1 }] as const;
+  const settlements = [{ from: 0, to: 9, outcome: 'accepted', deliveries: 1, details: NO_DETAILS }] as const;
   expect(apply(shares, { kind: 'settle', groupId, epoch: 1, atMs: 0, metadataIndex: 0, settlements })).toBe(
     ErrorCode.INVALID_RECORD_STATE,
   );

@@ -1,12 +1,25 @@
-/** The replicated state of a partition's share groups. Locks are not part of it: only the leader knows them. */
+/** The replicated state of a partition's share groups. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { binary, compactString, int64, list, repeated, struct, uvarint } from '../../calls/binary.ts';
-import { outcome, type ShareChange } from './share-command.ts';
-import { ShareState } from './share-state.ts';
+import { binary, compactString, int64, type Layout, list, repeated, struct } from '../../calls/binary.ts';
+import type { OffsetRange } from './offset-ranges.ts';
+import { settlement } from './settlement.ts';
+import type { ShareChange } from './share-command.ts';
+import { awaitsAttempt, type LastAttempt, ShareState } from './share-state.ts';
 
 export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
 
 const NO_BYTES = new Uint8Array(0);
+/** A settlement, and its time (int64). */
+const UNFINISHED: Layout<OffsetRange<LastAttempt>> = {
+  write(writer, { from, to, value: { outcome, deliveries, details, atMs } }) {
+    settlement.write(writer, { from, to, outcome, deliveries, details });
+    writer.int64(atMs);
+  },
+  read(reader) {
+    const { from, to, outcome, deliveries, details } = settlement.read(reader);
+    return { from, to, value: { outcome, deliveries, details, atMs: reader.int64() } };
+  },
+};
 const STORED = binary(
   repeated(
     struct({
@@ -15,9 +28,7 @@ const STORED = binary(
       nextOffset: int64,
       metadataIndex: int64,
       totals: struct({ accepted: int64, retried: int64, dead: int64, deleted: int64 }),
-      unfinished: list(
-        struct({ from: int64, to: int64, value: struct({ outcome, deliveries: uvarint, atMs: int64 }) }),
-      ),
+      unfinished: list(UNFINISHED),
     }),
   ),
 );
@@ -59,7 +70,10 @@ export class PartitionShares {
       case 'settle':
         if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
         if (change.settlements.some(({ to }) => to > endOffset)) return ErrorCode.INVALID_REQUEST;
-        for (const settlement of change.settlements) known.settle(settlement, change.atMs);
+        for (const each of change.settlements) known.settle(each, change.atMs);
+        // A record that was deleted during its lease can get no further attempt.
+        if (change.settlements.some((each) => each.from < startOffset && awaitsAttempt(each)))
+          known.moveLogStart(startOffset, change.atMs);
         known.metadataIndex = change.metadataIndex;
         return ErrorCode.NONE;
       case 'delete':
@@ -76,7 +90,7 @@ export class PartitionShares {
     }
   }
 
-  moveLogStart(to: number): void {
-    for (const state of this.#groups.values()) state.moveLogStart(to);
+  moveLogStart(to: number, atMs: number): void {
+    for (const state of this.#groups.values()) state.moveLogStart(to, atMs);
   }
 }

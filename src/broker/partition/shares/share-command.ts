@@ -1,21 +1,8 @@
 /** The partition commands of share groups. Their bodies have the fields below, in this order. */
-import { assert } from '../../../std/assert.ts';
-import { binary, compactString, int64, type Layout, repeated, struct, uvarint } from '../../calls/binary.ts';
+import { binary, compactString, int64, repeated, struct } from '../../calls/binary.ts';
 import type { Codec } from '../../calls/peer-service.ts';
 import { COMMON_BYTES, commandHeader } from '../command-header.ts';
-import type { OffsetSpan } from './offset-ranges.ts';
-
-/**
- * Stored by position. `released` records get another attempt. `rejected` and `exhausted` ones wait for their dead
- * letters, and are then `archived`. A `skipped` offset has no record to deliver.
- */
-const OUTCOMES = ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted'] as const;
-export type ShareOutcome = (typeof OUTCOMES)[number];
-
-export interface Settlement extends OffsetSpan {
-  readonly outcome: ShareOutcome;
-  readonly deliveries: number;
-}
+import { type Settlement, settlement } from './settlement.ts';
 
 interface Bodies {
   /** Does nothing if the group has started already. */
@@ -36,19 +23,10 @@ interface Bodies {
 
 export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
 
-export const outcome: Layout<ShareOutcome> = {
-  write: (writer, value) => writer.int8(OUTCOMES.indexOf(value)),
-  read(reader) {
-    const value = OUTCOMES[reader.int8()];
-    assert(value !== undefined, 'A record of a share group has an unknown outcome');
-    return value;
-  },
-};
-
 const FIRST_KIND = 60;
 const KINDS = ['start', 'reset', 'delete', 'settle'] as const;
 const groupId = compactString;
-const settlements = repeated(struct<Settlement>({ from: int64, to: int64, outcome, deliveries: uvarint }));
+const settlements = repeated(settlement);
 const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
   start: binary(struct({ groupId, offset: int64 })),
   reset: binary(struct({ groupId, offset: int64 })),

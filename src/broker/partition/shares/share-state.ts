@@ -3,18 +3,16 @@
  * unfinished for long does not limit how far the group can go on.
  */
 import { type OffsetRange, OffsetRanges, sizeOf } from './offset-ranges.ts';
-import type { Settlement, ShareOutcome } from './share-command.ts';
+import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
-/** How an unfinished record's last attempt ended. A delivery counts only once it has ended. */
-export interface LastAttempt {
-  readonly outcome: ShareOutcome;
-  readonly deliveries: number;
+/** The latest settlement of an unfinished record. A delivery without a lease counts only once it has ended. */
+export interface LastAttempt extends Omit<Settlement, 'from' | 'to'> {
   readonly atMs: number;
 }
 
 export type ShareTotals = Record<'accepted' | 'retried' | 'dead' | 'deleted', number>;
 
-const NO_ATTEMPT: LastAttempt = { outcome: 'released', deliveries: 0, atMs: 0 };
+const NO_ATTEMPT: LastAttempt = { outcome: 'released', deliveries: 0, details: NO_DETAILS, atMs: 0 };
 
 export class ShareState {
   /** The index of the entry that created this state. It fences settlements from before a reset. */
@@ -23,10 +21,10 @@ export class ShareState {
   nextOffset: number;
   /** How recent the group's configs were at the last settlement. A leader with older ones must not deliver. */
   metadataIndex = Number.MAX_SAFE_INTEGER;
-  readonly unfinished = new OffsetRanges<LastAttempt>(
-    (some, other) => some.outcome === other.outcome && some.deliveries === other.deliveries && some.atMs === other.atMs,
-  );
+  readonly unfinished = new OffsetRanges(isSameAttempt);
   readonly totals: ShareTotals;
+  /** The partition's time when unfinished records were last deleted. It serves only doctor, and a restart forgets it. */
+  deletedAtMs: number | undefined;
 
   constructor(
     epoch: number,
@@ -39,25 +37,27 @@ export class ShareState {
   }
 
   get startOffset(): number {
-    return this.unfinished.all[0]?.from ?? this.nextOffset;
+    return this.unfinished.first?.from ?? this.nextOffset;
   }
 
   /** A finished record stays finished. */
   settle(settlement: Settlement, atMs: number): void {
-    const { outcome, deliveries } = settlement;
+    const { outcome, deliveries, details } = settlement;
     const ranges = this.#take(settlement.from, settlement.to);
     if (outcome === 'accepted') this.totals.accepted += sizeOf(ranges);
     else if (outcome === 'archived') this.totals.dead += sizeOf(ranges);
     else if (outcome !== 'skipped')
-      for (const range of ranges) this.unfinished.set(range, { outcome, deliveries, atMs });
+      for (const range of ranges) this.unfinished.set(range, { outcome, deliveries, details, atMs });
     if (outcome === 'released') this.totals.retried += sizeOf(ranges);
   }
 
-  /** A record that waits for its dead letter still gets one, without its content. */
-  moveLogStart(to: number): void {
+  /** A leased record can still be finished. One that waits for its dead letter still gets it, without its content. */
+  moveLogStart(to: number, atMs: number): void {
     for (const range of this.#take(0, to)) {
-      if (range.value.outcome === 'released') this.totals.deleted += range.to - range.from;
-      else this.unfinished.set(range, range.value);
+      if (awaitsAttempt(range.value)) {
+        this.totals.deleted += range.to - range.from;
+        this.deletedAtMs = atMs;
+      } else this.unfinished.set(range, range.value);
     }
   }
 
@@ -66,4 +66,17 @@ export class ShareState {
     this.nextOffset = Math.max(this.nextOffset, to);
     return this.unfinished.take({ from, to });
   }
+}
+
+export function awaitsAttempt({ outcome }: Pick<Settlement, 'outcome'>): boolean {
+  return outcome === 'released' || outcome === 'returned';
+}
+
+function isSameAttempt(some: LastAttempt, other: LastAttempt): boolean {
+  return (
+    some.outcome === other.outcome &&
+    some.deliveries === other.deliveries &&
+    some.atMs === other.atMs &&
+    areSameDetails(some.details, other.details)
+  );
 }

@@ -37,6 +37,7 @@ export async function* composeLetters(
         group: groupId,
         deliveryCount: attempt.deliveries,
         message,
+        reason: attempt.details.reason,
       };
       letters.push({ offset, timestamp: stampMs(), ...contentOf(record, origin) });
       bytes += letterBytes(letters.at(-1)!);
@@ -55,10 +56,9 @@ type Origin = Record<keyof typeof DEAD_LETTER_HEADER, string | number>;
 function contentOf(record: LogRecord | undefined, origin: Origin): Pick<DeadLetter, 'key' | 'value' | 'headers'> {
   const copy = (bytes: Uint8Array | null | undefined): Uint8Array | null => (bytes ? Buffer.from(bytes) : null);
   const own = record?.headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_PREFIX)) ?? [];
-  const added = Object.entries(DEAD_LETTER_HEADER).map(([name, key]) => ({
-    key,
-    value: Buffer.from(`${origin[name as keyof Origin]}`),
-  }));
+  const added = Object.entries(DEAD_LETTER_HEADER)
+    .map(([name, key]) => ({ key, value: Buffer.from(`${origin[name as keyof Origin]}`) }))
+    .filter(({ value }) => value.length > 0);
   const headers = [...own.map(({ key, value }) => ({ key, value: copy(value) })), ...added];
   return { key: copy(record?.key), value: copy(record?.value), headers };
 }

@@ -1,5 +1,5 @@
 /** What the share group has done with each record of one partition, by its log and by what the members saw. */
-import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/share-command.ts';
+import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/settlement.ts';
 import type { ShareState } from '../../../../src/broker/partition/shares/share-state.ts';
 import type { LogRecord } from '../../../../src/kafka-protocol/records.ts';
 import { KeyedHistory } from '../combined/keyed-history.ts';

@@ -1,11 +1,11 @@
 /** One member's share session with one broker. It reports all that it sends and receives to the oracle. */
 import type { Connection } from '../../../../src/client/connection.ts';
+import type { EncodableRequestOf } from '../../../../src/kafka-protocol/api.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import {
   ACKNOWLEDGE_TYPE,
   ACQUIRE_MODE,
   SHARE_SESSION_EPOCH,
-  type ShareAcknowledgeRequest,
   shareAcknowledgeApi,
   shareFetchApi,
 } from '../../../../src/kafka-protocol/messages/share-fetch.ts';
@@ -119,7 +119,7 @@ export class MemberSession {
     return { jobs: [], errors: codes.filter((code) => code !== ErrorCode.NONE) };
   }
 
-  #request(decisions: readonly Decision[], added: readonly Source[]): ShareAcknowledgeRequest {
+  #request(decisions: readonly Decision[], added: readonly Source[]): EncodableRequestOf<typeof shareAcknowledgeApi> {
     const { memberId, oracle } = this.#options;
     const sources = new Map([...added, ...decisions.map(([job]) => job.source)].map((each) => [nameOf(each), each]));
     for (const { topicId, topic } of added) this.#topics.set(topicId, topic);

@@ -3,7 +3,8 @@
  * partition, the dead-letter topic and the group, and sometimes the metadata. Consecutive seeds go through the faults.
  */
 import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-topics.ts';
-import { QueueWorker, RejectJobError } from '../../../../src/queue/queue-worker.ts';
+import { RejectJobError } from '../../../../src/queue/job-errors.ts';
+import { QueueWorker } from '../../../../src/queue/queue-worker.ts';
 import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import { type FaultScene, HELD_FAULTS } from '../../cluster/progress/held-faults.ts';
 import { DEAD_LETTERS, QUEUE_GROUP } from '../../cluster/queues/queue-plan.ts';

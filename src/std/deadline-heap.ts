@@ -1,8 +1,8 @@
 /**
- * A binary heap of all the driver's deadlines. Items store their own position, so moving a deadline allocates nothing.
+ * A binary heap of deadlines. Items store their own position, so moving a deadline allocates nothing.
  * Idle items (deadline Infinity) are not in the heap. Ties are broken deterministically.
  */
-import { assert } from '../../std/assert.ts';
+import { assert } from './assert.ts';
 
 /** Something with a deadline. `heapIndex` belongs to the heap; start with −1. */
 export interface Deadline {

@@ -1,0 +1,206 @@
+/**
+ * The locked records of one share group on one partition. Each way in which a lock ends gives a settlement. The lock of
+ * a queue worker is a lease: it is replicated, and outlasts a change of leader or of connection.
+ */
+import type { ShareConfigs } from '../../broker/config/share-configs.ts';
+import {
+  type OffsetRange,
+  OffsetRanges,
+  type OffsetSpan,
+  sizeOf,
+} from '../../broker/partition/shares/offset-ranges.ts';
+import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
+import { limitedReason } from '../../kafka-protocol/dead-letter-headers.ts';
+import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
+import type { Acknowledgement } from './acknowledgements.ts';
+import { isExhausted } from './retry-rules.ts';
+import type { ShareHost } from './share-host.ts';
+
+/** How long a worker has to claim its leases on a new connection. The jobs of a crashed one wait this long. */
+const RECONNECT_MS = 3000;
+const LEASE_MARGIN_MAX_MS = 10_000;
+const INT32_MAX = 2 ** 31 - 1;
+const REASONS = {
+  expired: 'The lock expired, because the worker was blocked or unreachable',
+  disconnected: 'The worker crashed or lost its connection',
+  closed: 'The worker closed its session without finishing the job',
+};
+
+/** How a member's session has ended. */
+export type Departure = 'closed' | 'disconnected';
+
+export interface NewLock {
+  readonly memberId: string;
+  /** This delivery included. */
+  readonly deliveries: number;
+  /** An `inherited` lease was given by an earlier leader, and its member has not yet shown that it got the records. */
+  readonly kind: 'plain' | 'lease' | 'inherited';
+  readonly isSuspect: boolean;
+  /** The time of the delivery, on the cluster's clock. */
+  readonly sinceMs: number;
+}
+
+export interface Lock extends NewLock {
+  /** These two are on the monotonic clock. */
+  readonly untilMs: number;
+  readonly reconnectByMs: number;
+}
+
+type Locked = OffsetRange<NewLock>;
+
+/** The margin covers the time since the last renewal, so that a worker outlasts any silence shorter than the lock. */
+export function leaseMs(configs: ShareConfigs): number {
+  const lockMs = configs['share.record.lock.duration.ms'];
+  const marginMs = configs['share.renew.acknowledge.enable'] ? Math.min(lockMs >> 1, LEASE_MARGIN_MAX_MS) : 0;
+  return Math.min(lockMs + marginMs, INT32_MAX);
+}
+
+export class RecordLocks {
+  readonly #host: Pick<ShareHost, 'clock' | 'configs'>;
+  readonly #locks = new OffsetRanges<Lock>();
+
+  constructor(host: Pick<ShareHost, 'clock' | 'configs'>) {
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#locks.size;
+  }
+
+  get all(): readonly OffsetRange<Lock>[] {
+    return this.#locks.all;
+  }
+
+  /** The time until the next lock ends. */
+  get leftMs(): number {
+    const nextMs = this.all.reduce((least, { value }) => Math.min(least, endOf(value)), Number.POSITIVE_INFINITY);
+    return nextMs - this.#host.clock.monotonicMs();
+  }
+
+  overlaps(span: OffsetSpan): boolean {
+    return this.#locks.overlaps(span);
+  }
+
+  holdsAll(memberId: string, span: OffsetSpan): boolean {
+    return sizeOf(this.#heldBy(memberId, span)) >= span.to - span.from;
+  }
+
+  hasSuspectOf(memberId: string): boolean {
+    return this.all.some(({ value }) => value.isSuspect && value.memberId === memberId);
+  }
+
+  /** Locks the records for a whole duration from now, so no two leaders compare their clocks. */
+  set(span: OffsetSpan, lock: NewLock): void {
+    const { clock, configs } = this.#host;
+    const durationMs = lock.kind === 'plain' ? configs()['share.record.lock.duration.ms'] : leaseMs(configs());
+    this.#locks.set(span, { ...lock, untilMs: clock.monotonicMs() + durationMs, reconnectByMs: Infinity });
+  }
+
+  acknowledge(memberId: string, acknowledgement: Acknowledgement): Settlement[] {
+    const held = this.#heldBy(memberId, acknowledgement);
+    if (acknowledgement.value === 'renew') {
+      for (const range of held) this.#keep(range);
+      return [];
+    }
+    return held.flatMap((range) => this.#locks.take(range)).map((range) => this.#acknowledged(range, acknowledgement));
+  }
+
+  /** The member keeps the leases that it names. It has never got the others, or has given them up. */
+  claim(memberId: string, claimed: readonly LockedRange[]): { kept: LockedRange[]; settlements: Settlement[] } {
+    const kept = claimed
+      .flatMap(({ firstOffset, lastOffset, deliveryCount }) =>
+        this.#heldBy(memberId, { from: firstOffset, to: lastOffset + 1 }).filter(
+          ({ value }) => value.deliveries === deliveryCount,
+        ),
+      )
+      .flatMap((range) => this.#locks.take(range));
+    const others = this.#locks.takeWhere((lock) => lock.memberId === memberId && lock.kind !== 'plain');
+    for (const range of kept) this.#keep(range);
+    return {
+      kept: kept.map(({ from, to, value }) => ({
+        firstOffset: from,
+        lastOffset: to - 1,
+        deliveryCount: value.deliveries,
+      })),
+      settlements: others.map((range) => returned(range)),
+    };
+  }
+
+  releaseAll(memberId: string, cause: Departure): Settlement[] {
+    const reconnectByMs = this.#host.clock.monotonicMs() + RECONNECT_MS;
+    const settlements: Settlement[] = [];
+    for (const range of this.#locks.takeWhere((lock) => lock.memberId === memberId)) {
+      const { value: lock } = range;
+      if (lock.kind === 'plain' || cause === 'closed') settlements.push(this.#abandoned(range, REASONS[cause]));
+      // An inherited lease has nothing to do with that connection.
+      else this.#locks.set(range, lock.kind === 'lease' ? { ...lock, reconnectByMs } : lock);
+    }
+    return settlements;
+  }
+
+  takeExpired(): Settlement[] {
+    const nowMs = this.#host.clock.monotonicMs();
+    return this.#locks
+      .takeWhere((lock) => endOf(lock) <= nowMs)
+      .map((range) =>
+        this.#abandoned(range, REASONS[range.value.reconnectByMs < Infinity ? 'disconnected' : 'expired']),
+      );
+  }
+
+  #heldBy(memberId: string, span: OffsetSpan): OffsetRange<Lock>[] {
+    return this.#locks.within(span).filter(({ value }) => value.memberId === memberId);
+  }
+
+  #keep(range: OffsetRange<Lock>): void {
+    const kind = range.value.kind === 'plain' ? 'plain' : 'lease';
+    if (this.#host.configs()['share.renew.acknowledge.enable']) this.set(range, { ...range.value, kind });
+    else this.#locks.set(range, { ...range.value, kind, reconnectByMs: Infinity });
+  }
+
+  #acknowledged(range: Locked, { value: type, failure }: Acknowledgement): Settlement {
+    const { from, to, value: lock } = range;
+    const { deliveries } = lock;
+    if (type === 'accept' || type === 'gap')
+      return { from, to, outcome: type === 'accept' ? 'accepted' : 'skipped', deliveries, details: NO_DETAILS };
+    const delayMs = Math.max(-1, failure.delayMs);
+    if (type === 'release' && !failure.isAttempt && lock.kind !== 'plain') return returned(range, Math.max(0, delayMs));
+    const outcome = type === 'reject' ? 'rejected' : this.#afterFailure(deliveries);
+    return {
+      from,
+      to,
+      outcome,
+      deliveries,
+      details: { ...NO_DETAILS, reason: limitedReason(failure.reason), delayMs },
+    };
+  }
+
+  #abandoned(range: Locked, reason: string): Settlement {
+    const { from, to, value: lock } = range;
+    if (lock.kind === 'inherited') return returned(range);
+    const { deliveries } = lock;
+    const isSuspect = isExhausted(deliveries + 1, this.#host.configs());
+    return {
+      from,
+      to,
+      outcome: this.#afterFailure(deliveries),
+      deliveries,
+      details: { ...NO_DETAILS, reason, isSuspect },
+    };
+  }
+
+  #afterFailure(deliveries: number): 'exhausted' | 'released' {
+    return isExhausted(deliveries, this.#host.configs()) ? 'exhausted' : 'released';
+  }
+}
+
+export function leased({ from, to, value: { deliveries, memberId, isSuspect } }: Locked): Settlement {
+  return { from, to, outcome: 'leased', deliveries, details: { ...NO_DETAILS, memberId, isSuspect } };
+}
+
+export function returned({ from, to, value: { deliveries, isSuspect } }: Locked, delayMs = 0): Settlement {
+  return { from, to, outcome: 'returned', deliveries: deliveries - 1, details: { ...NO_DETAILS, delayMs, isSuspect } };
+}
+
+function endOf({ untilMs, reconnectByMs }: Lock): number {
+  return Math.min(untilMs, reconnectByMs);
+}

@@ -1,0 +1,71 @@
+/**
+ * What a handler's error means for its job. Nothing here uses `instanceof`, because the error may come from another
+ * copy of this package, or from outside jest's sandbox.
+ */
+import { limitedReason } from '../kafka-protocol/dead-letter-headers.ts';
+import type { Failure } from '../kafka-protocol/messages/share-fetch.ts';
+import type { RetryOptions } from './queue.d.cts';
+
+/** These also mark a subclass that has its own name. */
+const REJECT = Symbol.for('flotilla.queue.reject');
+const RETRY = Symbol.for('flotilla.queue.retry');
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+export class RejectJobError extends Error {
+  override name = 'RejectJobError';
+
+  get [REJECT](): true {
+    return true;
+  }
+}
+
+export class RetryJobError extends Error {
+  override name = 'RetryJobError';
+  readonly #options: RetryOptions;
+
+  constructor(message: string, options: RetryOptions) {
+    super(message, options);
+    this.#options = { ...options };
+  }
+
+  get [RETRY](): RetryOptions {
+    return this.#options;
+  }
+}
+
+export function toError(thrown: unknown): Error {
+  const { message, stack } = Object(thrown);
+  if (typeof message === 'string' && typeof stack === 'string') return thrown as Error;
+  return new Error(typeof message === 'string' ? message : textOf(thrown), { cause: thrown });
+}
+
+export function isRejection(error: Error): boolean {
+  return error.name === 'RejectJobError' || REJECT in error;
+}
+
+/** A time that is not a number, as from a missing Retry-After header, makes it an ordinary failure. */
+export function failureOf(error: Error, nowMs: number): Failure {
+  const reason = limitedReason(reasonOf(error));
+  const { retryAt, delayMs, countsAsAttempt }: RetryOptions = (error as RetryJobError)[RETRY] ?? {};
+  const chosenMs = Number(delayMs ?? Number(retryAt ?? Number.NaN) - nowMs);
+  if (Number.isNaN(chosenMs)) return { reason, delayMs: -1, isAttempt: true };
+  const boundedMs = Math.min(Math.max(0, Math.ceil(chosenMs)), DELAY_MS_MAX);
+  return { reason, delayMs: boundedMs, isAttempt: countsAsAttempt !== false };
+}
+
+/** Node's own errors often say little by themselves: "fetch failed" has a cause, and an AggregateError only a code. */
+function reasonOf(error: Error): string {
+  const describe = ({ message, code }: Error & { code?: unknown }): string => message || textOf(code ?? '');
+  const isPlain = ['Error', 'RejectJobError', 'RetryJobError'].includes(error.name);
+  const own = describe(error);
+  const cause = error.cause === undefined ? '' : describe(toError(error.cause));
+  return [isPlain && own ? '' : error.name, own, own.includes(cause) ? '' : cause].filter(Boolean).join(': ');
+}
+
+function textOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return 'An object that is not an error';
+  }
+}

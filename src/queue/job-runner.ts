@@ -1,0 +1,188 @@
+/** Runs the handler for each acquired record, and gives its lock an outcome. */
+import type { LogRecord } from '../kafka-protocol/records.ts';
+import type { Clock, Timers } from '../std/environment.ts';
+import { groupBy } from '../std/group-by.ts';
+import { failureOf, isRejection, toError } from './job-errors.ts';
+import { handBack, type Lock } from './partition-locks.ts';
+import type { Handler, Job, WorkerOptions } from './queue.d.cts';
+
+/** Handlers that block the event loop for longer are followed by a pause, for acknowledgements and renewals. */
+const TURN_MS = 50;
+const PAUSE = { share: 0.05, maxMs: 200 };
+
+export interface JobMachine {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Runs an attempt in an async context of its own, and traces it. */
+  readonly inContext?: (job: Job, attempt: () => Promise<unknown>) => Promise<unknown>;
+}
+
+export interface RunnerHost {
+  readonly reportFailure: (error: Error, job: Job, isGivenUp: boolean) => void;
+  readonly report: (error: Error) => void;
+  /** A slot has become vacant. */
+  readonly wake: () => void;
+}
+
+export class JobRunner {
+  readonly #options: WorkerOptions;
+  readonly #handler: Handler;
+  readonly #machine: JobMachine;
+  readonly #host: RunnerHost;
+  readonly #concurrency: number;
+  #unstarted: (readonly [Lock, LogRecord])[] = [];
+  /** With a function that ends the attempt although its handler has not returned. */
+  readonly #running = new Map<Lock, (error: Error) => void>();
+  #isStarting = false;
+
+  constructor(options: WorkerOptions, handler: Handler, machine: JobMachine, host: RunnerHost) {
+    this.#options = options;
+    this.#handler = handler;
+    this.#machine = machine;
+    this.#host = host;
+    this.#concurrency = options.concurrency ?? 1;
+  }
+
+  /** The jobs that run or are about to. */
+  get size(): number {
+    return this.#running.size + this.#unstarted.length;
+  }
+
+  get vacant(): number {
+    return Math.max(0, this.#concurrency - this.size);
+  }
+
+  add(lock: Lock, record: LogRecord): void {
+    this.#unstarted.push([lock, record]);
+    this.#startSoon();
+  }
+
+  /** Without a lease, that would cost the job an attempt, so it is run. */
+  handBackUnstarted(): void {
+    for (const [lock] of this.#unstarted) if (lock.isLease) handBack(lock);
+    this.#unstarted = this.#unstarted.filter(([lock]) => !lock.isLease);
+  }
+
+  /** Hands all jobs back, without waiting for their handlers. */
+  abortAll(error: Error): void {
+    for (const [lock] of this.#unstarted.splice(0)) handBack(lock);
+    for (const [lock, end] of this.#running) {
+      if (lock.outcome === undefined) handBack(lock);
+      end(error);
+    }
+  }
+
+  /** Each job starts in a callback of its own, which lasts until its handler really waits for something. */
+  #startSoon(): void {
+    const { clock, timers } = this.#machine;
+    if (this.#isStarting || this.#unstarted.length === 0 || this.#running.size === this.#concurrency) return;
+    this.#isStarting = true;
+    const finish = (): void => {
+      this.#isStarting = false;
+      this.#startSoon();
+    };
+    let beganMs: number | undefined;
+    const startOne = (): void => {
+      const nowMs = clock.monotonicMs();
+      beganMs ??= nowMs;
+      if (nowMs - beganMs < TURN_MS) this.#startNext();
+    };
+    const endTurn = (): void => {
+      const turnMs = clock.monotonicMs() - beganMs!;
+      if (turnMs < TURN_MS) finish();
+      else timers.after(Math.min(PAUSE.share * turnMs, PAUSE.maxMs), finish);
+    };
+    // By then, all jobs of the response have been added.
+    void Promise.resolve().then(() => {
+      for (let left = Math.max(1, this.#unstarted.length); left > 0; left--) timers.soon(startOne);
+      timers.soon(endTurn);
+    });
+  }
+
+  #startNext(): void {
+    const { inContext = (_, attempt) => attempt() } = this.#machine;
+    const next = this.#running.size < this.#concurrency ? this.#unstarted.shift() : undefined;
+    if (next === undefined) return;
+    const [lock, record] = next;
+    if (lock.isLost) return this.#host.wake();
+    const job = jobOf(this.#options, lock, record);
+    const vacate = (): void => {
+      this.#running.delete(lock);
+      this.#startSoon();
+      this.#host.wake();
+    };
+    inContext(job, () => this.#attempt(lock, job)).then(vacate, vacate);
+  }
+
+  /** Rejects if the attempt has failed, for the trace. */
+  async #attempt(lock: Lock, job: Job): Promise<unknown> {
+    const { timeoutMs } = this.#options;
+    const timer =
+      timeoutMs === undefined
+        ? undefined
+        : this.#machine.timers.after(timeoutMs, () => this.#running.get(lock)?.(timeoutError(timeoutMs)));
+    try {
+      const result = await new Promise((resolve, reject) => {
+        this.#running.set(lock, (error) => {
+          reject(error);
+          lock.controller.abort(error);
+        });
+        Promise.resolve(this.#handler.call(undefined, job)).then(resolve, reject);
+      });
+      lock.outcome ??= 'accept';
+      return result;
+    } catch (thrown) {
+      this.#fail(lock, job, toError(thrown));
+      throw thrown;
+    } finally {
+      timer?.cancel();
+    }
+  }
+
+  #fail(lock: Lock, job: Job, error: Error): void {
+    if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, false);
+    lock.failure = failureOf(error, this.#machine.clock.wallMs());
+    const isAttempt = lock.failure.isAttempt || !lock.isLease;
+    // Brokers allow no limit below two attempts.
+    lock.outcome = isRejection(error) || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';
+    this.#host.reportFailure(error, job, lock.outcome === 'reject' || (isAttempt && job.isLastAttempt));
+    if (lock.failure.delayMs >= 0 && !lock.isLease)
+      this.#host.report(
+        new Error('A RetryJobError is an ordinary failure here. It needs Flotilla at feature level 16'),
+      );
+  }
+}
+
+function timeoutError(timeoutMs: number): Error {
+  return Object.assign(new Error(`The job did not finish within timeoutMs=${timeoutMs}`), { name: 'TimeoutError' });
+}
+
+/** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
+function jobOf(
+  { topic, attempts }: WorkerOptions,
+  { partition, offset, attempt, isLastAttempt, controller }: Lock,
+  { timestamp, key, value, headers }: LogRecord,
+): Job {
+  const named = Array.from(
+    groupBy(headers, (header) => header.key),
+    ([name, same]) => {
+      const values = same.map((header) => Buffer.from(header.value ?? []));
+      return [name, values.length === 1 ? values[0] : values];
+    },
+  );
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    attempt,
+    isLastAttempt: isLastAttempt || attempts === 1,
+    key: key && Buffer.from(key),
+    value: value && Buffer.from(value),
+    headers: Object.fromEntries(named),
+    // Node creates a signal on first use, which costs more than the rest of a job.
+    get signal() {
+      return controller.signal;
+    },
+  };
+}

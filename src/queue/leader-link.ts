@@ -1,0 +1,116 @@
+/**
+ * The connections to one leader. The first carries the share session, one request at a time. Giving up on a slow
+ * response would only add load, so a second connection tells whether the broker is slow or silent.
+ */
+import type { ClientRequest, Endpoint, KafkaClient } from '../client/kafka-client.ts';
+import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
+import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
+
+export const TICK_MS = 100;
+/** Time is counted in ticks, so that a handler that blocks the event loop does not look like a silent broker. */
+const TICKS = { probe: 5, late: 8, silent: 30, keepAlive: 100 };
+const CONNECT_TIMEOUT_MS = 3000;
+/** Longer than any request of the session may take. */
+const PROBE_TIMEOUT_MS = 2 ** 31;
+const PROBE = { api: apiVersionsApi, body: {}, maxVersion: 0 };
+
+export type NewClient = (onDisconnected?: (error: Error) => void) => KafkaClient;
+
+export class LeaderLink {
+  readonly #leader: Endpoint;
+  readonly #newClient: NewClient;
+  readonly #client: KafkaClient;
+  readonly #prober: KafkaClient;
+  #dialler: KafkaClient | undefined;
+  #isProbing = false;
+  #ticks = 0;
+  #usedTick = 0;
+  #heardTick = 0;
+  /** When the response is expected. Infinity without a request. */
+  #dueTick = Number.POSITIVE_INFINITY;
+  #mayInterrupt = false;
+
+  constructor(leader: Endpoint, newClient: NewClient, onDisconnected: (error: Error) => void) {
+    this.#leader = leader;
+    this.#newClient = newClient;
+    this.#client = newClient(onDisconnected);
+    this.#prober = newClient();
+  }
+
+  get isLate(): boolean {
+    return this.#ticks - this.#dueTick >= TICKS.late;
+  }
+
+  get isSilent(): boolean {
+    return this.#silentTicks >= TICKS.silent;
+  }
+
+  /** The broker is holding a fetch until it has records. */
+  get mayInterrupt(): boolean {
+    return this.#mayInterrupt;
+  }
+
+  async connect(): Promise<void> {
+    // If the probes' connection were the younger one, it could reach the broker at a new address.
+    for (const client of [this.#prober, this.#client]) await client.askOnce(this.#leader, PROBE, CONNECT_TIMEOUT_MS);
+  }
+
+  async ask<A extends AnyApi>(request: ClientRequest<A>, timeoutMs: number): Promise<DecodedResponseOf<A>> {
+    const { waitMs = 0 } = request;
+    this.#usedTick = this.#ticks;
+    this.#dueTick = this.#ticks + waitMs / TICK_MS;
+    this.#mayInterrupt = waitMs > 0;
+    try {
+      return await this.#client.askOnce(this.#leader, request, timeoutMs);
+    } finally {
+      this.#dueTick = Number.POSITIVE_INFINITY;
+      this.#mayInterrupt = false;
+    }
+  }
+
+  /** A broker that gives leases ends the wait of a fetch when another request follows it. */
+  interrupt(): void {
+    this.#mayInterrupt = false;
+    this.#dueTick = Math.min(this.#dueTick, this.#ticks);
+    void this.#isAnswered(this.#client);
+  }
+
+  /** Neither connection may be closed as idle. */
+  tick(): void {
+    this.#ticks++;
+    if (this.#silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
+    if ((this.#ticks - this.#usedTick) % TICKS.keepAlive === 0) void this.#isAnswered(this.#client);
+  }
+
+  /** Resolves true if a new connection gets through while these stay silent, as after a change of address. */
+  async isOutdated(): Promise<boolean> {
+    if (this.#dialler !== undefined) return false;
+    this.#dialler = this.#newClient();
+    const isReached = await this.#isAnswered(this.#dialler, CONNECT_TIMEOUT_MS);
+    this.#dialler.close();
+    this.#dialler = undefined;
+    return isReached && this.isSilent;
+  }
+
+  close(): void {
+    for (const client of [this.#client, this.#prober, this.#dialler]) client?.close();
+  }
+
+  get #silentTicks(): number {
+    return this.#ticks - Math.max(this.#dueTick, this.#heardTick);
+  }
+
+  async #probe(): Promise<void> {
+    if (this.#isProbing) return;
+    this.#isProbing = true;
+    if (await this.#isAnswered(this.#prober)) this.#heardTick = this.#ticks;
+    this.#isProbing = false;
+  }
+
+  #isAnswered(client: KafkaClient, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {
+    return client.askOnce(this.#leader, PROBE, timeoutMs).then(
+      () => true,
+      () => false,
+    );
+  }
+}
