@@ -18,19 +18,20 @@ export interface Room {
  */
 export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspect, nowMs }: Room): void {
   const sessions = [...all].sort((a, b) => a.fetchedMs - b.fetchedMs);
-  const sources = sessions.filter(({ isResponsive, targets }) => vacant > 0 && isResponsive && targets.length > 0);
+  const leaders = sessions.filter(({ targets }) => targets.length > 0);
+  const sources = leaders.filter(({ isResponsive }) => vacant > 0 && isResponsive);
   // One suspect at a time across all leaders, so that a job that crashes the process takes no other's last attempt.
   const offering = sources.find(({ hasSuspects }) => hasSuspects);
   const isSuspectWanted = offering && !sessions.some(({ expected }) => expected.takesSuspect) && !holdsSuspect();
   const suspectSource = isSuspectWanted ? offering : undefined;
   const backlogs = sources.filter((session) => session.hasRecords || session === suspectSource);
-  const mayWait = sources.length === 1 || (backlogs.length === 0 && vacant >= sources.length);
+  const mayWait = leaders.length === 1 || (backlogs.length === 0 && vacant >= leaders.length);
   let free = sessions.reduce((left, { expected }) => left - expected.slots, vacant);
 
   const fetchFrom = (session: LeaderSession): Fetch | undefined => {
     const hasBacklog = backlogs.includes(session);
     const isPolled = !session.givesLeases && nowMs - session.fetchedMs >= POLL_MS;
-    const waitingSlots = mayWait ? Math.floor(vacant / sources.length) : Number(isPolled);
+    const waitingSlots = mayWait ? Math.floor(vacant / leaders.length) : Number(isPolled);
     const slots = Math.max(0, Math.min(free, hasBacklog ? Math.ceil(vacant / backlogs.length) : waitingSlots));
     if (session.givesLeases && !hasBacklog) return { slots, waitMs: WAIT_MS.interruptible, takesSuspect: false };
     const waitMs = mayWait && !session.givesLeases ? WAIT_MS[session.hasLocks ? 'withLocks' : 'idle'] : 0;

@@ -25,7 +25,6 @@ import { GroupOracle } from '../consumers/group-oracle.ts';
 import { RaftOracle, Violation } from '../raft-oracle.ts';
 import { uncompressedCrc } from '../uncompressed-crc.ts';
 import type { DurableTail } from './durable-tail.ts';
-import { DEAD_LETTERS } from './queues/queue-plan.ts';
 import { ageTransactionalIds } from './transactions/aged-ids.ts';
 import { type FirstApplied, TransactionOracle } from './transactions/transaction-oracle.ts';
 
@@ -212,7 +211,7 @@ export class ClusterOracle {
       this.#appended(group, command.batches, result as BatchResult[]);
       if (command.isResuming && (result as BatchResult[])[0]?.isDuplicate === false) this.onResumed();
       // A dead letter has the time of a broker's clock, so only its term tells when it can have been written.
-      const isLetter = machine.log.directory.includes(DEAD_LETTERS);
+      const isLetter = machine.log.directory.includes('dlq.');
       const sinceMs = isLetter ? (this.#factsOf(group.groupId).ledSinceMs.get(entry.term) ?? 0) : undefined;
       this.#mustBeFlushed(group, entry.index, command.batches, sinceMs);
     } else if (command.kind === 'endTransactions') {

@@ -18,6 +18,7 @@ export const FEATURES = {
   sasl: ({ hasLogins }) => hasLogins,
   fleet: ({ fleet }) => fleet !== undefined,
   queues: ({ queues }) => queues !== undefined,
+  worker: ({ queues }) => queues?.hasWorker === true,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,
   fetchSessions: ({ fetch }) => fetch !== undefined,

@@ -66,9 +66,16 @@ export class JobLedger {
     if (outcome === 'skipped') return this.#mayLack(offset) ? undefined : 'is skipped';
     if (outcome === 'archived')
       return deadLetters === 'none' || this.#letters.has(offset) ? undefined : 'is archived without a dead letter';
-    if (deliveries !== (last?.deliveries ?? 0) + 1) return `has attempt ${deliveries} after ${last?.deliveries ?? 0}`;
-    if (hasSteadyClocks && last?.term === next.term && next.atMs - last.atMs < backoffMs * 2 ** (deliveries - 2))
-      return `ends attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
+    const wasLeased = last?.outcome === 'leased';
+    if (outcome === (wasLeased ? 'leased' : 'returned')) return `is ${outcome} after it was ${last?.outcome ?? 'new'}`;
+    if (deliveries !== (last?.deliveries ?? 0) + Number(!wasLeased) - Number(outcome === 'returned'))
+      return `is ${outcome} with ${deliveries} attempts after ${last?.deliveries ?? 0}`;
+    if (hasSteadyClocks && last?.term === next.term && !wasLeased) {
+      const delayMs = last.details.delayMs >= 0 ? last.details.delayMs : backoffMs * 2 ** (deliveries - 2);
+      if (delayMs > 0 && next.atMs - last.atMs < delayMs)
+        return `has attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
+    }
+    if (outcome === 'leased' || outcome === 'returned') return undefined;
     if (outcome === 'accepted' || outcome === 'rejected') {
       const isAskedFor = this.#sent.has(`${offset} ${outcome === 'accepted' ? 'accept' : 'reject'}`);
       return isAskedFor ? undefined : `is ${outcome}, but not by a member`;
@@ -89,7 +96,7 @@ export class JobLedger {
   /** `asked` is where the log was when the member sent its fetch. */
   deliver({ offset, attempt, record }: Job, asked: Position): string | undefined {
     const last = this.#settled.get(offset);
-    if (last !== undefined && last.index <= asked.index && last.outcome !== 'released')
+    if (last !== undefined && last.index <= asked.index && [...FINISHED, ...DEAD].includes(last.outcome))
       return `is delivered after it was ${last.outcome}`;
     if (asked.term === this.position.term) {
       const lock = `${offset} ${attempt} ${asked.term}`;
@@ -100,6 +107,11 @@ export class JobLedger {
     if (record === undefined) return this.#mayLack(offset) ? undefined : 'is acquired, but missing in the response';
     if (this.history.flawOfRecords([record]) !== undefined) return 'is delivered with other content than the log has';
     return this.history.has(offset, this.#rules().readsCommitted) ? undefined : 'is delivered, but not committed';
+  }
+
+  /** A production worker starts the job. */
+  run(offset: number): string | undefined {
+    return this.history.has(offset, this.#rules().readsCommitted) ? undefined : 'is run, but not committed';
   }
 
   send(offset: number, type: AcknowledgeType): void {
@@ -130,7 +142,8 @@ export class JobLedger {
   }
 
   #isTrimmed(offset: number): boolean {
-    return offset < this.log.start && !DEAD.includes(this.#settled.get(offset)?.outcome);
+    const outcome = this.#settled.get(offset)?.outcome;
+    return offset < this.log.start && outcome !== 'leased' && !DEAD.includes(outcome);
   }
 
   #isFinished(offset: number): boolean {

@@ -3,6 +3,7 @@
 import type { PartitionState } from '../../../../src/broker/partition/partition-checkpoint.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { PartitionShares } from '../../../../src/broker/partition/shares/partition-shares.ts';
+import type { Settlement } from '../../../../src/broker/partition/shares/settlement.ts';
 import { decodeShareChange, type ShareChange } from '../../../../src/broker/partition/shares/share-command.ts';
 import { DEAD_LETTER_HEADER } from '../../../../src/kafka-protocol/dead-letter-headers.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
@@ -14,6 +15,7 @@ import type { Coverage } from '../coverage.ts';
 import { JobLedger, type Position } from './job-ledger.ts';
 import { DEAD_LETTERS, QUEUE_GROUP, type QueueRules } from './queue-plan.ts';
 
+const OUTCOMES = ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted', 'leased', 'returned'];
 const DIRECTORY = /^topics\/((.+)-\d+)\.\d+$/;
 
 export interface QueueOracleOptions {
@@ -26,6 +28,8 @@ export interface QueueOracleOptions {
 
 export class QueueOracle {
   rules: QueueRules;
+  /** A further check, which returns the problem. */
+  checkSettlement: ((name: string, offset: number, settlement: Settlement) => string | undefined) | undefined;
   readonly coverage: Coverage = {};
   readonly #options: QueueOracleOptions;
   /** By the name of the partition, such as `jobs-0`. */
@@ -38,8 +42,7 @@ export class QueueOracle {
   constructor(options: QueueOracleOptions) {
     this.#options = options;
     this.rules = options.rules;
-    for (const name of ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted', 'letters', 'points'])
-      this.coverage[`queues.${name}`] = 0;
+    for (const name of [...OUTCOMES, 'letters', 'points']) this.coverage[`queues.${name}`] = 0;
   }
 
   /** To be called for every replica that a broker opens. */
@@ -149,7 +152,12 @@ export class QueueOracle {
       const next = { ...settlement, ...this.#ledgers.get(name)!.position, atMs, ends };
       this.coverage[`queues.${next.outcome}`]! += next.to - next.from;
       for (let offset = next.from; offset < next.to; offset++)
-        this.check(name, offset, (ledger) => ledger.settle(offset, next, this.#options.hasSteadyClocks));
+        this.check(
+          name,
+          offset,
+          (ledger) =>
+            ledger.settle(offset, next, this.#options.hasSteadyClocks) ?? this.checkSettlement?.(name, offset, next),
+        );
     }
   }
 

@@ -16,6 +16,8 @@ export interface QueueRules {
 export interface QueuePlan {
   readonly seed: number;
   readonly members: number;
+  /** A production worker runs beside the model members. */
+  readonly hasWorker: boolean;
   readonly waitingMax: number;
   readonly rules: QueueRules;
 }
@@ -25,6 +27,7 @@ export function drawQueues(draw: Draw): QueuePlan | undefined {
   return {
     seed: draw('queues.seed').uint32(),
     members: draw('queues.members').between(2, 3),
+    hasWorker: draw('queues.hasWorker').chance(0.6),
     waitingMax: draw('queues.waitingMax').pick([30, 10_000]),
     rules: {
       start: draw('queues.start').pick(['earliest', 'earliest', 'latest'] as const),

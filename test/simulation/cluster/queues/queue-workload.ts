@@ -10,6 +10,7 @@ import { COMBINED } from '../combined/combined-plan.ts';
 import type { Coverage } from '../coverage.ts';
 import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import { DeployedWorker } from './deployed-worker.ts';
 import { ModelShareConsumer } from './model-share-consumer.ts';
 import type { QueueOracle } from './queue-oracle.ts';
 import { configRequest, DEAD_LETTERS, type QueuePlan } from './queue-plan.ts';
@@ -17,7 +18,7 @@ import { configRequest, DEAD_LETTERS, type QueuePlan } from './queue-plan.ts';
 const RETRY_MS = 100;
 const ADMIN_MS = 2_000;
 
-export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members'> {
+export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker'> {
   readonly topics: readonly string[];
   readonly oracle: QueueOracle;
   readonly replicationFactor: number;
@@ -35,7 +36,7 @@ export class QueueWorkload {
   readonly oracle: QueueOracle;
   readonly #options: QueueWorkloadOptions;
   readonly #random: SeededRandom;
-  readonly #members: ModelShareConsumer[] = [];
+  readonly #members: (ModelShareConsumer | DeployedWorker)[] = [];
   #isDraining = false;
   #ended: Promise<unknown> = Promise.resolve();
 
@@ -81,6 +82,8 @@ export class QueueWorkload {
       this.#members.push(
         new ModelShareConsumer({ client: this.#newClient(), memberId: `member-${at}`, topics, oracle, topicOf }),
       );
+    if (this.#options.hasWorker && !this.#isDraining)
+      this.#members.push(new DeployedWorker(this.#newClient(), this.#random.pick(topics), oracle));
     await Promise.all(this.#members.map((member) => member.run()));
   }
 

@@ -53,6 +53,24 @@ export async function queueNearRetention(seed: number): Promise<void> {
   await stage.expectNoFinding(code);
 }
 
+/** Finished jobs are deleted on time, and unfinished ones only after retention.unfinished.ms. */
+export async function retentionWaitsForJobs(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed, undefined, { 'log.retention.check.interval.ms': '500' });
+  const stage = await QueueStage.form(cluster);
+  // Each job fills a segment.
+  await cluster.configure(JOBS, { 'segment.bytes': '8192' });
+  for (let count = 0; count < 3; count++) await stage.add(1, 6_000);
+  await stage.work([0], 'accept');
+  await cluster.configure(JOBS, { 'retention.ms': '1000', 'retention.unfinished.ms': '10000' });
+  await cluster.time.runFor(4_000);
+  expectSame('The start of the log', cluster.machinesOf(JOBS)[0]!.log.startOffset, 1);
+  await stage.expectNoFinding('queue-near-retention');
+  await stage.work([1], 'accept');
+  await stage.untilFinding('queue-near-retention');
+  await stage.untilFinished(3);
+  await stage.expectCounts({ accepted: 2, deleted: 1 });
+}
+
 /** Workers go on while all disks are full, and only the dead letters wait for space. */
 export async function queueOnFullDisks(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);

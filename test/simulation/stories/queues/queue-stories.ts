@@ -6,26 +6,41 @@ import {
   outdatedQueueLeader,
   outdatedQueueSuccessor,
 } from './queue-failovers.ts';
-import { longJob, queueNearRetention, queueOnFullDisks } from './queue-limits.ts';
+import { longJob, queueNearRetention, queueOnFullDisks, retentionWaitsForJobs } from './queue-limits.ts';
+import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
+import { brokenWorker, burstOfJobs, idleWorker, replacementInFullGroup, retriesAfterOutage } from './worker-fleets.ts';
+import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalledWorker } from './worker-leases.ts';
 import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
   backoffAcrossFailover,
+  blockedWorker,
+  brokenWorker,
+  burstOfJobs,
+  crashingJob,
   deposedQueueLeader,
   emptiedQueueCoordinator,
   emptiedQueuePartition,
   failoverAtFirstFetch,
   grownQueue,
+  idleWorker,
+  jobEndsInOutage,
   longJob,
+  lostLeaseResponse,
   offlineDeadLetterTopic,
   outdatedQueueLeader,
   outdatedQueueSuccessor,
   queueNearRetention,
   queueOnFullDisks,
+  realHandlers,
+  replacementInFullGroup,
   resetQueue,
   restoredQueue,
+  retentionWaitsForJobs,
+  retriesAfterOutage,
+  stalledWorker,
   unfitDeadLetterTopic,
   workerUnderFault,
 };
