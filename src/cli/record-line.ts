@@ -25,7 +25,7 @@ export function recordLine(
   ].join('  ');
 }
 
-function localTime(timestamp: number): string {
+export function localTime(timestamp: number): string {
   const shifted = new Date(timestamp - new Date(timestamp).getTimezoneOffset() * 60_000);
   if (timestamp < 0 || Number.isNaN(shifted.getTime())) return '(no time)'.padEnd(23);
   return shifted.toISOString().replace('T', ' ').slice(0, -1);

@@ -1,5 +1,8 @@
 /** Terminal output and prompts: colours, tables and a progress line. */
 import { styleText } from 'node:util';
+import { inWrittenOrder, printable } from '../std/printable.ts';
+
+export { printable };
 
 type Style = Parameters<typeof styleText>[0];
 
@@ -19,7 +22,7 @@ export function style(format: Style, text: string): string {
 
 /** Escapes control characters. All output passes through here, and JSON keeps its value. */
 export function printableLines(text: string): string {
-  return text.replace(CONTROL_SEQUENCE, (found) => {
+  return inWrittenOrder(text).replace(CONTROL_SEQUENCE, (found) => {
     if (ownSequences.has(found)) return found;
     // JSON.stringify does not escape DEL and the C1 controls, so their escapes must be valid in a JSON string.
     return found < ' ' ? printable(found) : printable(found).replace('\\x', '\\u00');
@@ -51,16 +54,6 @@ export function progress(text: string): void {
   // A line that wraps cannot be overwritten.
   const line = printable(text).slice(0, (process.stderr.columns || 80) - 1);
   process.stderr.write(`\r\u001b[2K${style('dim', line)}`);
-}
-
-const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
-
-/** Escapes text from clients, such as values and group names, so that it cannot control the terminal or add lines. */
-export function printable(text: string): string {
-  return text.replace(
-    /\p{Cc}/gu,
-    (control) => ESCAPES[control] ?? `\\x${Buffer.from(control, 'latin1').toString('hex')}`,
-  );
 }
 
 export interface Column<Row> {

@@ -1,5 +1,7 @@
 /** Commands that Flotilla suggests for a shell. Clients choose the names in them, so every name passes through here. */
+
 import { toHex } from './hex.ts';
+import { printable } from './printable.ts';
 
 /** An operand is a name that is not the value of a flag. It may start with a dash. */
 export type Word = string | number | { readonly operand: string };
@@ -22,8 +24,8 @@ export function shellWords(words: readonly Word[]): string[] {
 function quoted(word: string): string {
   if (/^[\w.,:@/+-][\w.,:=@/+-]*$/.test(word)) return word;
   // A backslash stands outside the quotes, too, because fish gives it a meaning inside them.
-  if (!/\p{Cc}/u.test(word)) return `'${word.replace(/['\\]/g, "'\\$&'")}'`;
+  if (printable(word) === word) return `'${word.replace(/['\\]/g, "'\\$&'")}'`;
   // Control characters must not reach the terminal. A shell without $'…' still sees one harmless word.
   const escaped = (special: string): string => toHex(new TextEncoder().encode(special)).replace(/../g, '\\x$&');
-  return `$'${word.replace(/[\p{Cc}'\\]/gu, escaped)}'`;
+  return `$'${word.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}'\\]/gu, escaped)}'`;
 }
