@@ -1,7 +1,9 @@
 import { EventEmitter, once } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { ShareAdmin, ShareMember } from '../../../test/support/clients/share-member.ts';
 import { startMailer } from '../../../test/support/queue-workers.ts';
 import { clusterForTest } from '../../../test/support/testing-package.ts';
+import { createTopic } from '../../client/topics.ts';
 
 const PATIENTLY = { timeout: '60s' } as const;
 
@@ -41,4 +43,13 @@ test('a share group can be awaited and its sessions expired, but it has no rebal
   await expect(cluster.rebalance('mailer')).rejects.toThrow('mailer is a share group');
   await cluster.expireSession('mailer', 'two');
   await expect(cluster.expireSession('mailer', 'two')).rejects.toThrow('only one');
+
+  // A member learns of a new topic only at its next heartbeat.
+  const admin = new ShareAdmin([...cluster.brokers], 'mailer');
+  const member = new ShareMember(admin, 'three', 'letters');
+  for (const { client } of [admin, member]) onTestFinished(() => client.close());
+  await member.heartbeat(0);
+  await cluster.waitForLag('mailer', 0, PATIENTLY);
+  await createTopic(admin.client, 'letters', { partitions: 1 });
+  await expect(cluster.waitForLag('mailer', 0, { timeout: 200 })).rejects.toThrow();
 });

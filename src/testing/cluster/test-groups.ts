@@ -2,10 +2,11 @@ import { committedOffsets } from '../../client/group-positions.ts';
 import { type DescribedGroup, describeGroup } from '../../client/groups.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone } from '../../client/request-error.ts';
-import { sharePositions } from '../../client/share-offsets.ts';
+import { type SharePosition, sharePositions } from '../../client/share-offsets.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { leaveGroupApi } from '../../kafka-protocol/messages/leave-group.ts';
+import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group-describe.ts';
 import { shareGroupHeartbeatApi } from '../../kafka-protocol/messages/share-group-heartbeat.ts';
 import type { GroupShard } from '../../modules/groups/group-shard.ts';
 import { counted } from '../../std/counted.ts';
@@ -40,7 +41,10 @@ export class TestGroups {
       return `${group} has ${counted(members.length, 'member')}, not ${wanted}${this.#otherGroups(group)}`;
     if (wanted === 0) return undefined;
     if (state !== 'Stable') return conditionOf(described) + this.#otherGroups(group);
-    if (described.type === 'share') return checkStarted(await sharePositions(this.#client, group));
+    if (described.type === 'share') {
+      const positions = await sharePositions(this.#client, group);
+      return checkStarted(positions) ?? this.#checkSubscribed(group, positions);
+    }
     for (const { memberId, clientId } of members) {
       const unfetched = this.#fetches.unfetched(memberId) ?? ['its assignment'];
       if (unfetched.length > 0) return `client ${clientId} of ${group} has not fetched ${unfetched.join(', ')}`;
@@ -52,7 +56,8 @@ export class TestGroups {
   async checkLag(group: string, lagMax: number): Promise<Obstacle> {
     const described = await describeGroup(this.#client, group);
     if (described.type === 'share') {
-      const obstacle = checkUnfinished(await sharePositions(this.#client, group), lagMax);
+      const positions = await sharePositions(this.#client, group);
+      const obstacle = checkUnfinished(positions, lagMax) ?? (await this.#checkSubscribed(group, positions));
       return obstacle && `${obstacle}; ${conditionOf(described)}`;
     }
     if (described.members.length > 0 && described.state !== 'Stable') return conditionOf(described);
@@ -133,6 +138,21 @@ export class TestGroups {
       codeOf: (response) => response.errorCode,
     });
     expectNone(`Group ${group}`, errorCode);
+  }
+
+  /** A new topic gets its positions only at the next heartbeat of a member that subscribes to it. */
+  async #checkSubscribed(group: string, positions: readonly SharePosition[]): Promise<Obstacle> {
+    const { groups } = await this.#client.askCoordinator(group, {
+      api: shareGroupDescribeApi,
+      body: { groupIds: [group] },
+      codeOf: (response) => response.groups[0]?.errorCode,
+    });
+    const exists = (name: string): boolean =>
+      this.#brokers.mainSide().some((broker) => coordinatorOn(broker).shareOffsets.topicNamed(name) !== undefined);
+    const missing = groups[0]?.members
+      .flatMap(({ subscribedTopicNames }) => subscribedTopicNames)
+      .find((name) => exists(name) && !positions.some(({ topic }) => topic === name));
+    return missing && `${missing} has not been assigned`;
   }
 
   async #removeShareMember(groupId: string, memberId: string): Promise<void> {
