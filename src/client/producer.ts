@@ -9,7 +9,7 @@ import { produceApi } from '../kafka-protocol/messages/produce.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { encodeRecordBatch, type NewRecord } from '../kafka-protocol/records.ts';
-import type { Compressor } from './compressor.ts';
+import { type Compressor, compressorOf } from './compressor.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf, type Leader } from './leaders.ts';
 import { partitionForKey } from './partition-for-key.ts';
@@ -81,8 +81,7 @@ export class Producer {
 
   /** Whether a batch of this record alone has at most `bytesMax` bytes. */
   fits(record: OutgoingRecord, bytesMax: number): boolean {
-    if (RECORD_BATCH_HEADER_BYTES + sizeOf(record) <= bytesMax / 2) return true;
-    return encodeRecordBatch([record], { compression: this.#compression }).length <= bytesMax;
+    return fitsAlone(record, bytesMax, this.#compression);
   }
 
   /** Resolves when all records are acknowledged. After a failure any of them may be stored, and later calls fail. */
@@ -163,6 +162,16 @@ export class Producer {
       }),
     );
   }
+}
+
+export function fitsAlone(record: OutgoingRecord, bytesMax: number, compression?: Compressor): boolean {
+  if (RECORD_BATCH_HEADER_BYTES + sizeOf(record) <= bytesMax / 2) return true;
+  return encodeRecordBatch([record], { compression }).length <= bytesMax;
+}
+
+/** A large record may have fitted its topic only because it was compressed, so its copy must be compressed too. */
+export function compressionOfCopies(records: readonly OutgoingRecord[], bytesMax = BATCH_BYTES): Compressor {
+  return compressorOf(records.every((record) => fitsAlone(record, Math.min(bytesMax, BATCH_BYTES))) ? 'none' : 'gzip');
 }
 
 function isTooLarge(error: Error): boolean {

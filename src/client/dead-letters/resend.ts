@@ -2,15 +2,17 @@
  * Appends the records of a share group's dead letters to the partitions that they came from. It reads the letters as a
  * member of a consumer group, so runs at the same time divide the work, and a later one continues it.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { counted } from '../../std/counted.ts';
+import { entryOf } from '../../std/entry-of.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { visibleTopicConfigs } from '../configs.ts';
 import { committedOffsets } from '../group-positions.ts';
 import { describeGroup } from '../groups.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { requireOffsets } from '../list-offsets.ts';
-import { type OutgoingRecord, Producer, sizeOf } from '../producer.ts';
+import { compressionOfCopies, fitsAlone, type OutgoingRecord, Producer, sizeOf } from '../producer.ts';
 import { expectNone } from '../request-error.ts';
 import { type Assignment, runGroupMember } from '../run-group-member.ts';
 import { sharePositions } from '../share-offsets.ts';
@@ -92,7 +94,8 @@ class Run {
   readonly #options: RunOptions;
   readonly #payloads: Payloads;
   readonly #seen = new Set<string>();
-  readonly #targets = new Map<string, { readonly producer: Producer; readonly bytesMax: number }>();
+  readonly #configs = new Map<string, ReturnType<typeof visibleTopicConfigs>>();
+  readonly #producers = new Map<string, Promise<Producer>>();
   /** It is for one partition, so that a failure does not leave a part of it stored. */
   #batch: { readonly to: TopicPartition; readonly records: OutgoingRecord[]; bytes: number } | undefined;
 
@@ -153,26 +156,29 @@ class Run {
 
   async #flush(): Promise<void> {
     if (this.#batch === undefined) return;
-    const { resent, isDryRun } = this.#options;
+    const { resent } = this.#options;
     const { to, records } = this.#batch;
-    if (!isDryRun) await this.#send(to.topic, records);
+    await this.#send(to.topic, records);
     this.#batch = undefined;
     resent.records += records.length;
     if (!resent.topics.includes(to.topic)) resent.topics.push(to.topic);
   }
 
+  /** A dry run only checks the sizes. */
   async #send(topic: string, records: readonly OutgoingRecord[]): Promise<void> {
-    const { client } = this.#options;
-    const target = this.#targets.get(topic) ?? {
-      producer: await Producer.open(client, topic),
-      bytesMax: Number((await visibleTopicConfigs(client, topic)).get('max.message.bytes') ?? Number.POSITIVE_INFINITY),
-    };
-    this.#targets.set(topic, target);
+    const { client, isDryRun } = this.#options;
+    const configs = await entryOf(this.#configs, topic, () => visibleTopicConfigs(client, topic));
+    const bytesMax = Number(configs.get('max.message.bytes') ?? Number.POSITIVE_INFINITY);
+    const compression = compressionOfCopies(records, bytesMax);
     // The producer would store the records before it, in every run.
-    if (!records.every((record) => target.producer.fits(record, target.bytesMax)))
-      throw new Error(`A record is too large for topic ${topic}: raise its max.message.bytes`);
+    if (!records.every((record) => fitsAlone(record, bytesMax, compression)))
+      throw new Error(`A record is too large for topic ${topic}, even with gzip: raise its max.message.bytes`);
+    if (isDryRun) return;
+    const producer = await entryOf(this.#producers, `${topic} ${compression?.codec}`, () =>
+      Producer.open(client, topic, compression),
+    );
     this.inDoubt = records.length;
-    await target.producer.send(records);
+    await producer.send(records);
     this.inDoubt = 0;
   }
 }
