@@ -168,8 +168,8 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       code: 'majority-lost',
       severity: 'critical',
       ...aboutPartitions(`${counted(lost.length, 'partition')} lost the majority of replicas for good`, lost.sort()),
-      cause: 'Their data directories were replaced by empty ones, or declared lost',
-      consequence: 'They are offline, and will not recover by themselves',
+      cause: 'The data directories of those replicas were replaced by empty ones, or declared lost',
+      consequence: 'Such a partition is offline, and will not recover by itself',
       ...advise('See what survived and what may be lost', 'flotilla recover'),
     };
   }
@@ -179,7 +179,7 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       severity: 'critical',
       ...aboutPartitions(`${counted(names.length, 'partition')} without a leader`, names.sort()),
       cause: 'An election needs a majority of the replicas, or acknowledged records could be lost',
-      consequence: 'They cannot be written or read',
+      consequence: `${names.length === 1 ? 'It' : 'They'} cannot be written or read`,
       ...advice,
     };
   }

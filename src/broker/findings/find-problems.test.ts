@@ -156,6 +156,7 @@ describe('findProblems()', () => {
     expect(findProblems(sources)).toMatchObject([
       {
         code: 'single-replica',
+        cause: expect.stringMatching(/^It was/),
         problem: '1 topic with only one replica: tasks',
         remedy: expect.stringContaining('flotilla partitions move tasks 0 --to 2,1,3'),
       },

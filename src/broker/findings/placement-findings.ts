@@ -98,7 +98,7 @@ function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<F
     broker: id,
     severity: 'warning',
     ...aboutPartitions(`${subject} is being drained, but still has ${counted(names.length, 'partition')}`, names),
-    cause: `They have more replicas than the ${counted(others, hosts.areShared ? 'host' : 'broker')} left`,
+    cause: `${names.length === 1 ? 'It has' : 'They have'} more replicas than the ${counted(others, hosts.areShared ? 'host' : 'broker')} left`,
     consequence: 'The drain never finishes',
     ...advise(
       hosts.areShared ? 'Start a broker on one more host, or' : 'Start one more broker, or',
@@ -125,8 +125,8 @@ function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources
     code: 'single-replica',
     severity: 'warning',
     problem: `${counted(found.length, 'topic')} with only one replica: ${named(found.map((each) => each.name))}`,
-    cause: 'They were created with replication factor 1, as some client libraries do, or before the cluster grew',
-    consequence: 'They are offline while their broker is, and their records are lost with its disk',
+    cause: `${found.length === 1 ? 'It was' : 'They were'} created with replication factor 1, as some client libraries do, or before the cluster grew`,
+    consequence: 'Each partition is offline while its broker is, and its records are lost with that disk',
     ...advise(
       'Give each partition more replicas, for example',
       flotillaCommand('partitions', 'move', { operand: name }, single.partition, '--to', to),
