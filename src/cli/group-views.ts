@@ -1,13 +1,15 @@
 /** The output of `flotilla groups list` and `groups describe`. */
+
 import { type CommittedOffset, committedOffsets } from '../client/group-positions.ts';
 import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } from '../client/groups.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { measureLag, type Position } from '../client/measure-lag.ts';
 import { unlessRejected } from '../client/request-error.ts';
-import { type SharePosition, sharePositions } from '../client/share-offsets.ts';
+import { type GroupFailure, type SharePosition, sharePositions, shareReport } from '../client/share-offsets.ts';
 import { shareSettings } from '../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import { flotillaCommand } from '../std/command-text.ts';
+import { localTime } from './record-line.ts';
 import { type Column, print, show, style, table } from './terminal.ts';
 
 /** A partition that is assigned, but has no committed offset, has only its name. */
@@ -40,6 +42,14 @@ const MEMBERS: readonly Column<GroupMember>[] = [
 const COUNTS = ['waiting', 'running', 'delayed', 'archiving', 'accepted', 'retried', 'dead', 'deleted'] as const;
 /** These have a column only if there are such records. */
 const RARE_COUNTS: readonly string[] = ['archiving', 'deleted'];
+
+const FAILURES: readonly Column<GroupFailure>[] = [
+  { title: 'LAST FAILURE', text: ({ timeMs }) => localTime(timeMs).slice(0, -'.000'.length) },
+  { title: 'RECORD', text: (row) => `${nameOf(row)}@${row.offset}` },
+  { title: 'ATTEMPTS', align: 'right', text: ({ attempts }) => `${attempts}` },
+  { title: 'DEAD', align: 'right', text: ({ dead }) => `${dead}` },
+  { title: 'REASON', text: ({ reason }) => reason || '(none given)' },
+];
 
 const CONFIGS: readonly Column<[string, string | null]>[] = [
   { title: 'CONFIG', text: ([name]) => name },
@@ -102,11 +112,12 @@ export async function showGroup(client: KafkaClient, group: DescribedGroup, opti
 }
 
 async function showShareGroup(client: KafkaClient, group: DescribedGroup, options: { json: boolean }): Promise<void> {
-  const positions = await sharePositions(client, group.group);
+  const { positions, failures } = await shareReport(client, group.group);
   const settings = await shareSettings(client, group.group).catch(unlessRejected);
-  if (options.json) return print(JSON.stringify({ ...group, ...settings, positions }));
+  if (options.json) return print(JSON.stringify({ ...group, ...settings, positions, failures }));
   print(`${style('bold', group.group)}  ${group.state}  share group`);
   if (positions.length > 0) print(`\n${shareTable(positions)}`);
+  if (failures.length > 0) print(`\n${table(FAILURES, failures)}`);
   if (group.members.length > 0) print(`\n${table(MEMBERS, group.members)}`);
   if (settings === undefined) return;
   print(`\n${table(CONFIGS, Object.entries(settings.configs))}`);

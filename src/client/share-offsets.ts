@@ -1,10 +1,13 @@
 /** Reads and resets the progress of share groups. */
+
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { LatestFailures } from '../kafka-protocol/latest-failures.ts';
 import {
   alterShareGroupOffsetsApi,
   describeShareGroupOffsetsApi,
   type ShareCounts,
+  type ShareFailure,
 } from '../kafka-protocol/messages/share-group-offsets.ts';
 import { type CommittedOffset, GroupHasMembersError } from './group-positions.ts';
 import type { KafkaClient } from './kafka-client.ts';
@@ -20,27 +23,54 @@ export interface SharePosition extends TopicPartition {
   readonly lag: number | null;
   /** Kafka reports no counts. */
   readonly counts: ShareCounts | null;
+  /** Many of the recent records were rejected or ran out of attempts. */
+  readonly isDying: boolean;
 }
+
+/** The failures of all partitions that have one reason. The partition is that of the latest. */
+export interface GroupFailure extends ShareFailure, TopicPartition {}
+
+const REASONS_MAX = 20;
 
 type Described = DecodedResponseOf<typeof describeShareGroupOffsetsApi>['groups'][number];
 
 export async function sharePositions(client: KafkaClient, group: string): Promise<SharePosition[]> {
+  return sharePositionsIn(await describeOffsets(client, group, false));
+}
+
+/** The latest failure comes first. Kafka reports none, and neither do topics that the client may not read. */
+export async function shareReport(
+  client: KafkaClient,
+  group: string,
+): Promise<{ positions: SharePosition[]; failures: GroupFailure[] }> {
+  const described = await describeOffsets(client, group, true);
+  const all = described.topics.flatMap(({ topicName: topic, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, failures }) =>
+      failures.map((each) => ({ ...each, topic, partition })),
+    ),
+  );
+  const merged = new LatestFailures<GroupFailure>(all.length);
+  for (const each of all.sort((some, other) => some.timeMs - other.timeMs)) merged.add(each);
+  return { positions: sharePositionsIn(described), failures: merged.all.slice(0, REASONS_MAX) };
+}
+
+async function describeOffsets(client: KafkaClient, group: string, includeFailures: boolean): Promise<Described> {
   const { groups } = await client.askCoordinator(group, {
     api: describeShareGroupOffsetsApi,
-    body: { groups: [{ groupId: group, topics: null }] },
+    body: { groups: [{ groupId: group, topics: null }], includeFailures },
     codeOf: (response) => response.groups[0]?.errorCode,
   });
   expectNone(`Offsets of group ${group}`, groups[0]!.errorCode, groups[0]!.errorMessage);
-  return sharePositionsIn(groups[0]!);
+  return groups[0]!;
 }
 
 export function sharePositionsIn({ topics }: Described): SharePosition[] {
   const positions = topics.flatMap(({ topicName: topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, errorCode, startOffset, lag, counts }) => {
+    partitions.map(({ partitionIndex: partition, errorCode, startOffset, lag, counts, isDying }) => {
       const isOffline = errorCode !== ErrorCode.NONE;
       const known = (value: number): number | null => (isOffline || value < 0 ? null : value);
       const figures = { start: known(startOffset), lag: known(lag), counts: counts.waiting < 0 ? null : counts };
-      return { topic, partition, isOffline, ...figures };
+      return { topic, partition, isOffline, ...figures, isDying };
     }),
   );
   return positions.sort(byName);

@@ -1,13 +1,17 @@
 /** Share groups in the command line and its client. */
+
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PartitionRecovery } from '../../src/admin-api/recovery.ts';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { copyGroups } from '../../src/cli/copy-groups.ts';
+import { compressorOf } from '../../src/client/compressor.ts';
 import { alterConfigs } from '../../src/client/configs.ts';
 import { resendDeadLetters } from '../../src/client/dead-letters/resend.ts';
+import { diagnoseCluster } from '../../src/client/diagnose-cluster.ts';
 import { rewindGroups } from '../../src/client/group-rewind.ts';
 import { deleteGroup, describeGroup } from '../../src/client/groups.ts';
+import { Producer } from '../../src/client/producer.ts';
 import { applyReset, planReset } from '../../src/client/reset-plan.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
@@ -30,16 +34,15 @@ async function queueWith(values: readonly string[], configs: Record<string, stri
     values.map((value) => ({ key: 'ada', value, headers: { trace: '7' } })),
   );
   await finish();
-  const groups = (words: string) =>
-    spawnSync(
-      builtFile('flotilla.cjs'),
-      ['groups', ...words.split(' '), '--bootstrap-server', cluster.bootstrapServers],
-      { encoding: 'utf8' },
-    );
+  const flotilla = (words: string) =>
+    spawnSync(builtFile('flotilla.cjs'), [...words.split(' '), '--bootstrap-server', cluster.bootstrapServers], {
+      encoding: 'utf8',
+    });
+  const groups = (words: string) => flotilla(`groups ${words}`);
   const resend = (isDryRun = false) =>
     resendDeadLetters(client, 'mailer', { isDryRun, signal: new AbortController().signal });
   const added = async () => (await valuesIn(cluster, 'emails')).slice(values.length);
-  return { cluster, client, worker, finish, groups, resend, added };
+  return { cluster, client, worker, finish, flotilla, groups, resend, added };
 }
 
 test('a share group is described, reset, listed and deleted', async () => {
@@ -117,4 +120,52 @@ test('a letter without a copy is read from its source, and those that cannot be 
     ['bad 2', 'bad 2'],
     [],
   ]);
+});
+
+test("doctor's advice explains dying jobs, and keeps further jobs from being deleted", async () => {
+  const { cluster, client, worker, finish, flotilla, groups } = await queueWith(['bad', 'bad', 'bad', 'bad']);
+  const follow = async (code: string) => {
+    const { command } = (await diagnoseCluster(client)).problems.find((each) => each.code === code)!;
+    return flotilla(
+      command!
+        .replace('flotilla ', '')
+        .replace('MS', `${100 * 86_400_000}`)
+        .replace('BYTES', '-1'),
+    );
+  };
+  await worker.stop();
+  const reason = 'a\u001b[2J\nb\u202ec';
+  const broken = await startMailer(cluster, { deadLetterTopic: DLQ, attempts: 2 }, () =>
+    Promise.reject(new Error(reason)),
+  );
+  await cluster.produce('emails', [{ value: 'good' }]);
+  await finish();
+  await broken.stop();
+  expect((await follow('queue-jobs-dying')).stdout).toMatch(
+    /emails-0@4 +2 +1 .*a\\x1b\[2J\\nb\\u202ec\n.* 4 +4 .*does not exist/,
+  );
+  expect(JSON.parse(groups('describe mailer --json').stdout).failures[0].reason).toContain(reason);
+
+  await cluster.produce('emails', [{ value: 'lost' }]);
+  await cluster.advanceTime('8d');
+  expect((await follow('queue-jobs-deleted')).status).toBe(0);
+  await cluster.produce('emails', [{ value: 'kept' }]);
+  await cluster.advanceTime('8d');
+  expect(await valuesIn(cluster, 'emails')).toEqual(['kept']);
+});
+
+test('a letter that fits its topic only with compression is sent, and the dry run checks its size', async () => {
+  const { client, worker, finish, resend, added } = await queueWith(['bad 1']);
+  const limit = (bytes: number) =>
+    alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'max.message.bytes', value: `${bytes}` }]);
+  const large = 'bad'.repeat(100_000);
+  const producer = await Producer.open(client, 'emails', compressorOf('gzip'));
+  await producer.send([{ key: null, value: Buffer.from(large), timestamp: Date.now() }]);
+  await finish();
+  await worker.stop();
+  await limit(200);
+  await expect(resend(true)).rejects.toThrow('raise its max.message.bytes');
+  await limit(10_000);
+  await resend();
+  expect(await added()).toEqual([large, 'bad 1', large]);
 });

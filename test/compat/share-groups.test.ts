@@ -1,5 +1,7 @@
 /** The rules of KIP-932 on the wire. The simulation has the faults. */
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { shareReport } from '../../src/client/share-offsets.ts';
 import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
@@ -69,6 +71,9 @@ test('a fetch keeps to its limits and to the limit on locks, which a long job do
   expect(await b.acknowledge(['accept', 3, 99])).toBe(ErrorCode.NONE);
   expect((await waiting).acquired).toBe('100-196#1');
   expect([...(await cluster.metric(1, 'share_group_records')).values()]).toEqual([333, 100, 0, 0]);
+  for (const state of ['waiting', 'running'])
+    expect([...(await cluster.metric(1, `share_group_oldest_${state}_seconds`)).values()][0]).toBeGreaterThan(0);
+  expect([...(await cluster.metric(1, 'share_group_dying')).values()]).toEqual([0]);
   expect((await cluster.metric(1, 'share_sessions')).get('')).toBe(2);
   expect(await progress()).toMatchObject({
     startOffset: 0,
@@ -210,6 +215,17 @@ test('share groups and consumer groups cannot have the same id', async () => {
   await commit('readers');
   const stranger = member('s', new ShareAdmin([`127.0.0.1:${cluster.kafkaPort(1)}`], 'readers'));
   expect(await stranger.heartbeat(0)).toMatchObject({ errorCode: ErrorCode.GROUP_ID_NOT_FOUND });
+});
+
+test('failures are described only on request, and only to a client that may read the topic', async () => {
+  const { name, client, a, progress } = await queue([7]);
+  await a.fetch(6);
+  await a.acknowledge(['reject', 0, 4]);
+  expect(await progress()).toMatchObject({ failures: [], isDying: true });
+  expect((await shareReport(client, name)).failures).toMatchObject([{ reason: '', attempts: 5, dead: 5, offset: 4 }]);
+  const acl = { resourceType: 2, resourceName: name, principal: 'User:*', host: '*', operation: 8, permissionType: 3 };
+  await client.ask({ api: createAclsApi, body: { creations: [acl] } });
+  expect(await shareReport(client, name)).toMatchObject({ positions: [{ isDying: true }], failures: [] });
 });
 
 test('a waiting fetch gets no records once its permission is revoked', async () => {

@@ -206,7 +206,7 @@ describe('handlers', () => {
     const offsets = { groupId: 'shared', topics: [{ topicName: 'unknown', partitions: [] }] };
     await ask(alterShareGroupOffsetsApi, offsets);
     await ask(deleteShareGroupOffsetsApi, offsets);
-    await ask(describeShareGroupOffsetsApi, { groups: [offsets] });
+    await ask(describeShareGroupOffsetsApi, { groups: [offsets], includeFailures: true });
     await ask(shareGroupHeartbeatApi, { ...worker, memberEpoch: 0, subscribedTopicNames: ['t'] });
     await ask(shareGroupDescribeApi, { groupIds: ['shared'] });
     await ask(shareFetchApi, {

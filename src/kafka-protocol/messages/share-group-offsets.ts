@@ -1,6 +1,6 @@
 /** The start offsets of share groups. v1 of the description adds the lag. */
 import { defineApi } from '../api.ts';
-import { array, int16, int32, int64, string, struct, text, uuid } from '../schema.ts';
+import { array, bool, int16, int32, int64, string, struct, text, uuid } from '../schema.ts';
 
 /** The records of one partition in a share group. The first four add up to the lag, and the others are totals. */
 export interface ShareCounts {
@@ -21,6 +21,17 @@ export interface ShareCounts {
   readonly deleted: number;
 }
 
+/** The failed attempts that have one reason. The text, the offset and the time are those of the latest. */
+export interface ShareFailure {
+  /** The worker's own text, which is untrusted. It is empty if the member gave none. */
+  readonly reason: string;
+  readonly attempts: number;
+  /** How many of these attempts were their record's last. */
+  readonly dead: number;
+  readonly offset: number;
+  readonly timeMs: number;
+}
+
 const throttleTimeMs = int32('0+', { default: 0 });
 const error = { errorCode: int16('0+'), errorMessage: text('0+', { nullable: '0+', default: null }) };
 const topic = { topicName: string('0+'), topicId: uuid('0+') };
@@ -36,6 +47,8 @@ export const describeShareGroupOffsetsApi = defineApi({
       groupId: string('0+'),
       topics: array('0+', { topicName: string('0+'), partitions: array('0+', 'int32') }, { nullable: '0+' }),
     }),
+    /** Flotilla's own tag, which Kafka and older brokers skip. */
+    includeFailures: bool('0+', { tag: 10_000 }),
   },
   response: {
     throttleTimeMs,
@@ -64,6 +77,14 @@ export const describeShareGroupOffsetsApi = defineApi({
             },
             { tag: 10_000 },
           ),
+          /** They are sent only on request, and only to a client that may read the topic. */
+          failures: array(
+            '0+',
+            { reason: string('0+'), attempts: count, dead: count, offset: int64('0+'), timeMs: int64('0+') },
+            { tag: 10_001 },
+          ),
+          /** Many of the recent records were rejected or ran out of attempts. */
+          isDying: bool('0+', { tag: 10_002 }),
         }),
       }),
       ...error,

@@ -78,6 +78,10 @@ export class LedShares {
     return this.#options.cluster.image.featureLevel >= LEVEL.leases;
   }
 
+  get configuredWaitingMax(): number {
+    return this.#options.config['group.share.partition.max.waiting.records'];
+  }
+
   /** Dead letters, metrics and findings must not wait for a member's fetch. */
   resume(log: PartitionLog | undefined): void {
     if (log instanceof Partition) for (const groupId of log.shares.keys()) this.find(log, groupId);
@@ -140,7 +144,7 @@ export class LedShares {
   }
 
   /** Serves the group's coordinator. */
-  async administer({ action, groupId }: ShareOffsetsRequest, target: ShareTarget): Promise<ShareResult> {
+  async administer({ action, groupId, failuresMax }: ShareOffsetsRequest, target: ShareTarget): Promise<ShareResult> {
     const log = this.partitionOf(target);
     if (typeof log === 'number' || !(await confirmed(log))) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     const errorCode =
@@ -148,7 +152,13 @@ export class LedShares {
         ? ErrorCode.NONE
         : await changeShare(log, { kind: action, groupId, offset: target.offset ?? 0 });
     if (!log.isReady || this.#isStopped) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
-    return { errorCode, progress: this.find(log, groupId)?.progress() };
+    const share = this.find(log, groupId);
+    return {
+      errorCode,
+      progress: share?.progress(),
+      ...(share?.health.dying && { isDying: true }),
+      ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),
+    };
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
@@ -206,11 +216,10 @@ export class LedShares {
   }
 
   #waitingMaxOf(share: SharePartition): number {
-    const { config, clock } = this.#options;
-    const nowMs = clock.monotonicMs();
+    const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#waiting.countedMs >= RECOUNT_MS)
       this.#waiting = { count: this.all().reduce((sum, each) => sum + each.waitingCount, 0), countedMs: nowMs };
     const room = share.waitingCount + WAITING_RECORDS_MAX.broker - this.#waiting.count;
-    return Math.min(config['group.share.partition.max.waiting.records'], Math.max(WAITING_RECORDS_MAX.assured, room));
+    return Math.min(this.configuredWaitingMax, Math.max(WAITING_RECORDS_MAX.assured, room));
   }
 }

@@ -53,7 +53,8 @@ export const WAITING_RECORDS: Limit = {
   unit: 'records that wait for a retry or a dead letter',
   per: 'share group and partition',
   setBy: 'group.share.partition.max.waiting.records',
-  cause: 'Many records have failed',
+  cause:
+    'Many records have failed. The limit is below the property while many wait for dead letters, or elsewhere on the broker',
   consequence: 'The group gets new records from that partition only as these succeed or are archived',
-  remedy: "Look for the failures in the workers' logs",
+  remedy: "Fix what makes them fail. The group's description and the workers' logs have the reasons",
 };

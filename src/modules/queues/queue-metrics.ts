@@ -6,6 +6,8 @@ import {
   type Sample,
 } from '../../broker/metrics/collected-metric.ts';
 import type { ShareCounts } from '../../kafka-protocol/messages/share-group-offsets.ts';
+import { runningMs, waitingMs } from './health/job-ages.ts';
+import type { SharePartition } from './share-partition.ts';
 import type { ShareServices } from './share-services.ts';
 
 type Sources = Pick<ShareServices, 'shares' | 'sessions'>;
@@ -15,12 +17,12 @@ export const QUEUE_METRICS: MetricTable<Sources> = { title: 'Share groups', regi
 function register(registry: Registry, sources: Sources): void {
   function* samples(label: string, names: readonly (keyof ShareCounts)[]): Generator<Sample> {
     for (const share of sources.shares.all()) {
-      const { groupId: group, log } = share.host;
       const { counts } = share.progress();
-      for (const name of names)
-        yield { labels: { group, topic: log.topic, partition: log.partition, [label]: name }, value: counts[name] };
+      for (const name of names) yield { labels: { ...labelsOf(share), [label]: name }, value: counts[name] };
     }
   }
+  const perShare = (read: (share: SharePartition) => number): Sample[] =>
+    sources.shares.all().map((share) => ({ labels: labelsOf(share), value: read(share) }));
   registerGauge(
     registry,
     {
@@ -41,7 +43,38 @@ function register(registry: Registry, sources: Sources): void {
   );
   registerGauge(
     registry,
+    {
+      name: 'share_group_dying',
+      help: '1 if at least five recent records, and a tenth of all, were rejected or ran out of attempts',
+      watch: '1',
+    },
+    () => perShare(({ health }) => Number(health.dying !== undefined)),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'share_group_oldest_waiting_seconds',
+      help: 'How long the oldest available record has waited for a member. A backoff does not count, and a new leader starts from 0',
+      watch: 'growth',
+    },
+    () => perShare((share) => waitingMs(share) / 1000),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'share_group_oldest_running_seconds',
+      help: 'How long a member has held the oldest lock',
+      watch: 'above the duration of your longest job',
+    },
+    () => perShare((share) => runningMs(share) / 1000),
+  );
+  registerGauge(
+    registry,
     { name: 'share_sessions', help: 'Members of share groups that fetch from this broker' },
     () => sources.sessions.count,
   );
+}
+
+function labelsOf({ host: { groupId, log } }: SharePartition): Record<string, string | number> {
+  return { group: groupId, topic: log.topic, partition: log.partition };
 }

@@ -15,6 +15,7 @@ import {
   describeShareGroupOffsetsApi,
 } from '../../../kafka-protocol/messages/share-group-offsets.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
+import type { ShareResult } from '../share/share-calls.ts';
 import type { ShareGroups } from '../share/share-groups.ts';
 
 type RequestedGroup = RequestOf<typeof describeShareGroupOffsetsApi>['groups'][number];
@@ -25,10 +26,12 @@ const NOT_STARTED = { startOffset: -1, leaderEpoch: -1 };
 export function describeShareGroupOffsetsHandler(coordinator: GroupCoordinator): AnyHandler {
   return defineHandler({
     api: describeShareGroupOffsetsApi,
-    access: [GROUP.describe, TOPIC.describe],
-    handle: async ({ groups }, context) => ({
+    access: [GROUP.describe, TOPIC.describe, TOPIC.read],
+    handle: async ({ groups, includeFailures }, context) => ({
       groups: await Promise.all(
-        distinctBy(groups, (each) => each.groupId).map((group) => describe(coordinator, group, context)),
+        distinctBy(groups, (each) => each.groupId).map((group) =>
+          describe(coordinator, group, includeFailures, context),
+        ),
       ),
     }),
   });
@@ -84,6 +87,7 @@ export function deleteShareGroupOffsetsHandler(coordinator: GroupCoordinator, au
 async function describe(
   coordinator: GroupCoordinator,
   { groupId, topics: named }: RequestedGroup,
+  includeFailures: boolean,
   context: RequestContext,
 ): Promise<DescribedGroup> {
   const { shareOffsets } = coordinator;
@@ -102,9 +106,12 @@ async function describe(
     const indexes = [...new Set(all)];
     const denial = context.isAllowed(TOPIC.describe, topicName) ? ErrorCode.NONE : TOPIC.describe.errorCode;
     const topic = denial === ErrorCode.NONE ? shareOffsets.topicNamed(topicName) : undefined;
-    const results = topic === undefined ? [] : await shareOffsets.describe(groupId, topic, indexes);
+    // A reason can quote its record.
+    const withFailures = includeFailures && context.rights.has(TOPIC.read, topicName);
+    const results = topic === undefined ? [] : await shareOffsets.describe(groupId, topic, indexes, withFailures);
     const partitions = indexes.map((partitionIndex, at) => {
-      return { partitionIndex, errorCode: results[at]?.errorCode ?? denial, ...(results[at]?.progress ?? NOT_STARTED) };
+      const { progress, ...result }: ShareResult = results[at] ?? { errorCode: denial };
+      return { partitionIndex, ...result, ...(progress ?? NOT_STARTED) };
     });
     return { topicName, topicId: topic?.topicId ?? ZERO_UUID, partitions };
   });

@@ -1,7 +1,7 @@
 /** The calls between a share group's coordinator and the leaders of the partitions that it reads. */
 import { definePeerService, json } from '../../../broker/calls/peer-service.ts';
 import type { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import type { ShareCounts } from '../../../kafka-protocol/messages/share-group-offsets.ts';
+import type { ShareCounts, ShareFailure } from '../../../kafka-protocol/messages/share-group-offsets.ts';
 import type { PartitionStart } from './share-group-state.ts';
 
 export const SHARE_CALL_TIMEOUT_MS = 10_000;
@@ -24,12 +24,16 @@ export interface ShareResult {
   readonly errorCode: ErrorCode;
   /** Absent if the group has not started in the partition. */
   readonly progress?: ShareProgress | undefined;
+  readonly isDying?: boolean;
+  readonly failures?: readonly ShareFailure[];
 }
 
 export interface ShareOffsetsRequest {
   readonly action: 'describe' | 'reset' | 'delete';
   readonly groupId: string;
   readonly targets: readonly ShareTarget[];
+  /** How many reasons of failures each result may have. Older leaders send none. */
+  readonly failuresMax?: number;
 }
 
 /** From the coordinator to a leader. The response has one result for each target. */

@@ -18,6 +18,8 @@ import { type ShareGroups, sharedTopic } from './share-groups.ts';
 
 /** Admin clients retry this code, but not those about a partition's leader. */
 const OFFLINE: ShareResult = { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE };
+/** The partitions of a large topic report fewer reasons each, so that the response stays small. */
+const FAILURES_PER_TOPIC = 500;
 
 export class ShareOffsets {
   readonly #cluster: Pick<Cluster, 'image' | 'routes'>;
@@ -34,8 +36,15 @@ export class ShareOffsets {
     return groups.stateOf(groupId).topics.flatMap(({ topicId }) => this.#cluster.image.topicById(topicId) ?? []);
   }
 
-  describe(groupId: string, { topicId }: TopicImage, partitions: readonly number[]): Promise<ShareResult[]> {
-    return this.#ask({ action: 'describe', groupId, targets: partitions.map((partition) => ({ topicId, partition })) });
+  describe(
+    groupId: string,
+    { topicId }: TopicImage,
+    partitions: readonly number[],
+    withFailures: boolean,
+  ): Promise<ShareResult[]> {
+    const targets = partitions.map((partition) => ({ topicId, partition }));
+    const failuresMax = Math.ceil(FAILURES_PER_TOPIC / targets.length);
+    return this.#ask({ action: 'describe', groupId, targets, ...(withFailures && { failuresMax }) });
   }
 
   /** The coordinator records the topic first, so that a deletion of the group reaches it. */

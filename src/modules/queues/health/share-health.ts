@@ -1,14 +1,61 @@
 /** What a leader has seen of one share group's failures and waits, for doctor, the metrics and the console. */
+
 import type { OffsetSpan } from '../../../broker/partition/shares/offset-ranges.ts';
 import type { Settlement } from '../../../broker/partition/shares/settlement.ts';
+import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { ShareHost } from '../share-host.ts';
+import { BacklogAge } from './backlog-age.ts';
+import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
+
+const REASONS_MAX = 10;
 
 export class ShareHealth {
-  constructor(_host: ShareHost) {}
+  readonly failures = new LatestFailures(REASONS_MAX);
+  readonly #host: ShareHost;
+  readonly #outcomes = new RecentOutcomes();
+  readonly #backlog = new BacklogAge();
+  #deleted: { readonly count: number; readonly atMs: number };
+
+  constructor(host: ShareHost) {
+    this.#host = host;
+    this.#deleted = { count: host.state.totals.deleted, atMs: host.state.deletedAtMs ?? -1 };
+  }
+
+  /** The recent outcomes, if too many of them are deaths. */
+  get dying(): Outcomes | undefined {
+    return this.#outcomes.dying(this.#host.clock.monotonicMs());
+  }
+
+  /** The monotonic time at which the oldest undelivered record arrived, or at which this leader first saw it. */
+  get backlogSinceMs(): number | undefined {
+    return this.#backlog.sinceMs;
+  }
+
+  /** The time since unfinished records were last deleted. It is infinite if no such time is known. */
+  get deletedAgoMs(): number {
+    return this.#deleted.atMs < 0 ? Number.POSITIVE_INFINITY : this.#host.stampMs() - this.#deleted.atMs;
+  }
 
   /** Gets the settlements once they are applied, each with its reason. */
-  noteSettled(_settlements: readonly Settlement[]): void {}
+  noteSettled(settlements: readonly Settlement[]): void {
+    const { clock, stampMs } = this.#host;
+    const outcomes: Outcomes = { ended: 0, dead: 0 };
+    for (const { from, to, outcome, details } of settlements) {
+      const attempts = to - from;
+      const dead = outcome === 'rejected' || outcome === 'exhausted' ? attempts : 0;
+      outcomes.ended += outcome === 'accepted' ? attempts : dead;
+      outcomes.dead += dead;
+      if (dead > 0 || outcome === 'released')
+        this.failures.add({ reason: details.reason, attempts, dead, offset: to - 1, timeMs: stampMs() });
+    }
+    this.#outcomes.add(outcomes, clock.monotonicMs());
+  }
 
   /** Gets the offsets that have never been delivered, whenever the log has changed. */
-  noteBacklog(_backlog: OffsetSpan): void {}
+  noteBacklog(backlog: OffsetSpan): void {
+    const { clock, state, stampMs } = this.#host;
+    this.#backlog.note(backlog, clock.monotonicMs());
+    // The state has the partition's time, which can be unknown or outdated.
+    if (state.totals.deleted > this.#deleted.count) this.#deleted = { count: state.totals.deleted, atMs: stampMs() };
+  }
 }

@@ -1,0 +1,20 @@
+import type { OffsetRange } from '../../../broker/partition/shares/offset-ranges.ts';
+import type { Lock } from '../record-locks.ts';
+import type { SharePartition } from '../share-partition.ts';
+
+/** How long the oldest available job has waited for a worker. A backoff does not count. */
+export function waitingMs({ host, health, retriesSinceMs }: SharePartition): number {
+  const nowMs = host.clock.monotonicMs();
+  return nowMs - Math.min(health.backlogSinceMs ?? nowMs, retriesSinceMs ?? nowMs);
+}
+
+/** How long the oldest lock has been held. */
+export function runningMs(share: SharePartition): number {
+  const oldest = oldestLock(share);
+  return oldest === undefined ? 0 : Math.max(0, share.host.stampMs() - oldest.value.sinceMs);
+}
+
+export function oldestLock({ locks: { all } }: SharePartition): OffsetRange<Lock> | undefined {
+  if (all.length === 0) return undefined;
+  return all.reduce((oldest, each) => (each.value.sinceMs < oldest.value.sinceMs ? each : oldest));
+}

@@ -1,0 +1,90 @@
+/** Jobs that die, hang or wait. A failure's reason can hold a record's data, so no finding quotes it. */
+import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
+import { flotillaCommand } from '../../../std/command-text.ts';
+import { counted } from '../../../std/counted.ts';
+import type { SharePartition } from '../share-partition.ts';
+import { byGroup, partitionName } from './affected-groups.ts';
+import { oldestLock, runningMs, waitingMs } from './job-ages.ts';
+
+const MINUTE_MS = 60_000;
+/** The alert rules have the same three thresholds. */
+const HUNG_MS = 10 * MINUTE_MS;
+const HELD_UP_MS = MINUTE_MS;
+const OLD_MS = 60 * MINUTE_MS;
+
+export function* jobFindings(shares: readonly SharePartition[]): Generator<Finding> {
+  yield* dyingJobs(shares);
+  yield* hungJobs(shares);
+  yield* oldJobs(shares);
+}
+
+export function adviseDescribing(text: string, { host }: SharePartition): Advice {
+  return advise(text, flotillaCommand('groups', 'describe', { operand: host.groupId }));
+}
+
+function* dyingJobs(shares: readonly SharePartition[]): Generator<Finding> {
+  const outcomes = new Map(shares.map((share) => [share, share.health.dying]));
+  for (const { first, about } of byGroup(shares.filter((share) => outcomes.get(share) !== undefined))) {
+    const { dead, ended } = outcomes.get(first)!;
+    const topic = first.host.configs()['errors.deadletterqueue.topic.name'];
+    yield {
+      code: 'queue-jobs-dying',
+      severity: 'warning',
+      ...about('gives up on many jobs'),
+      cause: `${dead} of the last ${ended} jobs in ${partitionName(first)} were rejected or ran out of attempts`,
+      consequence:
+        topic === ''
+          ? 'These jobs are dropped, because the group has no dead-letter topic'
+          : `These jobs stay undone. Their dead letters go to topic ${topic}`,
+      ...adviseDescribing(
+        `Fix what makes them fail, and ${topic === '' ? 'give the workers a deadLetterTopic' : 'then resend the dead letters'}. To see the reasons`,
+        first,
+      ),
+    };
+  }
+}
+
+function* hungJobs(shares: readonly SharePartition[]): Generator<Finding> {
+  for (const { first, about } of byGroup(olderThan(HUNG_MS, runningMs, shares))) {
+    const holdsUp = shares.some((each) => each.host.groupId === first.host.groupId && waitingMs(each) > HELD_UP_MS);
+    yield {
+      code: 'queue-jobs-hung',
+      severity: holdsUp ? 'warning' : 'notice',
+      ...about('has jobs that may be hung'),
+      cause: `The job at offset ${oldestLock(first)!.from} of ${partitionName(first)} has been running for ${ageText(runningMs(first))}`,
+      consequence: `A hung job takes up one of its worker's slots until the worker stops${holdsUp ? '. Other jobs are waiting' : ''}`,
+      remedy: `Restart the workers with the option timeoutMs, which fails such attempts. If the jobs need this long, ${holdsUp ? 'start more workers' : 'nothing needs to be done'}`,
+    };
+  }
+}
+
+function* oldJobs(shares: readonly SharePartition[]): Generator<Finding> {
+  for (const { first, about } of byGroup(olderThan(OLD_MS, waitingMs, shares))) {
+    yield {
+      code: 'queue-jobs-old',
+      severity: 'warning',
+      ...about('has jobs that have waited for over an hour'),
+      cause: `Its workers are stopped, paused or too slow. Jobs in ${partitionName(first)} have waited for ${ageText(waitingMs(first))}`,
+      consequence: 'The jobs run late, and retention may delete them first',
+      ...adviseDescribing('Start more workers, or delete the group if it is no longer used. To see its workers', first),
+    };
+  }
+}
+
+/** The oldest comes first. */
+function olderThan(
+  limitMs: number,
+  ageOf: (share: SharePartition) => number,
+  shares: readonly SharePartition[],
+): SharePartition[] {
+  return shares
+    .map((share) => ({ share, ageMs: ageOf(share) }))
+    .filter(({ ageMs }) => ageMs > limitMs)
+    .sort((some, other) => other.ageMs - some.ageMs)
+    .map(({ share }) => share);
+}
+
+function ageText(ms: number): string {
+  const minutes = Math.floor(ms / MINUTE_MS);
+  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour');
+}

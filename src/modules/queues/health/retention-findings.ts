@@ -1,0 +1,45 @@
+/** Unfinished jobs that will soon be deleted, or have been. */
+import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
+import { flotillaCommand } from '../../../std/command-text.ts';
+import { counted } from '../../../std/counted.ts';
+import type { SharePartition } from '../share-partition.ts';
+import { byGroup, partitionName } from './affected-groups.ts';
+
+const RETENTION_USED = 0.75;
+const REPORTED_MS = 24 * 3_600_000;
+
+export function* retentionFindings(shares: readonly SharePartition[]): Generator<Finding> {
+  for (const { first, about } of byGroup(shares.filter(isNearRetention))) {
+    const time = first.host.hasLeases() ? 'retention.ms plus retention.unfinished.ms' : 'retention.ms';
+    yield {
+      code: 'queue-near-retention',
+      severity: 'warning',
+      ...about('has unprocessed records that retention will soon delete'),
+      cause: `They have reached ${100 * RETENTION_USED}% of the topic's retention.bytes, or of its ${time}`,
+      consequence: 'Deleted records are never delivered, and get no dead letters',
+      ...adviseKeeping(
+        'Start more workers, delete the group if it is no longer used, or keep the records longer',
+        first,
+      ),
+    };
+  }
+  for (const { first, about } of byGroup(shares.filter(({ health }) => health.deletedAgoMs < REPORTED_MS))) {
+    yield {
+      code: 'queue-jobs-deleted',
+      severity: 'warning',
+      ...about('lost unfinished jobs in the last 24 hours'),
+      cause: `Retention or a DeleteRecords request deleted them. So far, ${partitionName(first)} has lost ${counted(first.host.state.totals.deleted, 'job')}`,
+      consequence: 'These jobs never run, and have no dead letters. This warning ends a day after the last loss',
+      ...adviseKeeping('Unless that was intended, produce the jobs again, and keep unfinished ones longer', first),
+    };
+  }
+}
+
+function isNearRetention({ host: { log, state, stampMs } }: SharePartition): boolean {
+  return Math.max(state.startOffset, log.logStartOffset) < log.retention.startAt(RETENTION_USED, stampMs());
+}
+
+function adviseKeeping(text: string, { host: { log, hasLeases } }: SharePartition): Advice {
+  const time = hasLeases() ? 'retention.unfinished.ms=MS' : 'retention.ms=MS';
+  return advise(text, flotillaCommand('topics', 'alter', { operand: log.topic }, time, 'retention.bytes=BYTES'));
+}

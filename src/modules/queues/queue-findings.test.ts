@@ -1,0 +1,120 @@
+import { expect, test } from 'vitest';
+import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import { NO_DETAILS, type ShareOutcome } from '../../broker/partition/shares/settlement.ts';
+import { ShareState } from '../../broker/partition/shares/share-state.ts';
+import { ShareHealth } from './health/share-health.ts';
+import { queueFindings } from './queue-findings.ts';
+
+function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
+  const time = new SimulatedTime();
+  const host = {
+    groupId: 'mailer',
+    log: { topic: 'emails', partition: 0, logStartOffset: 0, retention: { startAt: () => 0 } },
+    state: new ShareState(1, 0),
+    clock: time,
+    stampMs: () => time.wallMs(),
+    hasLeases: () => hasLeases,
+    configs: () => ({ 'errors.deadletterqueue.topic.name': deadLetterTopic }),
+  };
+  const health = new ShareHealth(host as never);
+  const share = { host, health, locks: { all: [] as object[] } };
+  const shares = { all: () => [share], configuredWaitingMax: 200_000 };
+  return {
+    ...share,
+    share,
+    pass: (minutes: number) => time.runFor(60_000 * minutes),
+    findings: () => [...queueFindings(shares as never, { stallOf() {} } as never)],
+    settle: (count: number, outcome: ShareOutcome, reason = '') =>
+      health.noteSettled([{ from: 0, to: count, outcome, deliveries: 1, details: { ...NO_DETAILS, reason } }]),
+  };
+}
+
+test('the latest ten reasons are kept, and those that differ only in ids count as one', () => {
+  const { health, settle } = queue();
+  for (const letter of 'abcdefghijkl') {
+    settle(1, 'released', letter);
+    settle(1, 'released', `No order ${letter}7-beef for ${letter}@example.com`);
+  }
+  settle(2, 'exhausted', 'No order 5 for z@example.com');
+  for (const outcome of ['returned', 'archived', 'accepted'] as const) settle(1, outcome);
+  const [latest, ...others] = health.failures.all;
+  expect(latest).toMatchObject({ reason: 'No order 5 for z@example.com', attempts: 14, dead: 2, offset: 1 });
+  expect(others.map(({ reason }) => reason).join('')).toBe('lkjihgfed');
+});
+
+test('many deaths are reported without their reason until jobs succeed again, and a few are not', async () => {
+  const { settle, findings, pass } = queue();
+  settle(3000, 'accepted');
+  await pass(2);
+  settle(6, 'exhausted');
+  await pass(30);
+  expect(findings()).toEqual([]);
+  settle(60, 'rejected', 'secret');
+  expect(findings()).toMatchObject([
+    { code: 'queue-jobs-dying', group: 'mailer', consequence: expect.stringContaining('dlq.mailer') },
+  ]);
+  expect(JSON.stringify(findings())).not.toContain('secret');
+  settle(1, 'accepted');
+  await pass(10);
+  expect(findings()).toEqual([]);
+});
+
+test('a quiet queue that drops every job is reported', async () => {
+  const { settle, findings, pass } = queue({ deadLetterTopic: '' });
+  for (let hour = 0; hour < 5; hour++) {
+    expect(findings()).toEqual([]);
+    settle(1, 'exhausted');
+    await pass(60);
+  }
+  expect(findings()[0]?.consequence).toContain('dropped');
+  await pass(24 * 60);
+  expect(findings()).toEqual([]);
+});
+
+test('an old lock is a notice, and a warning once jobs wait', async () => {
+  const { host, health, locks, findings, pass } = queue();
+  locks.all.push({ from: 7, to: 8, value: { sinceMs: host.stampMs() } });
+  await pass(9);
+  expect(findings()).toEqual([]);
+  await pass(2);
+  health.noteBacklog({ from: 8, to: 9 });
+  expect(findings()).toMatchObject([
+    { code: 'queue-jobs-hung', severity: 'notice', cause: expect.stringMatching(/offset 7 .* 11 minutes/) },
+  ]);
+  await pass(2);
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-hung', severity: 'warning' }]);
+});
+
+test('new jobs and due retries are old after an hour', async () => {
+  const { share, health, findings, pass } = queue();
+  health.noteBacklog({ from: 0, to: 1 });
+  await pass(61);
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-old', command: 'flotilla groups describe mailer' }]);
+  health.noteBacklog({ from: 1, to: 2 });
+  expect(findings()).toEqual([]);
+  Object.assign(share, { retriesSinceMs: 0 });
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-old' }]);
+});
+
+test.each([
+  [true, 'retention.unfinished.ms'],
+  [false, 'retention.ms'],
+])('deleted jobs are reported for a day (leases: %s)', async (hasLeases, config) => {
+  const { host, health, findings, pass } = queue({ hasLeases });
+  host.state.moveLogStart(3, -1);
+  health.noteBacklog({ from: 3, to: 3 });
+  await pass(23 * 60);
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-deleted', command: expect.stringContaining(config) }]);
+  await pass(60);
+  expect(findings()).toEqual([]);
+});
+
+test.each([
+  [200_000, 0, 'max.waiting.records=200000'],
+  [10_000, 10_000, '10,000 records that wait for their dead letters'],
+  [50_000, 0, "the broker's limit"],
+])('a queue that is full at %i records names the limit that it has reached', (waitingMax, dead, cause) => {
+  const { share, findings } = queue();
+  Object.assign(share, { isFull: true, waitingMax, dead: [{ from: 0, to: dead }] });
+  expect(findings()[0]?.cause).toContain(cause);
+});
