@@ -140,6 +140,57 @@ groups:
             in {{ $value }} partitions.
           runbook_url: docs/alerts/FlotillaGroupBehind.md
 
+      - alert: FlotillaJobsDying
+        expr: max by (job, group) (flotilla_share_group_dying) == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A share group gives up on many jobs
+          description: >-
+            Many jobs of {{ $labels.group }} are rejected or run out of attempts. `flotilla groups describe` shows the
+            reasons.
+          runbook_url: docs/alerts/FlotillaJobsDying.md
+
+      - alert: FlotillaJobsHung
+        expr: >-
+          max by (job, group) (flotilla_share_group_oldest_running_seconds) > 600
+          and max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job may be hung while others wait
+          description: >-
+            A job of {{ $labels.group }} has been running for more than 10 minutes. `flotilla doctor` names it.
+          runbook_url: docs/alerts/FlotillaJobsHung.md
+
+      - alert: FlotillaJobsOld
+        expr: max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs have waited for more than an hour
+          description: >-
+            The workers of {{ $labels.group }} are stopped, paused or too slow.
+          runbook_url: docs/alerts/FlotillaJobsOld.md
+
+      # The count moves with the leader, so increase() would miss a loss before the new leader's first sample.
+      - alert: FlotillaJobsDeleted
+        expr: >-
+          sum by (job, group) (
+            max by (job, group, topic, partition) (flotilla_share_group_outcomes_total{outcome="deleted"})
+            - min by (job, group, topic, partition) (min_over_time(flotilla_share_group_outcomes_total{outcome="deleted"}[1h]))
+          ) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Unfinished jobs were deleted
+          description: >-
+            Jobs of {{ $labels.group }} were deleted in the last hour, and have no dead letters.
+          runbook_url: docs/alerts/FlotillaJobsDeleted.md
+
       # Brief errors during leader changes are normal, and clients retry.
       - alert: FlotillaProduceErrors
         expr: sum by (job, error) (rate(flotilla_responses_total{api="Produce", error!="NONE"}[2m])) > 0

@@ -419,3 +419,76 @@ tests:
                 the heaviest user.
               runbook_url: docs/alerts/FlotillaLimitNear.md
       - { alertname: FlotillaLimitNear, eval_time: 20m, exp_alerts: [] }
+
+  - name: Jobs die under two leaders
+    interval: 1m
+    input_series:
+      - series: 'flotilla_share_group_dying{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0x4 1x4 stale'
+      - series: 'flotilla_share_group_dying{job="flotilla", instance="2", group="mailer", topic="emails", partition="0"}'
+        values: '_x10 1x5 0x5'
+    alert_rule_test:
+      - { alertname: FlotillaJobsDying, eval_time: 6m, exp_alerts: [] }
+      - alertname: FlotillaJobsDying
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: A share group gives up on many jobs
+              description: Many jobs of mailer are rejected or run out of attempts. `flotilla groups describe` shows the reasons.
+              runbook_url: docs/alerts/FlotillaJobsDying.md
+      - { alertname: FlotillaJobsDying, eval_time: 18m, exp_alerts: [] }
+
+  - name: A hung job holds up others, and a long one does not
+    interval: 1m
+    input_series:
+      - series: 'flotilla_share_group_oldest_running_seconds{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0+60x70 0x5'
+      - series: 'flotilla_share_group_oldest_waiting_seconds{job="flotilla", instance="2", group="mailer", topic="emails", partition="1"}'
+        values: '0+60x70 0x5'
+      - series: 'flotilla_share_group_oldest_running_seconds{job="flotilla", instance="1", group="videos", topic="emails", partition="0"}'
+        values: '0+60x76'
+      - series: 'flotilla_share_group_oldest_waiting_seconds{job="flotilla", instance="1", group="videos", topic="emails", partition="0"}'
+        values: '0x76'
+    alert_rule_test:
+      - { alertname: FlotillaJobsHung, eval_time: 14m, exp_alerts: [] }
+      - alertname: FlotillaJobsHung
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: A job may be hung while others wait
+              description: A job of mailer has been running for more than 10 minutes. `flotilla doctor` names it.
+              runbook_url: docs/alerts/FlotillaJobsHung.md
+      - { alertname: FlotillaJobsHung, eval_time: 73m, exp_alerts: [] }
+      - { alertname: FlotillaJobsOld, eval_time: 60m, exp_alerts: [] }
+      - alertname: FlotillaJobsOld
+        eval_time: 67m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: Jobs have waited for more than an hour
+              description: The workers of mailer are stopped, paused or too slow.
+              runbook_url: docs/alerts/FlotillaJobsOld.md
+      - { alertname: FlotillaJobsOld, eval_time: 73m, exp_alerts: [] }
+
+  - name: An old count of deleted jobs moves to another leader, and a third leader deletes more at once
+    interval: 1m
+    input_series:
+      - series: 'flotilla_share_group_outcomes_total{job="flotilla", instance="1", group="mailer", topic="emails", partition="0", outcome="deleted"}'
+        values: '7x9 stale'
+      - series: 'flotilla_share_group_outcomes_total{job="flotilla", instance="2", group="mailer", topic="emails", partition="0", outcome="deleted"}'
+        values: '_x10 7x9 stale'
+      - series: 'flotilla_share_group_outcomes_total{job="flotilla", instance="3", group="mailer", topic="emails", partition="0", outcome="deleted"}'
+        values: '_x20 9x70'
+    alert_rule_test:
+      - { alertname: FlotillaJobsDeleted, eval_time: 15m, exp_alerts: [] }
+      - alertname: FlotillaJobsDeleted
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: Unfinished jobs were deleted
+              description: Jobs of mailer were deleted in the last hour, and have no dead letters.
+              runbook_url: docs/alerts/FlotillaJobsDeleted.md
+      - { alertname: FlotillaJobsDeleted, eval_time: 85m, exp_alerts: [] }
