@@ -1,11 +1,14 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { registryPath, type VersionJson } from '../../admin-api/registry-client.ts';
-import { type OutgoingRecord, Producer } from '../../client/producer.ts';
+import { compressionOfCopies, type OutgoingRecord, Producer } from '../../client/producer.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import { registryOf } from '../../client/schemas/registry-of.ts';
 import { TopicSchemaConfigs } from '../../client/schemas/topic-schema-configs.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
+import { DEAD_LETTER_HEADER } from '../../kafka-protocol/dead-letter-headers.ts';
+import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
+import { printable } from '../../std/printable.ts';
 import type { Context } from '../context.ts';
 import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
 import { countByTime } from '../records/count-by-time.ts';
@@ -37,7 +40,10 @@ const ENCODE_MS_MAX = 2_000;
 export const RECORD_ACTIONS = {
   record: question(v.object({ ...PLACE.entries, isWhole: v.boolean() }), async (input, context) => {
     const { key, value, headers, decoding } = await readRecord(input, context);
+    const origin = headers.findLast((each) => each.key === DEAD_LETTER_HEADER.topic)?.value ?? null;
     return {
+      // A letter without a copy of its record would become an empty job.
+      deadLetterOf: key === null && value === null ? undefined : excerptOf(origin, KEY_BYTES)?.text,
       keySchema: decoding?.key,
       valueSchema: decoding?.value,
       storedBytes: decoding?.stored.value?.length,
@@ -46,7 +52,7 @@ export const RECORD_ACTIONS = {
       value: excerptOf(value, input.isWhole ? SHOWN_BYTES_MAX : FIRST_BYTES),
       headers: headers
         .slice(0, HEADERS_MAX)
-        .map((each) => ({ name: each.key.slice(0, KEY_BYTES), value: excerptOf(each.value, KEY_BYTES) })),
+        .map((each) => ({ name: each.key.slice(0, KEY_BYTES), value: excerptOf(shownValue(each), KEY_BYTES) })),
       moreHeaders: Math.max(0, headers.length - HEADERS_MAX),
     };
   }),
@@ -128,9 +134,16 @@ export const RECORD_ACTIONS = {
   }),
 };
 
+/** An error's message often has colour codes, with which it would be shown as bytes. */
+function shownValue({ key, value }: RecordHeader): Uint8Array | null {
+  if (key !== DEAD_LETTER_HEADER.reason || value === null || value.length > KEY_BYTES) return value;
+  return Buffer.from(printable(Buffer.from(value).toString()));
+}
+
 /** Describes where the record is stored. A copy also gets the current time, or retention could delete it unread. */
 async function write(topic: string, record: Omit<OutgoingRecord, 'timestamp'>, { client }: Context): Promise<string> {
-  const [written] = await (await Producer.open(client, topic)).send([{ ...record, timestamp: client.clock.wallMs() }]);
+  const records = [{ ...record, timestamp: client.clock.wallMs() }];
+  const [written] = await (await Producer.open(client, topic, compressionOfCopies(records))).send(records);
   return `\`${topic}\`, partition ${written!.partition}, offset ${whole(written!.offset)}`;
 }
 

@@ -1,4 +1,6 @@
 import { describeGroup } from '../../client/groups.ts';
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { type GroupFailure, shareReport } from '../../client/share-offsets.ts';
 import { shareSettings } from '../../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Position } from '../watch/group-track.ts';
@@ -28,10 +30,14 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
   }
   const settings =
     track.isShareGroup && !watch.outage ? await shareSettings(client, name).catch(() => undefined) : undefined;
+  const hasFailed = track.group.shares?.some(
+    ({ counts }) => counts && counts.retried + counts.archiving + counts.dead > 0,
+  );
+  const failures = hasFailed && track.isCurrent && !watch.outage ? await failuresOf(client, name) : [];
   return {
     ...groupRow(track),
     share: track.isShareGroup
-      ? { positions: track.group.shares ?? [], members: described?.members ?? [], settings }
+      ? { positions: track.group.shares ?? [], members: described?.members ?? [], settings, failures }
       : undefined,
     atMs: look.atMs,
     coordinator: track.group.coordinator,
@@ -43,4 +49,12 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
     readRate: history.rateOf(track.read),
     partitions: [...rows.values()].sort(byName),
   };
+}
+
+/** The coordinator waits for the partitions' leaders, and a frozen one must not hold up the shared connection. */
+async function failuresOf(client: KafkaClient, group: string): Promise<GroupFailure[]> {
+  const own = client.fork();
+  const report = await shareReport(own, group).catch(() => undefined);
+  own.close();
+  return report?.failures ?? [];
 }

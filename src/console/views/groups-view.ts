@@ -20,8 +20,8 @@ export function groupRows({ groups }: History, topic?: string): GroupRow[] {
   });
   // Ignore the lag of groups that keep up, or they would swap places with every poll.
   const lateness = ({ outlook, behindMs = 0 }: GroupRow): number => (outlook.kind === 'keeps-up' ? 0 : behindMs);
-  const isStuck = ({ level }: GroupRow): number => Number(level === 'act');
-  return rows.sort((a, b) => isStuck(b) - isStuck(a) || lateness(b) - lateness(a) || (a.name < b.name ? -1 : 1));
+  const isUrgent = ({ level }: GroupRow): number => Number(level === 'act');
+  return rows.sort((a, b) => isUrgent(b) - isUrgent(a) || lateness(b) - lateness(a) || (a.name < b.name ? -1 : 1));
 }
 
 export function groupRow(track: GroupTrack, positions = track.positions) {
@@ -41,7 +41,7 @@ export function groupRow(track: GroupTrack, positions = track.positions) {
 }
 
 function levelOf(outlook: Outlook): Problem['level'] {
-  if (outlook.kind === 'stuck') return 'act';
+  if (outlook.kind === 'stuck' || outlook.kind === 'dying') return 'act';
   const losesSoon = outlook.kind === 'no-members' && (outlook.losesInMs ?? LOSS_WARNING_MS) < LOSS_WARNING_MS;
   return losesSoon || ['falls-behind', 'no-coordinator', 'no-leader'].includes(outlook.kind) ? 'watch' : 'fine';
 }

@@ -29,3 +29,21 @@ test('takes the broker, the partitions and the command from the fields of a find
 test('shows the whole text of a finding from an older broker, which lacks these fields', () => {
   expect(shown(OLDER)).toMatchObject([{ title: OLDER.problem, remedy: OLDER.remedy, stopsWrites: true }]);
 });
+
+test('shows the findings of several leaders once for each share group', () => {
+  const hung = (group: string, partition: string, severity: Finding['severity']): Finding => {
+    return {
+      ...OLDER,
+      code: 'hung',
+      severity,
+      group,
+      problem: `${group} hangs: ${partition}`,
+      partitions: [partition],
+    };
+  };
+  const findings = [hung('g', 'a-1', 'notice'), hung('g', 'a-0', 'warning'), hung('h', 'a-0', 'notice')];
+  expect(brokerProblems({ brokers: [], findings } as never, { brokers: [] } as never)).toMatchObject([
+    { key: 'hung g', group: 'g', level: 'act', title: 'g hangs', cause: `${OLDER.cause}. This affects a-0, a-1` },
+    { key: 'hung h', level: 'fine' },
+  ]);
+});

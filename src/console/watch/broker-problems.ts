@@ -6,7 +6,7 @@ import { mergeAlike } from '../../client/merge-findings.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { counted, DAY_MS, duration, listed } from '../format.ts';
-import { link, topicLink } from '../links.ts';
+import { groupLink, link, topicLink } from '../links.ts';
 import type { BrokerTrack } from './broker-track.ts';
 import type { History } from './history.ts';
 import type { Partition, Poll } from './poll.ts';
@@ -22,17 +22,23 @@ export function brokerProblems(look: Poll, history: History): Problem[] {
 }
 
 function problemOf(finding: Finding): Problem {
-  const { code, severity, problem, cause, consequence, remedy, broker, partitions, command } = finding;
+  const { code, severity, problem, cause, consequence, remedy, broker, group, partitions, command } = finding;
+  const names = problem.slice(problem.lastIndexOf(': ') + 2);
   return {
-    // Counts and lists change while a problem lasts, so the key uses only the code and the broker.
-    key: `${code} ${broker}`,
+    // Counts and lists change while a problem lasts, so the key uses only the code and the subject.
+    key: `${code} ${group ?? broker}`,
     level: hasTrait(finding, 'healsByItself') ? 'watch' : severity === 'notice' ? 'fine' : 'act',
     stopsWrites: hasTrait(finding, 'stopsWrites'),
     title: partitions === undefined ? problem : problem.slice(0, problem.lastIndexOf(': ')),
-    cause: partitions === undefined ? cause : `${cause} (${problem.slice(problem.lastIndexOf(': ') + 2)})`,
+    cause: partitions === undefined ? cause : `${cause} (${names})`,
     consequence,
     remedy: command === undefined ? remedy : `${remedy.slice(0, -command.length)}\`${command}\``,
     buttons: broker !== undefined && severity !== 'notice' ? TO_BROKERS : [],
+    ...(group !== undefined && {
+      group,
+      cause: `${cause}. This affects ${names}`,
+      buttons: [{ text: 'View the group', href: groupLink(group) }],
+    }),
   };
 }
 

@@ -122,9 +122,10 @@ export class ClusterWatch {
       for (const [id, track] of history.brokers) track.seeDisk(look.atMs, storage.disks.get(id));
     await this.#readHeads();
     for (const track of history.groups.values()) track.judge(storage, this.#stuckAfterMs);
-    const problems = [...brokerProblems(look, history), ...[...history.groups.values()].flatMap(groupProblems)].sort(
-      byUrgency,
-    );
+    const diagnosed = brokerProblems(look, history);
+    const keys = new Set(diagnosed.map(({ key }) => key));
+    const observed = [...history.groups.values()].flatMap(groupProblems).filter(({ key }) => !keys.has(key));
+    const problems = [...diagnosed, ...observed].sort(byUrgency);
     this.journal.see(look, problems);
     return { look, storage, history, journal: this.journal, problems };
   }

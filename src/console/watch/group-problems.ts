@@ -24,6 +24,20 @@ export function groupProblems(track: GroupTrack): Problem[] {
   } as const;
   if (outlook.kind === 'stuck')
     return [{ ...about, ...(stops.length > 1 ? stuckOnSeveral(track) : stuck(track, outlook.at)) }];
+  if (outlook.kind === 'dying') {
+    return [
+      {
+        ...about,
+        // Doctor's finding has this key and takes its place, but needs a permission on the cluster.
+        key: `queue-jobs-dying ${name}`,
+        level: 'act',
+        title: `\`${name}\` gives up on many jobs`,
+        cause: 'They were rejected or ran out of attempts',
+        consequence: 'These jobs stay undone',
+        remedy: 'Fix what makes them fail',
+      },
+    ];
+  }
   if (outlook.kind === 'falls-behind' && behindMs > FAR_BEHIND_MS) {
     return [
       {
@@ -58,7 +72,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
       level: behindMs < DAY_MS ? 'watch' : 'fine',
       title: `\`${name}\` has no members, and ${waiting}`,
       cause: `It stopped before offset ${whole(oldest.next)} in partition ${oldest.partition} of \`${oldest.topic}\`, written ${duration(behindMs)} ago`,
-      consequence: 'They stay unprocessed',
+      consequence: lag === 1 ? 'It stays unprocessed' : 'They stay unprocessed',
       remedy: 'Start its application. If that fails on this record, open the record and skip it',
       buttons: [{ text: 'See the record it stopped at', href: recordLink(oldest, oldest.next) }],
       ...(track.isShareGroup && {
@@ -69,7 +83,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
       ...(stops.length > 1 && {
         cause: `It stopped in ${stops.length} partitions. The oldest unread record was written ${duration(behindMs)} ago`,
         remedy:
-          "Start its application. If that fails on a record, find it in the application's log and skip it on the group's page",
+          "Start its application. If that fails on a record, find it in the application's log, and reset the group's offset to skip it",
         buttons: nextRecords(track),
       }),
     },
@@ -102,7 +116,7 @@ function stuckOnSeveral(track: GroupTrack): Omit<Problem, 'key'> {
     title: `\`${group.name}\` has been stuck on ${stops.length} partitions for ${duration(behindOf(stops) ?? 0)}`,
     cause: `The application may be hung, or one record of ${topics} may hold up the others. Commits do not show which`,
     consequence: blocked(stops),
-    remedy: "Compare the application's log with each partition's next record before you skip one on the group's page",
+    remedy: "Compare the application's log with each partition's next record before you skip one",
     buttons: nextRecords(track),
   };
 }

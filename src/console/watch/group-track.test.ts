@@ -112,3 +112,11 @@ it.each([true, false])(
     expect(problem!.command).toBeUndefined();
   },
 );
+
+it('does not say that a share group keeps up while its jobs die', () => {
+  const { track } = watch(5, () => ({ committed: 9, end: 9 }));
+  const shares = [{ topic: 't', partition: 0, isOffline: false, start: 9, lag: 0, counts: null, isDying: true }];
+  const topics = new Map([['t', { partitions: [{ end: 9 }] }]]);
+  track.see({ ...track.group, shares }, { atMs: START_MS + 10_000, topics } as never);
+  expect([track.outlook(), groupProblems(track)]).toMatchObject([{ kind: 'dying' }, [{ level: 'act' }]]);
+});

@@ -24,6 +24,7 @@ export type Outlook =
   | {
       readonly kind:
         | 'checking'
+        | 'dying'
         | 'falls-behind'
         | 'behind'
         | 'keeps-up'
@@ -168,6 +169,7 @@ export class GroupTrack {
       const [losesInMs] = positions.flatMap((each) => each.losesInMs ?? []).sort((a, b) => a - b);
       return { kind: 'no-members', losesInMs };
     }
+    if (positions.some((each) => this.#partitions.get(nameOf(each))?.share?.isDying)) return { kind: 'dying' };
     const isUnheard =
       positions === this.positions
         ? this.#unheardTopics.size > 0

@@ -1,8 +1,10 @@
 /** A share group in the console. */
+
 import { EventEmitter, once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
+import { recordLink } from '../../../src/console/links.ts';
 import { failByValue, startMailer } from '../../support/queue-workers.ts';
 import { lookOver } from './look-over.ts';
 import { Stage, sees } from './stage.ts';
@@ -59,4 +61,46 @@ it('counts the records, sends the dead letters again, and resets and deletes the
   await sees(page, 'This cannot be undone');
   await page.keyboard.type('mailer\n');
   await sees(page, 'Group mailer deleted');
+});
+
+it('says that jobs die and why, and proposes to resend a dead letter to its source', async () => {
+  await createTopic(stage.client, 'invoices', { partitions: 2 });
+  const reasons = [
+    '<b>No</b> \u001b[31mtotal\n\u202efor',
+    'The tax service responded with 503 to',
+    `${'long'.repeat(50)} in`,
+  ];
+  const producer = await Producer.open(stage.client, 'invoices');
+  await producer.send(
+    Array.from({ length: 30 }, (_, at) => ({
+      key: null,
+      value: Buffer.from(`${at}`),
+      partition: at % 2,
+      timestamp: Date.now(),
+    })),
+  );
+  await startMailer(
+    { brokers: [stage.bootstrap] },
+    { topic: 'invoices', group: 'billing', attempts: 2 },
+    ({ offset, value }) => {
+      throw new Error(`${reasons[Number(offset) % 3]} invoice ${value}`);
+    },
+  );
+  const escaped = String.raw`<b>No</b> \x1b[31mtotal\n\u202efor`;
+
+  const page = await stage.open('/group?name=billing');
+  await sees(page, /Jobs are dying.*gives up on many jobs.*503 to invoice \d+\s+20\s+10/s);
+  await sees(page, escaped);
+  await lookOver(page, 'share-group-dying');
+  await page.goto('/');
+  await sees(page, /One thing needs you.*billing gives up on many jobs/s);
+  await lookOver(page, 'share-group-dying-overview');
+
+  await page.goto(recordLink({ topic: 'dlq.billing', partition: 0 }, 0));
+  await sees(page, escaped);
+  await page.getByRole('button', { name: 'Resend…' }).click();
+  await sees(page, 'This is a dead letter from invoices');
+  await lookOver(page, 'dead-letter-resend');
+  await page.getByRole('button', { name: 'Send a copy' }).click();
+  await sees(page, 'sent to invoices');
 });

@@ -102,6 +102,7 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
       return {
         'falls-behind': 'Falling behind',
         behind: 'Behind',
+        dying: 'Jobs are dying',
         checking: 'Checking its progress',
         'keeps-up': 'Keeping up',
         'no-coordinator': 'No coordinator',

@@ -25,10 +25,10 @@ import { behind, Outlook } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { ProblemList } from './problem-list.tsx';
 import { ResetOffsets } from './reset-offsets.tsx';
-import { ResendDialog, ShareDetails, ShareTotals } from './share-group.tsx';
+import { ResendDialog, ShareDetails, ShareFailures, ShareTotals } from './share-group.tsx';
 
 export function Group({ data, query }: PageProps<'group'>) {
-  const { name, level, behindMs, lag, members, problems, share, writtenRate, readRate = 0 } = data;
+  const { name, level, outlook, behindMs, lag, members, problems, share, writtenRate, readRate = 0 } = data;
   const canReset = !useShell().isReadOnly && data.partitions.length > 0;
   const deletion = (
     <DeleteDialog
@@ -78,11 +78,12 @@ export function Group({ data, query }: PageProps<'group'>) {
         )}
       </Head>
       {problems.length > 0 && (
-        <Section title="Why">
+        <Section title={share ? 'Problems' : 'Why'}>
           <ProblemList problems={problems} />
         </Section>
       )}
       {share && <ShareTotals {...share} />}
+      {share && <ShareFailures {...share} />}
       <div class="cols">
         <Section title="Behind" aside="how long the oldest unread record has waited">
           <Chart
@@ -91,7 +92,7 @@ export function Group({ data, query }: PageProps<'group'>) {
             unit={duration}
             top={roundUpDuration}
             now={behindMs}
-            isAlarming={level === 'act'}
+            isAlarming={outlook.kind === 'stuck'}
           />
         </Section>
         <Section title="Written and read" aside={<Legend solid="written" dashed="read" />}>

@@ -13,6 +13,7 @@ const FACTS = [
   [['no-members'], 'has no members', 'have no members'],
   [['no-coordinator', 'no-leader'], 'has an unknown lag', 'have an unknown lag'],
   [['stuck'], 'is stuck', 'are stuck'],
+  [['dying'], 'has dying jobs', 'have dying jobs'],
 ] as const;
 
 export function Groups({ data: { groups, someTopic } }: PageProps<'groups'>) {
@@ -20,7 +21,7 @@ export function Groups({ data: { groups, someTopic } }: PageProps<'groups'>) {
     const count = groups.filter(({ outlook }) => kinds.some((kind) => kind === outlook.kind)).length;
     return (
       count > 0 && (
-        <span key={one} class={kinds[0] === 'stuck' ? 'act-t' : ''}>
+        <span key={one} class={kinds[0] === 'stuck' || kinds[0] === 'dying' ? 'act-t' : ''}>
           {counted(count, one, many)}
         </span>
       )

@@ -1,5 +1,6 @@
 import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { inWrittenOrder } from '../../../std/printable.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { counted, whole } from '../../format.ts';
 import { groupLink, link, skipLink } from '../../links.ts';
@@ -116,7 +117,7 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
             {record.headers.length === 0 && <i>none</i>}
             {record.headers.map((header, i) => (
               <div key={i}>
-                {marked(`${header.name}: ${header.value?.text ?? ''}`, sought)}
+                {marked(inWrittenOrder(`${header.name}: ${header.value?.text ?? ''}`), sought)}
                 {header.value?.isCut && '…'}
               </div>
             ))}

@@ -13,8 +13,11 @@ interface Props {
 }
 
 export function ResendRecord({ source, warning }: Props) {
-  const [to, setTo] = useState<{ topic: string; partition?: number | undefined }>({ topic: source.topic });
+  const [chosen, setTo] = useState<{ topic: string; partition?: number | undefined }>();
   const { answer: topics, error } = useAnswer('destinations', {});
+  const { answer: record, error: readError } = useAnswer('record', { ...source, isWhole: false });
+  const origin = topics?.find(({ name }) => name === record?.deadLetterOf && name !== source.topic)?.name;
+  const to = chosen ?? { topic: origin ?? source.topic };
   return (
     <Dialog
       title={
@@ -27,11 +30,16 @@ export function ResendRecord({ source, warning }: Props) {
         </>
       }
       confirm="Send a copy"
-      submit={topics && (() => call('resendRecord', { source, ...to }).then(toast))}
+      submit={topics && record && (() => call('resendRecord', { source, ...to }).then(toast))}
     >
       <p>
         The copy has the same key, value and headers, and the current time. The original stays. This cannot be undone.
       </p>
+      {origin && (
+        <p>
+          This is a dead letter from <code>{origin}</code>. Resending all of the group's letters does not leave it out.
+        </p>
+      )}
       <div class="fields">
         {warning && <p class="partial">{warning} All consumers will get the copy.</p>}
         <Choice
@@ -46,7 +54,7 @@ export function ResendRecord({ source, warning }: Props) {
           set={(partition) => setTo({ ...to, partition })}
         />
       </div>
-      <Refusal text={error} />
+      <Refusal text={error ?? readError} />
     </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 /** The parts of a group's page that only share groups have. */
+import { printable } from '../../../std/printable.ts';
 import { counted, listed, short, whole } from '../../format.ts';
 import { link, recordLink, topicLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
@@ -8,7 +9,7 @@ import { Command } from '../parts/command.tsx';
 import { Dialog, Effects } from '../parts/dialog.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { Section } from '../parts/layout.tsx';
-import { Name } from '../parts/marks.tsx';
+import { Name, Time } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { toast } from '../parts/toast.tsx';
 
@@ -45,6 +46,33 @@ export function ShareTotals({ positions }: Share) {
           </div>
         ))}
       </dl>
+    </Section>
+  );
+}
+
+export function ShareFailures({ failures }: Share) {
+  return failures.length === 0 ? null : (
+    <Section title="Latest failures" aside="by reason, since the partitions' leaders last changed">
+      <Table
+        rows={failures}
+        keyOf={({ reason }) => reason}
+        columns={[
+          {
+            title: 'Reason',
+            cell: ({ reason }) => (reason ? <span class="mono">{printable(reason)}</span> : <i>none given</i>),
+          },
+          {
+            title: 'Attempts',
+            class: 'r',
+            width: 80,
+            cell: ({ attempts }) => short(attempts),
+            sortBy: ({ attempts }) => attempts,
+          },
+          { title: 'Dead', class: 'r', width: 64, cell: ({ dead }) => short(dead), sortBy: ({ dead }) => dead },
+          { title: 'Latest', class: 'r m', width: 120, cell: ({ timeMs }) => <Time ms={timeMs} precision="seconds" /> },
+          { title: 'Record', class: 'r', width: 64, cell: (row) => <a href={recordLink(row, row.offset)}>View</a> },
+        ]}
+      />
     </Section>
   );
 }
