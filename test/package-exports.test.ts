@@ -18,6 +18,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
+import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { buildCommit } from '../scripts/build-commit.ts';
 import { ROOT } from './support/build.ts';
@@ -249,7 +250,26 @@ describe('the packed package', () => {
       timeout: 60_000,
     });
     expect(stdout).toMatch(/ pass 1$/m);
-    expect(stderr).toContain('Attempt 3 at offset 1 of emails-0 failed: Error: The mailbox is full');
+    expect(stderr).toContain(
+      'Attempt 3 at offset 1 of emails-0 failed, and the job is given up: Error: The mailbox is full',
+    );
+  });
+
+  it('has a worker that runs from an ES module bundle, and leaves jobs alone whose codec it lacks', async () => {
+    await flotilla('topics', 'create', 'packed', '--config', 'compression.type=zstd');
+    await cluster.flotilla(['produce', 'packed'], 'first\n');
+    const contents = `import { startWorker } from 'flotilla/queue';
+      const onError = ({ message }) => (console.log(worker.state, message), worker.stop());
+      const worker = await startWorker({ brokers: [process.argv[2]], topic: 'packed', group: 'packed', onError }, () => {});`;
+    const js = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);
+      delete require('node:zlib').zstdDecompressSync;`;
+    const outfile = join(project, 'bundled.mjs');
+    const stdin = { contents, resolveDir: project };
+    await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', banner: { js } });
+    const { stdout } = await run(process.execPath, [outfile, cluster.bootstrap[0]!], { env, timeout: 60_000 });
+    expect(stdout).toMatch(/^failed .* install @toondepauw\/node-zstd/);
+    const { positions } = JSON.parse((await flotilla('groups', 'describe', 'packed', '--json')).stdout);
+    expect(positions[0].counts).toMatchObject({ waiting: 1, retried: 0 });
   });
 
   it('has types for ES modules and for CommonJS', async () => {
@@ -260,6 +280,10 @@ describe('the packed package', () => {
       startWorker({ brokers: [], topic: 'a', group: 'b', ssl: true }, ({ value }) => value?.readInt8());
       // @ts-expect-error
       startWorker({ brokers: [], topic: 'a' }, () => {});
+      async function work() {
+        await using worker = await startWorker({ brokers: [], topic: 'a', group: 'b' }, () => {});
+        process.once('SIGTERM', worker.stop);
+      }
       startCluster().then(({ brokers }) => new Kafka({ brokers }));
       // @ts-expect-error
       startCluster().then((cluster) => cluster.advanceTime('8 days'));

@@ -121,12 +121,15 @@ describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = ur
   });
 });
 
-test.each(['vitest', 'jest', 'node-test', 'nestjs'])('the example for %s passes', async (name) => {
-  const project = createProject();
-  cpSync(join(clone, 'examples/testing', name), project, { recursive: true });
-  await run(project, 'npm', 'install', '--save-dev', tarball);
-  await run(project, 'npm', 'test');
-});
+test.each(['testing/vitest', 'testing/jest', 'testing/node-test', 'testing/nestjs', 'queue-tracing'])(
+  'the example %s passes',
+  async (name) => {
+    const project = createProject();
+    cpSync(join(clone, 'examples', name), project, { recursive: true });
+    await run(project, 'npm', 'install', '--save-dev', tarball);
+    await run(project, 'npm', 'test');
+  },
+);
 
 describe('an installed package', () => {
   let project: string;

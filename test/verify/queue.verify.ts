@@ -225,6 +225,6 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   await until(() => tried.length >= expected.length, 90_000).finally(() =>
     Promise.all(workers.map(({ stop }) => stop())),
   );
-  expect(problems).toEqual([]);
+  expect(problems).toEqual(workers.map(() => expect.stringContaining('are dropped, without dead letters')));
   expect(tried.sort()).toEqual(expected.sort());
 });

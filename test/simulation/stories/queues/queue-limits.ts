@@ -47,7 +47,7 @@ export async function queueNearRetention(seed: number): Promise<void> {
   await stage.expectNoFinding(code);
   await cluster.time.runFor(5_000);
   await stage.work([1], 'release');
-  await cluster.configure(JOBS, { 'retention.ms': '1000' });
+  await cluster.configure(JOBS, { 'retention.ms': '1000', 'retention.unfinished.ms': '0' });
   await stage.untilFinished(4);
   await stage.expectCounts({ waiting: 0, accepted: 1, deleted: 3 });
   await stage.expectNoFinding(code);
