@@ -1,6 +1,7 @@
 /**
- * `npx tsx scripts/bench/queue.ts bullmq|backlog`: one worker with concurrency 100 and an empty handler works off jobs
+ * `npx tsx scripts/bench/queue.ts bullmq|backlog|backoff`: one worker with concurrency 100 and an empty handler works off jobs
  * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
+ * `crowd` starts 200 workers at once in this process, on a new group with three partitions.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,6 +12,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { withClient } from '../../src/cli/connection-options.ts';
+import { deleteGroup } from '../../src/client/groups.ts';
+import { Producer } from '../../src/client/producer.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { createTopic } from '../../src/client/topics.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
@@ -26,11 +29,13 @@ const CONCURRENCY = 100;
 const VALUE = 'x'.repeat(200);
 const BATCH_JOBS = 1000;
 const IN_FLIGHT = 10;
+const FAILED_JOBS = 100_000;
+const CROWD = 200;
 const WARM_UP_MS = 2000;
 const TOOLS = join(homedir(), '.cache/flotilla-bench/bullmq');
 
 const command = clusterCommand('queue')
-  .addArgument(new Argument('<comparison>').choices(['bullmq', 'backlog']))
+  .addArgument(new Argument('<comparison>').choices(['bullmq', 'backlog', 'backoff', 'crowd']))
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
@@ -143,4 +148,61 @@ function againstLargerBacklog(small: BenchCluster): Promise<void> {
   );
 }
 
-await withCluster(options, command.args[0] === 'bullmq' ? againstBullmq : againstLargerBacklog);
+/** Every other one of the first jobs fails, or none does. Only the later ones are measured. */
+async function againstBackoff(cluster: BenchCluster): Promise<void> {
+  const error = new Error('The service is down');
+  const run = (fails: boolean): Promise<Figures> =>
+    rateOf(options.jobs - 2 * FAILED_JOBS, (handler) =>
+      startWorker(
+        {
+          brokers: cluster.bootstrap,
+          topic: 'jobs',
+          group: `run-${groups++}`,
+          concurrency: CONCURRENCY,
+          backoffMs: 3_600_000,
+          onError() {},
+        },
+        ({ offset }) => (offset >= 2 * FAILED_JOBS ? handler() : fails && offset % 2 === 0 && Promise.reject(error)),
+      ),
+    );
+  const runAndDelete = async (fails: boolean): Promise<Figures> => {
+    const figures = await run(fails);
+    await withClient({ bootstrapServer: cluster.endpoints, timeout: 60 }, (client) =>
+      deleteGroup(client, `run-${groups - 1}`),
+    );
+    return figures;
+  };
+  await fill(cluster, options.jobs);
+  await inTurns(options.rounds, {
+    'no backoff': () => runAndDelete(false),
+    [`${FAILED_JOBS} in a backoff`]: () => runAndDelete(true),
+  });
+}
+
+/** Each worker keeps its first job, so all of them run once all jobs have started. */
+async function startCrowd({ endpoints, bootstrap: brokers }: BenchCluster): Promise<void> {
+  await withClient({ bootstrapServer: endpoints, timeout: 60 }, async (client) => {
+    await createTopic(client, 'jobs', { partitions: 3 });
+    const records = Array.from({ length: CROWD }, (_, at) => ({ timestamp: Date.now(), partition: at % 3 }));
+    await (await Producer.open(client, 'jobs')).send(records);
+  });
+  for (let round = 0; round < options.rounds; round++) {
+    const startMs = performance.now();
+    const onError = (error: Error, job?: Queue.Job): unknown => job ?? console.error(error.message);
+    const settings = { brokers, topic: 'jobs', group: `run-${round}`, backoffMs: 1000, onError };
+    const workers = await Promise.all(
+      Array.from({ length: CROWD }, () => startWorker(settings, () => new Promise(() => {}))),
+    );
+    await until(() => workers.every(({ runningJobs }) => runningJobs === 1), 60_000);
+    console.log(`${CROWD} workers ran after ${Math.round(performance.now() - startMs)} ms`);
+    await Promise.all(workers.map(({ stop }) => stop({ timeoutMs: 0 })));
+  }
+}
+
+const COMPARISONS = {
+  bullmq: againstBullmq,
+  backlog: againstLargerBacklog,
+  backoff: againstBackoff,
+  crowd: startCrowd,
+};
+await withCluster(options, COMPARISONS[command.args[0] as keyof typeof COMPARISONS]);

@@ -253,7 +253,7 @@ function clientsFor(options: WorkerOptions, { clock, timers, connect, random }: 
 function suggestSecurity(error: Error, { ssl, sasl }: WorkerOptions): never {
   const hints = [
     ssl ? [] : 'If the listener requires TLS, set the option ssl',
-    sasl ? [] : 'If it requires authentication, set the option sasl',
+    sasl ? [] : 'If the listener requires authentication, set the option sasl',
   ].flat();
   throw error.cause === CLOSED ? new Error([error.message, ...hints].join('. '), { cause: error.cause }) : error;
 }

@@ -1,9 +1,11 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { subscribe } from 'node:diagnostics_channel';
 import kafkajs from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, type TestContext, test, vi } from 'vitest';
 import { kafkaOf, PATIENT, startCluster } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
 import { createClient, parseEndpoints } from '../cli/connection-options.ts';
-import { alterConfigs, describeConfigs } from '../client/configs.ts';
+import { alterConfigs, describeConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { deleteTopics, setPartitionCount } from '../client/topics.ts';
 import { connectSocket } from '../node/net/node-network.ts';
@@ -12,8 +14,8 @@ import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import type { Socket } from '../std/network.ts';
 import { sleep } from '../std/sleep.ts';
 import type { Cluster, NewRecord } from '../testing/testing.d.cts';
-import type { Handler, Job, Worker, WorkerOptions } from './queue.d.cts';
-import { RejectJobError, startWorker } from './queue.ts';
+import type { Handler, Job, JobTrace, Worker, WorkerOptions } from './queue.d.cts';
+import { RejectJobError, RetryJobError, startWorker } from './queue.ts';
 import { QueueWorker } from './queue-worker.ts';
 
 const PATIENTLY = { timeout: '30s' } as const;
@@ -34,12 +36,13 @@ async function work(t: TestContext, topic: string, options: Partial<WorkerOption
   const jobs: Job[] = [];
   const errors: string[] = [];
   const onError = ({ message }: Error) => errors.push(message);
-  const { stop } = await startWorker({ brokers: cluster.brokers, topic, group: topic, onError, ...options }, (job) => {
+  const worker = await startWorker({ brokers: cluster.brokers, topic, group: topic, onError, ...options }, (job) => {
     jobs.push(job);
     return handler(job);
   });
+  const { stop } = worker;
   t.onTestFinished(stop);
-  return { jobs, errors, stop, tried: () => jobs.map(({ value, attempt }) => `${value} ${attempt}`) };
+  return { worker, jobs, errors, stop, tried: () => jobs.map(({ value, attempt }) => `${value} ${attempt}`) };
 }
 
 function startThrough(topic: string, handler: Handler, wrap: (socket: Socket) => Promise<Socket>): Promise<Worker> {
@@ -195,6 +198,85 @@ describe.concurrent('a worker', () => {
     await until(() => tried().includes('unstarted 1'));
   });
 
+  test('fails a hung attempt, and by default keeps a dead letter that says why', async (t) => {
+    await fill('hung', many(2));
+    const { jobs } = await work(
+      t,
+      'hung',
+      { attempts: 2, timeoutMs: 20 },
+      ({ offset }) => offset || new Promise(() => {}),
+    );
+    const [letter] = await cluster.waitForRecords('dlq.hung', 1, PATIENTLY);
+    expect(letter).toMatchObject({
+      value: '0',
+      headers: { '__dlq.errors.reason': 'TimeoutError: The job did not finish within timeoutMs=20' },
+    });
+    const hung = jobs.filter(({ offset }) => offset === 0);
+    expect(hung.map(({ isLastAttempt, signal }) => `${isLastAttempt} ${signal.aborted}`)).toEqual([
+      'false true',
+      'true true',
+    ]);
+    const days = (count: number) => `${count * 86_400_000}`;
+    expect(await ownConfigs(client, 'dlq.hung')).toMatchObject({
+      'retention.ms': days(37),
+      'retention.unfinished.ms': days(30),
+    });
+  });
+
+  test('retries at the time that the handler chooses, instead of after the backoff', async (t) => {
+    await fill('later', many(1));
+    const times: number[] = [];
+    const { tried } = await work(t, 'later', { backoffMs: 600_000 }, () => {
+      if (times.push(Date.now()) < 3)
+        throw new RetryJobError('Busy', { delayMs: 300, countsAsAttempt: times.length === 2 });
+    });
+    await until(() => times.length === 3);
+    expect(tried()).toEqual(['0 1', '0 1', '0 2']);
+    expect(times[2]! - times[0]!).toBeGreaterThanOrEqual(600);
+  });
+
+  test('leaves jobs to others while it is paused, and hands its own back at the deadline of a stop', async (t) => {
+    await cluster.createTopic('deployed', 1);
+    const paused = await work(t, 'deployed', { backoffMs: 600_000 });
+    paused.worker.pause();
+    await cluster.produce('deployed', many(1));
+    const { worker, jobs } = await work(t, 'deployed', {}, () => new Promise(() => {}));
+    await until(() => jobs.length === 1);
+    expect([paused.worker.state, worker.runningJobs]).toEqual(['paused', 1]);
+    await worker.stop({ timeoutMs: 0 });
+    expect([worker.state, jobs[0]!.signal.aborted]).toEqual(['stopped', true]);
+    paused.worker.resume();
+    await until(() => paused.jobs.length === 1);
+    expect(paused.tried()).toEqual(['0 1']);
+  });
+
+  test('gives each job an async context and a trace of its own', async (t) => {
+    await fill('traced', many(2));
+    const storage = new AsyncLocalStorage();
+    const results: unknown[] = [];
+    subscribe('tracing:flotilla.queue.job:asyncEnd', (trace) => {
+      if ((trace as JobTrace).group === 'traced') results.push((trace as JobTrace).result);
+    });
+    const handler = () => [storage.getStore() ?? 'empty', storage.enterWith('earlier job')][0];
+    await storage.run('start', () => work(t, 'traced', { concurrency: 2 }, handler));
+    await until(() => results.length === 2);
+    expect(results).toEqual(['empty', 'empty']);
+  });
+
+  test('warns when its options also change another topic of its group', async (t) => {
+    await Promise.all(['emails', 'images'].map((topic) => cluster.createTopic(topic, 1)));
+    await work(t, 'emails', { group: 'shop', attempts: 10 });
+    const { errors } = await work(t, 'images', { group: 'shop', attempts: 2 });
+    expect(errors).toEqual([expect.stringMatching(/also reads emails, where the options for images now apply/)]);
+  });
+
+  test('runs new jobs while more than 10,000 are in a backoff', async (t) => {
+    await fill('tenant', many(12_000));
+    const error = new Error('503');
+    const { jobs } = await work(t, 'tenant', { concurrency: 500, backoffMs: 600_000 }, () => Promise.reject(error));
+    await until(() => jobs.length === 12_000, 60_000);
+  });
+
   test('reads committed records, and keeps configs that the options do not name', async (t) => {
     await setConfig('kept', 'share.auto.offset.reset', 'latest');
     await setConfig('kept', 'share.delivery.count.limit', '7');
@@ -238,4 +320,13 @@ test.concurrent('a job outlasts a frozen leader, and its worker stops while the 
     [1, false],
   ]);
   expect(errors.join()).toContain('lost the lock of 2 jobs in jobs-0');
+});
+
+test('a worker runs under fake timers', async (t) => {
+  await fill('faked', many(1));
+  vi.useFakeTimers();
+  t.onTestFinished(() => void vi.useRealTimers());
+  const { tried } = await work(t, 'faked');
+  await cluster.waitForLag('faked', 0, PATIENTLY);
+  expect(tried()).toEqual(['0 1']);
 });

@@ -58,6 +58,9 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
       values.push(`${value}`),
     );
 
+  const incomplete = Promise.all(
+    ['ssl', 'sasl'].map((name) => start({ ...as('alice'), [name]: undefined }).catch(({ message }) => message)),
+  );
   await expect(start(as('alice', 'wrong'))).rejects.toThrow('Authentication as alice');
   for (const [at, [permission]] of needed.entries()) {
     await expect(start()).rejects.toThrow(`The worker needs the permission ${permission}`);
@@ -66,6 +69,16 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   await admin.deleteAcls({ filters: acls.slice(3, 6) });
   onTestFinished((await start()).stop);
   await until(() => values.includes('first'));
+
+  // Nobody has asked for these dead letters, so they need no permission.
+  await (
+    await startWorker({ ...as('admin'), topic: 'jobs', group: 'mailer', deadLetterTopic: false }, () => {})
+  ).stop();
+  const warnings: string[] = [];
+  const onError = ({ message }: Error) => warnings.push(message);
+  onTestFinished((await startWorker({ ...as('alice'), topic: 'jobs', group: 'mailer', onError }, () => {})).stop);
+  expect(warnings).toEqual([expect.stringMatching(/are dropped.*DescribeConfigs on topic dlq.mailer/)]);
+  expect(await incomplete).toEqual([expect.stringMatching(/option ssl$/), expect.stringMatching(/option sasl$/)]);
 });
 
 test('sending dead letters again needs each permission of the manual, and a denied run skips no letter', async () => {

@@ -10,7 +10,7 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeSchemas } from './schema-data.ts';
-import { writeShareGroup } from './share-group-data.ts';
+import { writeLeases, writeShareGroup } from './share-group-data.ts';
 import { writeVetoedTransaction } from './vetoed-transaction.ts';
 
 /** The feature level that introduced each kind of data. */
@@ -32,6 +32,7 @@ export const SINCE = {
   shareGroups: 15,
   futureTimestamps: 16,
   commitVetoes: 16,
+  leases: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -64,6 +65,7 @@ export async function writeLater(
   if (level >= SINCE.commitVetoes) await writeVetoedTransaction(port, `vetoed-${part}`);
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
   if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
+  if (level >= SINCE.leases) await writeLeases(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 

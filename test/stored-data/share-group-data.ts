@@ -1,4 +1,6 @@
 /** Share groups with a member, and with records in every state. */
+import { alterConfigs } from '../../src/client/configs.ts';
+import { expectNone } from '../../src/client/request-error.ts';
 import { shareGroupDescribeApi } from '../../src/kafka-protocol/messages/share-group-describe.ts';
 import {
   alterShareGroupOffsetsApi,
@@ -35,6 +37,20 @@ export async function writeShareGroup(port: number, part: keyof typeof GROUPS): 
   const errorCode = await member.acknowledge(['release', 1], ['release', 5]);
   if (errorCode !== 0) throw new Error(`Share group ${groupId}: error ${errorCode}`);
   for (const { client } of [admin, member]) client.close();
+}
+
+/** Leaves one record leased, one dead with its reason, and one handed back. */
+export async function writeLeases(port: number, part: keyof typeof GROUPS): Promise<void> {
+  const admin = new ShareAdmin([`127.0.0.1:${port}`], GROUPS[part]);
+  // Its connection stays open until the broker ends, or the lease would end too.
+  const member = new ShareMember(admin, 'worker', TOPIC);
+  await admin.configure({ 'share.record.lock.duration.ms': 3_600_000 });
+  await alterConfigs(admin.client, { kind: 'topic', name: TOPIC }, [{ name: 'retention.unfinished.ms', value: '1' }]);
+  await member.heartbeat(0);
+  await member.fetch(3, { worker: { takesLeases: true, takesSuspect: false } });
+  member.failure = { reason: 'The mailbox is full', delayMs: 0, isAttempt: false };
+  expectNone(admin.groupId, await member.acknowledge(['reject', 6], ['release', 7]));
+  admin.client.close();
 }
 
 export async function readShareGroups(port: number): Promise<ShareGroupData> {

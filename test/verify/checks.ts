@@ -189,8 +189,8 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   queue: {
     minutes: 5,
     needs: ['cc', 'java', 'mvn', 'python3'],
-    tests: ['queue.verify.ts'],
-    programs: {},
+    tests: ['queue.verify.ts', 'queue-versions.verify.ts'],
+    programs: { 'release-7f6b73d3': 'test/verify/upgrade/pack-release.sh 7f6b73d3' },
     clients: { 'kafka-class': 'test/verify/security/install.sh' },
   },
   runtimes: {

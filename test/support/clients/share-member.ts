@@ -4,6 +4,7 @@ import { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { expectNone } from '../../../src/client/request-error.ts';
 import {
   ACKNOWLEDGE_TYPE,
+  type Failure,
   type ShareFetchRequest,
   shareAcknowledgeApi,
   shareFetchApi,
@@ -50,6 +51,8 @@ export class ShareMember {
   readonly client: KafkaClient;
   /** That of the next request in the share session. */
   epoch = 0;
+  /** The details that its acknowledgements carry. */
+  failure: Failure | undefined;
   readonly #ids: { readonly groupId: string; readonly memberId: string };
   readonly #topic: string;
   #topicId = '';
@@ -89,6 +92,7 @@ export class ShareMember {
       firstOffset,
       lastOffset,
       acknowledgeTypes: [ACKNOWLEDGE_TYPE[type]],
+      failure: this.failure,
     }));
     const body = { ...this.#next(batches), isRenewAck: runs.some(([type]) => type === 'renew') };
     const { errorCode, responses } = await this.client.askLeader(this.#topic, 0, { api: shareAcknowledgeApi, body });
