@@ -13,6 +13,7 @@ test.each([
   [new TypeError('fetch failed', { cause: new Error('ECONNRESET') }), 'TypeError: fetch failed: ECONNRESET'],
   [Object.assign(new AggregateError([]), { code: 'ECONNREFUSED' }), 'AggregateError: ECONNREFUSED'],
   [new Error('ü'.repeat(500)), `${'ü'.repeat(126)}…`],
+  [new AggregateError([new Error('Refused')]), 'AggregateError: Refused'],
   ['down', 'down'],
   [undefined, 'undefined'],
 ])('the reason describes what was thrown (%#)', (thrown, reason) => {
@@ -21,7 +22,7 @@ test.each([
 
 test.each([
   [{ retryAt: new Date(1500) }, 500, false],
-  [{ retryAt: new Date(0) }, 0, false],
+  [{ retryAt: new Date(0) }, 1000, false],
   [{ delayMs: Infinity }, 2 ** 31 - 1, false],
   [{ delayMs: Number.NaN }, -1, true],
 ])('the retry %o has the delay %d', (options, delayMs, isAttempt) => {

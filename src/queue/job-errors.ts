@@ -10,6 +10,8 @@ import type { RetryOptions } from './queue.d.cts';
 const REJECT = Symbol.for('flotilla.queue.reject');
 const RETRY = Symbol.for('flotilla.queue.retry');
 const DELAY_MS_MAX = 2 ** 31 - 1;
+/** A time in the past would otherwise repeat a job that keeps its attempts as fast as the worker can. */
+const OVERDUE_DELAY_MS = 1000;
 
 export class RejectJobError extends Error {
   override name = 'RejectJobError';
@@ -49,8 +51,9 @@ export function failureOf(error: Error, nowMs: number): Failure {
   const { retryAt, delayMs, countsAsAttempt }: RetryOptions = (error as RetryJobError)[RETRY] ?? {};
   const chosenMs = Number(delayMs ?? Number(retryAt ?? Number.NaN) - nowMs);
   if (Number.isNaN(chosenMs)) return { reason, delayMs: -1, isAttempt: true };
-  const boundedMs = Math.min(Math.max(0, Math.ceil(chosenMs)), DELAY_MS_MAX);
-  return { reason, delayMs: boundedMs, isAttempt: countsAsAttempt !== false };
+  const isAttempt = countsAsAttempt !== false;
+  if (chosenMs <= 0) return { reason, delayMs: isAttempt ? 0 : OVERDUE_DELAY_MS, isAttempt };
+  return { reason, delayMs: Math.min(Math.ceil(chosenMs), DELAY_MS_MAX), isAttempt };
 }
 
 /** Node's own errors often say little by themselves: "fetch failed" has a cause, and an AggregateError only a code. */
@@ -58,7 +61,8 @@ function reasonOf(error: Error): string {
   const describe = ({ message, code }: Error & { code?: unknown }): string => message || textOf(code ?? '');
   const isPlain = ['Error', 'RejectJobError', 'RetryJobError'].includes(error.name);
   const own = describe(error);
-  const cause = error.cause === undefined ? '' : describe(toError(error.cause));
+  const inner: unknown = error.cause ?? (error as AggregateError).errors?.[0];
+  const cause = inner === undefined ? '' : describe(toError(inner));
   return [isPlain && own ? '' : error.name, own, own.includes(cause) ? '' : cause].filter(Boolean).join(': ');
 }
 

@@ -80,7 +80,7 @@ export class LeaderSession {
   /** The partitions that the broker has in the session. */
   #subscribed = new Set<PartitionLocks>();
   #epoch: number = SHARE_SESSION_EPOCH.open;
-  #lockMs = 30_000;
+  #lockMs: number;
   #deliveryLimit: number;
   #sentMs: number | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -89,6 +89,7 @@ export class LeaderSession {
   constructor(leader: Endpoint, host: SessionHost) {
     this.#address = addressOf(leader);
     this.#host = host;
+    this.#lockMs = host.rules.lockMs;
     this.#deliveryLimit = host.rules.deliveryLimit;
     this.#link = new LeaderLink(leader, host.newClient, (error) => {
       // A request in flight fails by itself, and knows the cause better.

@@ -25,6 +25,7 @@ const RETRY_MS = 10_000;
 /** From the group's configs at the worker's start. */
 export interface GroupRules {
   readonly deliveryLimit: number;
+  readonly lockMs: number;
   readonly mayRenew: boolean;
   readonly sessionMs: number;
 }
@@ -56,6 +57,7 @@ export class QueueSetup {
       [...this.#changed, ...configs].find((each) => each.name === name)?.value ?? undefined;
     return {
       deliveryLimit: Number(current(LIMIT) ?? 5),
+      lockMs: Number(current('share.record.lock.duration.ms') ?? 30_000),
       mayRenew: current('share.renew.acknowledge.enable')?.toLowerCase() !== 'false',
       sessionMs: Number(current('share.session.timeout.ms') ?? 45_000),
     };

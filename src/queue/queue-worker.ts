@@ -175,13 +175,25 @@ export class QueueWorker {
     const { clock, timers } = this.#machine;
     const sessions = [...this.#sessions.values()];
     const nowMs = clock.monotonicMs();
-    this.#timer = timers.after(TICK_MS, () => this.#tick());
+    this.#timer = timers.after(TICK_MS, () => {
+      this.#explainBlock(clock.monotonicMs() - nowMs);
+      this.#tick();
+    });
     this.#ticks++;
     for (const locks of this.#locks.values()) locks.expire(nowMs);
     for (const session of sessions) session.tick();
     if (this.#isServedBy(sessions.filter(({ isResponsive }) => isResponsive))) this.#servedTick = this.#ticks;
     this.#host.routes.refreshIfDue(sessions.some(({ isLate }) => isLate) || this.#isInDoubt);
     this.#wake();
+  }
+
+  #explainBlock(blockedMs: number): void {
+    if (blockedMs < this.#host.rules.lockMs || ![...this.#locks.values()].some(({ size }) => size > 0)) return;
+    this.#host.report(
+      new Error(
+        `The event loop was blocked for ${Math.round(blockedMs / 1000)} s, so jobs may lose their locks. The blocks of concurrent jobs add up: lower concurrency, or raise the group's share.record.lock.duration.ms`,
+      ),
+    );
   }
 
   #isServedBy(sessions: readonly LeaderSession[]): boolean {

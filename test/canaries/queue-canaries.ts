@@ -235,4 +235,22 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     find: 'wanted <= needed',
     replace: 'true',
   },
+  {
+    name: 'retries-always-first',
+    bug: 'Rate-limited jobs keep new ones from running',
+    harness: 'story',
+    story: 'rateLimitedJobs',
+    file: PARTITION,
+    find: 'this.#isTurnOfNew && ',
+    replace: 'false && ',
+  },
+  {
+    name: 'oldest-retries-first',
+    bug: 'Rate-limited jobs keep later retries from running',
+    harness: 'story',
+    story: 'rateLimitedJobs',
+    file: PARTITION,
+    find: 'this.#firstOf(this.#ready, this.#nextRetryOffset) === undefined',
+    replace: 'true',
+  },
 ];

@@ -76,6 +76,7 @@ describe('resolveTopicSettings()', () => {
     expect(resolveTopicSettings(NONE, NONE, brokerConfig())).toEqual({
       cleanupPolicy: 'delete',
       futureTimestamps: 'auto',
+      unfinishedRetentionMs: 0,
       compaction: {
         dirtyShareMin: 0.5,
         deleteRetentionMs: 86_400_000,

@@ -65,6 +65,9 @@ export class SharePartition {
   readonly #readyBatches: BatchSource;
   #firstNewOffset: number;
   #retriesSinceMs = 0;
+  /** Workers get the retries in rotation, and in turn with new records, because a rate limit can repeat jobs forever. */
+  #nextRetryOffset = 0;
+  #isTurnOfNew = false;
   #hasCurrentConfigs = false;
   #sweep: { readonly atMs: number; readonly timer: TimerHandle } | undefined;
 
@@ -168,14 +171,15 @@ export class SharePartition {
     this.host.wake(() => this.available(true) + Number(this.hasSuspects));
   }
 
-  /** Takes the oldest available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
+  /** Takes available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
   acquire({ memberId, isWorker, takesRetries, takesSuspect }: Taker, allowance: Allowance): Delivery | undefined {
     const delivery = new Delivery(memberId);
-    const lotOf = (deliveries: number): number => (isWorker ? Infinity : lotSize(deliveries, this.host.configs()));
+    const lotOf = (deliveries: number): number => lotSize(deliveries, this.host.configs());
     this.#dropDeleted();
     if (takesSuspect) this.#collect(this.#suspects, () => 1, allowance, delivery);
     delivery.isSuspect = delivery.size > 0;
-    if (takesRetries) this.#collect(this.#ready, lotOf, allowance, delivery);
+    if (!isWorker) this.#collect(this.#ready, lotOf, allowance, delivery);
+    else if (takesRetries && allowance.isOpen) this.#collectRetriesInTurn(allowance, delivery);
     this.#collect(undefined, lotOf, allowance, delivery);
     if (this.#newRange() === undefined) this.#newBatches.clear();
     if (delivery.size === 0) return undefined;
@@ -254,7 +258,8 @@ export class SharePartition {
     return this.#firstOf(retries) === undefined || this.#readyBatches.isUnavailable ? 0 : retries.size;
   }
 
-  #firstOf({ first }: OffsetRanges<number>): OffsetRange<number> | undefined {
+  #firstOf(retries: OffsetRanges<number>, offsetMin = 0): OffsetRange<number> | undefined {
+    const first = retries.firstFrom(offsetMin);
     return first !== undefined && first.from < this.#endOffset ? first : undefined;
   }
 
@@ -263,17 +268,25 @@ export class SharePartition {
     return range.from < range.to && !this.isFull ? range : undefined;
   }
 
+  #collectRetriesInTurn(allowance: Allowance, delivery: Delivery): void {
+    if (this.#isTurnOfNew && this.available(false) > 0) return;
+    if (this.#firstOf(this.#ready, this.#nextRetryOffset) === undefined) this.#nextRetryOffset = 0;
+    this.#collect(this.#ready, () => Infinity, allowance, delivery, this.#nextRetryOffset);
+    this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
+  }
+
   /** Without `retries`, it takes new records. */
   #collect(
     retries: OffsetRanges<number> | undefined,
     lotOf: (deliveries: number) => number,
     allowance: Allowance,
     delivery: Delivery,
+    offsetMin = 0,
   ): void {
     const source = retries ? this.#readyBatches : this.#newBatches;
     const skipped = new OffsetRanges<true>();
     while (allowance.isOpen && this.#lockRoom > 0) {
-      const range = retries ? this.#firstOf(retries) : this.#newRange();
+      const range = retries ? this.#firstOf(retries, offsetMin) : this.#newRange();
       if (range === undefined) break;
       const { from, value: deliveries } = range;
       const batch = source.batchAt(from, this.#isolation);
@@ -288,6 +301,7 @@ export class SharePartition {
         span.to = from + allowance.take(Math.min(span.to - from, this.#lockRoom), bytes, lotOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
+        this.#isTurnOfNew = retries !== undefined;
       }
       if (retries) retries.take(span);
       else this.#firstNewOffset = span.to;

@@ -5,11 +5,11 @@ import type { RequestContext } from '../../broker/network/dispatch.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { TOPIC } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import {
-  type AcknowledgementBatch,
-  type LockedRange,
-  type ShareFetchRequest,
-  type ShareFetchResponse,
+import type {
+  AcknowledgementBatch,
+  LockedRange,
+  ShareFetchRequest,
+  ShareFetchResponse,
 } from '../../kafka-protocol/messages/share-fetch.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';

@@ -36,6 +36,12 @@ export class OffsetRanges<Value> {
     return this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
   }
 
+  /** The first range without what lies below the offset. */
+  firstFrom(offset: number): OffsetRange<Value> | undefined {
+    const range = this.#rangeFrom(offset);
+    return range === undefined || range.from >= offset ? range : { ...range, from: offset };
+  }
+
   overlaps({ from, to }: OffsetSpan): boolean {
     return from < to && (this.#rangeFrom(from)?.from ?? to) < to;
   }

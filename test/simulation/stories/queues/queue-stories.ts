@@ -10,7 +10,14 @@ import { longJob, queueNearRetention, queueOnFullDisks, retentionWaitsForJobs } 
 import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
-import { brokenWorker, burstOfJobs, idleWorker, replacementInFullGroup, retriesAfterOutage } from './worker-fleets.ts';
+import {
+  brokenWorker,
+  burstOfJobs,
+  idleWorker,
+  rateLimitedJobs,
+  replacementInFullGroup,
+  retriesAfterOutage,
+} from './worker-fleets.ts';
 import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalledWorker } from './worker-leases.ts';
 import { workerUnderFault } from './worker-under-fault.ts';
 
@@ -34,6 +41,7 @@ export const QUEUE_STORIES = {
   outdatedQueueSuccessor,
   queueNearRetention,
   queueOnFullDisks,
+  rateLimitedJobs,
   realHandlers,
   replacementInFullGroup,
   resetQueue,

@@ -1,4 +1,5 @@
 /** How the jobs are divided among workers, and what the workers cost. */
+import { RetryJobError } from '../../../../src/queue/job-errors.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { expectSame } from '../recovery/recovery-stage.ts';
 import { WorkerStage } from './worker-stage.ts';
@@ -64,6 +65,19 @@ export async function retriesAfterOutage(seed: number): Promise<void> {
     rounds.map(({ length }) => length),
     [300, 300, 300],
   );
+}
+
+/** Some rate-limited jobs are always due. A later job still gets its first attempt, and its second. */
+export async function rateLimitedJobs(seed: number): Promise<void> {
+  const stage = await WorkerStage.form(seed);
+  await stage.start({}, async ({ value, attempt }, process) => {
+    await process.sleep(100);
+    if (`${value}` === 'limited') throw new RetryJobError('Later', { delayMs: 200, countsAsAttempt: false });
+    if (attempt === 1) throw new Error('Not yet');
+  });
+  await stage.add(10, 'limited', 0);
+  await stage.add(1, 'flaky', 0);
+  await stage.cluster.until(() => stage.total('accepted') === 1, 5_000, 'Rate-limited jobs hold up another one');
 }
 
 /** A killed worker keeps its place in the group until its session expires. */

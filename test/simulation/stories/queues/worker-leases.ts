@@ -57,7 +57,7 @@ export async function blockedWorker(seed: number): Promise<void> {
   const stage = await WorkerStage.form(seed, { 'connections.max.idle.ms': '15000' });
   let runs = 0;
   await stage.setLock(33_000);
-  await stage.start({ concurrency: 60 }, async ({ value }, process) => {
+  const { problems } = await stage.start({ concurrency: 60 }, async ({ value }, process) => {
     runs++;
     if (`${value}` === 'short') return process.block(500);
     await process.sleep(300);
@@ -72,6 +72,7 @@ export async function blockedWorker(seed: number): Promise<void> {
   await stage.add(20, 'short', 0);
   await stage.untilFinished();
   expectSame('The runs and retries', [runs, stage.total('retried')], [21, 0]);
+  expectSame('The reports of the long block', problems.filter((each) => each.includes('blocked for 38 s')).length, 1);
 }
 
 /** One job crashes its process each time, while jobs from all leaders run beside it. */
