@@ -19,10 +19,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { buildCommit } from '../scripts/build-commit.ts';
 import { ROOT } from './support/build.ts';
 import { ScriptCluster } from './support/script-cluster.ts';
+import { startBroker } from './support/testing-package.ts';
 
 const run = promisify(execFile);
 const { scripts, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -256,8 +257,12 @@ describe('the packed package', () => {
   });
 
   it('has a worker that runs from an ES module bundle, and leaves jobs alone whose codec it lacks', async () => {
-    await flotilla('topics', 'create', 'packed', '--config', 'compression.type=zstd');
-    await cluster.flotilla(['produce', 'packed'], 'first\n');
+    // The installed broker has no native modules either.
+    const broker = await startBroker();
+    onTestFinished(broker.stop);
+    const address = broker.brokers[0]!;
+    await flotilla('-b', address, 'topics', 'create', 'packed', '--config', 'compression.type=zstd');
+    await broker.produce('packed', [{ value: 'first' }]);
     const contents = `import { startWorker } from 'flotilla/queue';
       const onError = ({ message }) => (console.log(worker.state, message), worker.stop());
       const worker = await startWorker({ brokers: [process.argv[2]], topic: 'packed', group: 'packed', onError }, () => {});`;
@@ -266,9 +271,9 @@ describe('the packed package', () => {
     const outfile = join(project, 'bundled.mjs');
     const stdin = { contents, resolveDir: project };
     await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', banner: { js } });
-    const { stdout } = await run(process.execPath, [outfile, cluster.bootstrap[0]!], { env, timeout: 60_000 });
+    const { stdout } = await run(process.execPath, [outfile, address], { env, timeout: 60_000 });
     expect(stdout).toMatch(/^failed .* install @toondepauw\/node-zstd/);
-    const { positions } = JSON.parse((await flotilla('groups', 'describe', 'packed', '--json')).stdout);
+    const { positions } = JSON.parse((await flotilla('-b', address, 'groups', 'describe', 'packed', '--json')).stdout);
     expect(positions[0].counts).toMatchObject({ waiting: 1, retried: 0 });
   });
 

@@ -127,7 +127,7 @@ export class ChurnLoad {
     const options = { brokers: this.#brokers, topic, group, onError: (error: unknown) => this.#failed(error) };
     let stop: (() => Promise<void>) | undefined;
     await untilRecord(async (handler) => {
-      ({ stop } = await startWorker(options, handler));
+      ({ stop } = await startWorker({ ...options, deadLetterTopic: false }, handler));
     }).finally(() => stop?.());
     this.counts.workers++;
   }
