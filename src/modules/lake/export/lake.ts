@@ -127,6 +127,7 @@ export class Lake {
       openTable: (kind) => this.#openTable(running, kind),
       readFiles: (kind) => liveFiles(catalog, this.#identifierOf(topic, kind), environment),
       openSuperseded: (kind, columns) => this.#openSuperseded(this.#identifierOf(topic, kind), columns),
+      hasTable: async (kind) => (await catalog.load(this.#identifierOf(topic, kind), 'refs')) !== undefined,
       countRows: (kind) => countTableRows(catalog, this.#identifierOf(topic, kind)),
       encoder: schemaFetchingEncoder(encoder, this.#options.registry),
       gate: this.#gate,

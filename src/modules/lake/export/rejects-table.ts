@@ -18,6 +18,8 @@ export interface RejectsTableOptions {
   readonly table: ExportTable;
   readonly files: () => AsyncIterable<LiveFile>;
   readonly counters: ExportCounters;
+  /** Throws if the topic has been deleted. */
+  readonly checkTopic: () => Promise<void>;
 }
 
 /** Rejects from earlier exporters beyond the main table's watermark, by partition. */
@@ -44,15 +46,19 @@ export class RejectsTable {
 
   /** `current` is the main table's watermark. Returns undefined if another exporter is active. */
   static async open(options: RejectsTableOptions, current: ExportWatermark): Promise<RejectsTable | undefined> {
-    const { table, files } = options;
+    const { table, files, checkTopic } = options;
     await table.refresh();
     const appender = new TableAppender(table);
     const found = table.watermark === undefined ? undefined : decodeWatermark(table.watermark);
     const before = found?.topicId === current.topicId ? found : current;
+    // The other topic may be our successor, whose watermark must stay.
+    if (found !== undefined && found !== before) await checkTopic();
     const { clusterId, exporterId } = current;
     // An empty append fences earlier exporters, whose later rejects would be missed here.
     const watermark = encodeWatermark({ ...before, clusterId, exporterId });
     if ((await appender.append({ files: [], watermark })) === 'overtaken') return undefined;
+    // If the topic still exists, its successor's fence comes after ours.
+    await checkTopic();
     return new RejectsTable(options, appender, await findPending(files, before, current));
   }
 

@@ -222,6 +222,7 @@ function start(clusterId = 'cluster'): TableExporter {
         environment,
       ),
     readFiles: (kind) => liveFiles(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER, environment),
+    hasTable: async (kind) => (await catalog.load(kind === 'rejects' ? REJECTS : IDENTIFIER, 'refs')) !== undefined,
     countRows: (kind) => countTableRows(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER),
     encoder: new InlineEncoder(),
     gate: new Semaphore(2),
@@ -1084,6 +1085,43 @@ describe('TableExporter', () => {
     await time.runFor(15_000);
     const [again] = await time.settle(exporter.verify());
     expect(again).toMatchObject({ rows: 22, duplicates: 2, missing: 0 });
+  });
+
+  it('verifies a recreated topic that has no records yet', async () => {
+    topic.write(0, 4);
+    const deleted = start();
+    await time.runFor(5_000);
+    deleted.stop();
+    topic = new Topic(3);
+    topic.topicId = 'BAAAAAAAAAAAAAAAAAAAAQ';
+    const exporter = start();
+    await time.runFor(5_000);
+    expect((await time.settle(exporter.verify()))[0]).toMatchObject({ rows: 4, earlier: 4, duplicates: 0 });
+  });
+
+  it.each([
+    ['opens its dead-letter table', /orders__rejects\/metadata\/v1/, /orders\/metadata\/v/],
+    ['commits rejects', /orders__rejects\/data/, /orders\/metadata\/v/],
+    ["opens its dead-letter table between the successor's commits", /orders\/metadata\/v2/, /rejects\/metadata\/v3/],
+  ])("finds no duplicates if a deleted topic's exporter wakes up and %s", async (_, freezesAt, wakesAt) => {
+    settings = { ...settings, mode: 'json' };
+    for (const [id, lastKey] of [freezesAt, wakesAt].entries()) {
+      topic.isDeleted = true;
+      topic = new Topic(1);
+      topic.topicId = `${id}AAAAAAAAAAAAAAAAAAAAA`;
+      topic.valueAt = (_, offset) => (offset % 2 === 0 ? `no JSON ${id}` : `{"n":${offset}}`);
+      topic.write(0, 6);
+      bucket.onStored = (key) => lastKey.test(key) && machines[id]!.pause();
+      start();
+      await time.runFor(5_000);
+      expect(machines[id]!.state).toBe('paused');
+    }
+    bucket.onStored = () => undefined;
+    machines[0]!.resume();
+    await time.runFor(5_000);
+    const exporter = start();
+    await time.runFor(15_000);
+    expect(await time.settle(exporter.verify())).toMatchObject([{ next: 6, rows: 3, duplicates: 0, missing: 0 }]);
   });
 
   it('does not count rejects of a deleted topic as duplicates', async () => {

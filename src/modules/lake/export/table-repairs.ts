@@ -2,6 +2,7 @@
 
 import type { Replay, Rewind, RewindTarget, VerifiedPartition } from '../../../admin-api/lake.ts';
 import type { DataFile } from '../../../iceberg/data-file.ts';
+import type { ExportTable } from '../../../iceberg/export-table.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
 import type { RecordSlice } from './encoder.ts';
@@ -41,7 +42,7 @@ export class TableRepairs {
     const { readFiles, countRows } = this.#options;
     const { table } = await this.#tables.open('records');
     await table.refresh();
-    const watermark = this.#tables.readWatermark(table) ?? (await this.#beforeRecords());
+    const watermark = this.#tables.readWatermark(table) ?? (await this.#beforeRecords(table));
     return verifyTable(watermark, {
       rows: readFiles('records'),
       rejects: readFiles('rejects'),
@@ -50,12 +51,12 @@ export class TableRepairs {
   }
 
   /** An empty watermark for a topic that has no records to export. */
-  async #beforeRecords(): Promise<VerifiedWatermark> {
+  async #beforeRecords(table: ExportTable): Promise<VerifiedWatermark> {
     const positions = await this.#options.source.positions();
     this.#tables.checkWhole(positions);
     const cursor = TopicCursor.atStart(positions);
     if (cursor.lag(positions) > 0) throw nothingYet();
-    return { ...cursor, earlier: [], earlierRejects: [] };
+    return { ...cursor, ...(await this.#tables.newIdentity(table)) };
   }
 
   /** A cheap approximation of {@link verify} from row counts. */

@@ -19,6 +19,7 @@ import {
   decodeWatermark,
   type ExporterIdentity,
   type ExportWatermark,
+  encodeWatermark,
   type PartitionRange,
   type ReplayedFile,
 } from './export-watermark.ts';
@@ -61,6 +62,7 @@ export interface TopicTablesOptions {
   readonly source: RecordSource;
   readonly partitionCount: () => number;
   readonly settings: () => ExportSettings;
+  readonly hasTable: (kind: TableKind) => Promise<boolean>;
   readonly openTable: (kind: TableKind) => Promise<OpenedTable>;
   /** Opens the table for the rows of lost records, or creates it with these columns. */
   readonly openSuperseded: (kind: TableKind, columns: readonly Field[]) => Promise<ExportTable>;
@@ -189,7 +191,11 @@ export class TopicTables {
         writer: new TableWriter({ table, format, encoder, replacer: this.replacer, random }),
         openRejects: async (current) => {
           const { table: rejects } = await this.open('rejects');
-          return RejectsTable.open({ table: rejects, files: () => readFiles('rejects'), counters }, current);
+          const checkTopic = (): Promise<void> => this.#checkTopic();
+          return RejectsTable.open(
+            { table: rejects, files: () => readFiles('rejects'), counters, checkTopic },
+            current,
+          );
         },
         identity,
         clock,
@@ -347,14 +353,7 @@ export class TopicTables {
     const { earlier, earlierRejects } = before;
     if (before.topicId === source.topicId) return { ...identity, earlier, earlierRejects };
     // The table belongs to another incarnation of the topic. Ours is the later one only if it still exists.
-    const exists = await source.exists();
-    if (exists === undefined) throw new ExportError('unavailable', 'Cannot check whether the topic still exists');
-    if (!exists) {
-      throw new ExportError(
-        'foreign',
-        "The topic was deleted and created again, but this broker's metadata is not up to date yet",
-      );
-    }
+    await this.#checkTopic();
     const owner = source.nameOf(before.topicId);
     if (owner !== undefined) {
       throw new ExportError(
@@ -366,14 +365,26 @@ export class TopicTables {
       { event: 'export-topic-recreated', topic: source.topic },
       'The topic was created again. Its records are appended after those of the deleted topic',
     );
-    const unpassed = await this.#unpassedRejects(before);
+    const unpassed = await this.#fenceRejects(before, identity.exporterId);
     return { ...identity, earlier: exportedRows(before), earlierRejects: [...earlierRejects, ...unpassed] };
   }
 
-  /** Ranges in which a deleted topic may have left pending rejects, if its exporter stopped between the commits. */
-  async #unpassedRejects({ topicId, next }: ExportWatermark): Promise<readonly PartitionRange[]> {
-    const refused = await this.#rejectsWatermark();
+  async #checkTopic(): Promise<void> {
+    const exists = await this.#options.source.exists();
+    if (exists === undefined) throw new ExportError('unavailable', 'Cannot check whether the topic still exists');
+    if (!exists)
+      throw new ExportError('foreign', "The topic was deleted, but this broker's metadata is not up to date yet");
+  }
+
+  /** Keeps a deleted topic's exporter from adding rejects, and returns the ranges in which it has left pending ones. */
+  async #fenceRejects({ topicId, next }: ExportWatermark, exporterId: string): Promise<readonly PartitionRange[]> {
+    if (!(await this.#options.hasTable('rejects'))) return [];
+    const { table } = await this.open('rejects');
+    await table.refresh();
+    const refused = table.watermark && decodeWatermark(table.watermark);
     if (refused?.topicId !== topicId) return [];
+    if ((await table.append({ files: [], watermark: encodeWatermark({ ...refused, exporterId }) })) === 'overtaken')
+      throw new ExportError('unavailable', 'Another broker is still exporting the deleted topic');
     return [...refused.next]
       .map(([partition, { offset: to }]) => ({ partition, from: next.get(partition)?.offset ?? 0, to }))
       .filter(({ from, to }) => from < to);
