@@ -1,12 +1,12 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { failureOf, isRejection, RejectJobError, RetryJobError, toError } from './job-errors.ts';
+import { judge, RejectJobError, RetryJobError } from './job-errors.ts';
 
 test('an error from another realm or another copy of the package keeps its meaning', () => {
   const foreign = runInNewContext("Object.assign(new Error('No'), { name: 'RejectJobError' })");
   const renamed = Object.assign(new RejectJobError(), { name: 'InvalidOrder' });
-  expect(toError(foreign)).toBe(foreign);
-  expect([foreign, renamed, new Error()].map(isRejection)).toEqual([true, true, false]);
+  expect(judge(foreign, 0).error).toBe(foreign);
+  expect([foreign, renamed, new Error()].map((each) => judge(each, 0).isRejected)).toEqual([true, true, false]);
 });
 
 test.each([
@@ -14,10 +14,11 @@ test.each([
   [Object.assign(new AggregateError([]), { code: 'ECONNREFUSED' }), 'AggregateError: ECONNREFUSED'],
   [new Error('ü'.repeat(500)), `${'ü'.repeat(126)}…`],
   [new AggregateError([new Error('Refused')]), 'AggregateError: Refused'],
+  [new RetryJobError('Busy', { delayMs: Symbol() as never }), 'The handler threw a value that cannot be read'],
   ['down', 'down'],
   [undefined, 'undefined'],
 ])('the reason describes what was thrown (%#)', (thrown, reason) => {
-  expect(failureOf(toError(thrown), 0).reason).toBe(reason);
+  expect(judge(thrown, 0).failure.reason).toBe(reason);
 });
 
 test.each([
@@ -27,5 +28,5 @@ test.each([
   [{ delayMs: Number.NaN }, -1, true],
 ])('the retry %o has the delay %d', (options, delayMs, isAttempt) => {
   const error = new RetryJobError('Busy', { ...options, countsAsAttempt: false });
-  expect(failureOf(error, 1000)).toMatchObject({ delayMs, isAttempt });
+  expect(judge(error, 1000).failure).toMatchObject({ delayMs, isAttempt });
 });

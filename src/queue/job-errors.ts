@@ -35,18 +35,30 @@ export class RetryJobError extends Error {
   }
 }
 
-export function toError(thrown: unknown): Error {
+/** Reading a thrown value runs its getters, which may throw in turn. */
+export function judge(thrown: unknown, nowMs: number): { error: Error; failure: Failure; isRejected: boolean } {
+  try {
+    const error = toError(thrown);
+    return { error, failure: failureOf(error, nowMs), isRejected: isRejection(error) };
+  } catch {
+    const reason = 'The handler threw a value that cannot be read';
+    const error = new Error(reason, { cause: thrown });
+    return { error, failure: { reason, delayMs: -1, isAttempt: true }, isRejected: false };
+  }
+}
+
+function toError(thrown: unknown): Error {
   const { message, stack } = Object(thrown);
   if (typeof message === 'string' && typeof stack === 'string') return thrown as Error;
   return new Error(typeof message === 'string' ? message : textOf(thrown), { cause: thrown });
 }
 
-export function isRejection(error: Error): boolean {
+function isRejection(error: Error): boolean {
   return error.name === 'RejectJobError' || REJECT in error;
 }
 
 /** A time that is not a number, as from a missing Retry-After header, makes it an ordinary failure. */
-export function failureOf(error: Error, nowMs: number): Failure {
+function failureOf(error: Error, nowMs: number): Failure {
   const reason = limitedReason(reasonOf(error));
   const { retryAt, delayMs, countsAsAttempt }: RetryOptions = (error as RetryJobError)[RETRY] ?? {};
   const chosenMs = Number(delayMs ?? Number(retryAt ?? Number.NaN) - nowMs);

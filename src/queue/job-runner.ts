@@ -2,7 +2,7 @@
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
-import { failureOf, isRejection, toError } from './job-errors.ts';
+import { judge } from './job-errors.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
 
@@ -132,19 +132,20 @@ export class JobRunner {
       lock.outcome ??= 'accept';
       return result;
     } catch (thrown) {
-      this.#fail(lock, job, toError(thrown));
+      this.#fail(lock, job, thrown);
       throw thrown;
     } finally {
       timer?.cancel();
     }
   }
 
-  #fail(lock: Lock, job: Job, error: Error): void {
+  #fail(lock: Lock, job: Job, thrown: unknown): void {
+    const { error, failure, isRejected } = judge(thrown, this.#machine.clock.wallMs());
     if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, false);
-    lock.failure = failureOf(error, this.#machine.clock.wallMs());
+    lock.failure = failure;
     const isAttempt = lock.failure.isAttempt || !lock.isLease;
     // Brokers allow no limit below two attempts.
-    lock.outcome = isRejection(error) || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';
+    lock.outcome = isRejected || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';
     this.#host.reportFailure(error, job, lock.outcome === 'reject' || (isAttempt && job.isLastAttempt));
     if (lock.failure.delayMs >= 0 && !lock.isLease)
       this.#host.report(

@@ -3,6 +3,7 @@ import { CLOSED } from '../client/connection.ts';
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
 import { parseEndpoint } from '../client/parse-endpoint.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import { DISPOSE } from '../std/dispose.ts';
 import { entryOf } from '../std/entry-of.ts';
 import type { Random, TimerHandle } from '../std/environment.ts';
 import { Secret } from '../std/secret.ts';
@@ -23,8 +24,6 @@ const TIMEOUT_MS = 15_000;
 const DISCONNECTED_TICKS = 50;
 /** How long a stopping worker looks for a leader that takes its last acknowledgements. */
 const STOP_TICKS = { withoutLeader: 30, afterDeadline: 10 };
-/** Node 20 lacks the standard symbol inside jest's sandbox. */
-const DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
 
 export interface WorkerMachine extends JobMachine, Pick<KafkaClientOptions, 'connect'> {
   readonly random: Random;
@@ -180,7 +179,11 @@ export class QueueWorker {
       this.#tick();
     });
     this.#ticks++;
-    for (const locks of this.#locks.values()) locks.expire(nowMs);
+    for (const [key, locks] of this.#locks) {
+      locks.expire(nowMs);
+      if (locks.size === 0 && locks.owner === undefined && this.#host.routes.isReplaced(locks.target))
+        this.#locks.delete(key);
+    }
     for (const session of sessions) session.tick();
     if (this.#isServedBy(sessions.filter(({ isResponsive }) => isResponsive))) this.#servedTick = this.#ticks;
     this.#host.routes.refreshIfDue(sessions.some(({ isLate }) => isLate) || this.#isInDoubt);

@@ -47,6 +47,12 @@ export class Routes {
     return this.#byLeader;
   }
 
+  /** Whether it belongs to a deleted topic that was created again. */
+  isReplaced({ topicId }: Target): boolean {
+    for (const route of this.#routes.values()) if (route.topicId === topicId) return false;
+    return this.#routes.size > 0;
+  }
+
   /** The partition rests until the next Metadata response. */
   forget({ partition }: Target, address: string): void {
     const route = this.#routes.get(partition);

@@ -1,9 +1,7 @@
+import { DISPOSE } from '../std/dispose.ts';
 import type { BrokerThread } from './broker-thread.ts';
 import type { Addresses, FaultHandle, Method, PartitionRecord } from './messages.ts';
 import type { Cluster, ClusterOptions, Fault, Read, StoredRecord, Wait } from './testing.d.cts';
-
-/** Node 20 defines the symbol only outside of sandboxes. */
-const DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
 
 /** Starts a cluster in the thread. Its methods need no `this`, so they can be destructured and passed to hooks. */
 export async function openCluster(
