@@ -222,7 +222,7 @@ function start(clusterId = 'cluster'): TableExporter {
         environment,
       ),
     readFiles: (kind) => liveFiles(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER, environment),
-    hasTable: async (kind) => (await catalog.load(kind === 'rejects' ? REJECTS : IDENTIFIER, 'refs')) !== undefined,
+    hasTable: async (kind) => (await catalog.load(kind === 'rejects' ? REJECTS : IDENTIFIER)) !== undefined,
     countRows: (kind) => countTableRows(catalog, kind === 'rejects' ? REJECTS : IDENTIFIER),
     encoder: new InlineEncoder(),
     gate: new Semaphore(2),
