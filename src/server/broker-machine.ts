@@ -44,6 +44,8 @@ export interface BrokerMachine extends Environment {
   createModules(core: BrokerCore): readonly BrokerModule[];
   /** Lets the simulation see each replica's state machine before it is used. */
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;
+  /** Lets the simulation overwrite each page that returns to a pool. */
+  readonly watchReturnedPage?: (page: Uint8Array) => void;
   /** Lets a test cluster watch and fail the requests of clients. */
   wrapHandler?(handler: AnyHandler): AnyHandler;
   /** Why one of the supervisor's brokers is not ready. It is absent without a supervisor. */

@@ -1607,8 +1607,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'crowdedFetch',
     file: 'src/broker/partition/log/segmented-log.ts',
-    find: 'this.read(nextOffset, maxBytes, atLeastOne)',
-    replace: 'this.read(segment.nextOffset, maxBytes, atLeastOne)',
+    find: 'this.read(nextOffset, maxBytes, atLeastOne, owner)',
+    replace: 'this.read(segment.nextOffset, maxBytes, atLeastOne, owner)',
   },
   {
     name: 'restore-ends-before-new-replica',

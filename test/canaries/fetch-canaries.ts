@@ -5,6 +5,22 @@ const SELECTOR = 'src/broker/handlers/fetch/replica-selector.ts';
 
 export const FETCH_CANARIES: readonly Canary[] = [
   {
+    name: 'page-returned-before-sent',
+    bug: 'The pages of a response return to the pool when it is queued, although the socket still reads them',
+    harness: 'cluster',
+    file: 'src/broker/network/connection.ts',
+    find: 'this.#write(first.answer!, first.heldPages);',
+    replace: 'this.#write(first.answer!, first.heldPages); first.heldPages?.release();',
+  },
+  {
+    name: 'page-read-ahead-without-owner',
+    bug: 'A page that was read ahead returns to the pool instead of passing to the response',
+    harness: 'cluster',
+    file: 'src/broker/partition/log/read-ahead.ts',
+    find: 'owner.hold(pages, pages.sizeBytes);',
+    replace: 'pages.release();',
+  },
+  {
     name: 'session-forgets-error',
     bug: 'A fetch session leaves out a partition whose error is over',
     harness: 'story',

@@ -177,7 +177,7 @@ export class FakePartition implements PartitionLog {
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation: Isolation = 'uncommitted'): number {
     const readable = this.records.slice(fetchOffset, this.#endFor(isolation));
     const sizeBytes = readable.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    return Math.min(sizeBytes, maxBytes);
+    return sizeBytes > 0 && this.files !== undefined ? maxBytes : Math.min(sizeBytes, maxBytes);
   }
 
   onChange(listener: () => void): () => void {

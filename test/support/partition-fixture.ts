@@ -145,6 +145,7 @@ export class PartitionFixture {
       disk: this.platter.mount(machineTime),
       clock: machineTime,
       timers: machineTime,
+      watchReturnedPage: (page) => page.fill(0xdb),
       stampMs: () => this.stampMs(machineTime),
       onFailure: (error) => this.failures.push(error),
       onDamage: (error) => this.damages.push(error),

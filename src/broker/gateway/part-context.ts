@@ -6,7 +6,7 @@ import type { Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import type { CallControl } from './peer-calls.ts';
 
-type Origin = Client & Pick<RequestContext, 'apiVersion' | 'rights' | 'isAllowed' | 'fetchBytesMax'>;
+type Origin = Client & Pick<RequestContext, 'apiVersion' | 'rights' | 'isAllowed' | 'fetchBytesMax' | 'pages'>;
 
 const NO_CONNECTION: ConnectionFacts = { openedMs: 0, apiVersionsVersion: undefined };
 
@@ -44,6 +44,10 @@ export class PartContext implements RequestContext, CallControl {
 
   get fetchBytesMax(): number {
     return this.#origin.fetchBytesMax;
+  }
+
+  get pages(): RequestContext['pages'] {
+    return this.#origin.pages;
   }
 
   isAllowed(right: Right, name?: string): boolean {

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -188,6 +189,39 @@ describe('Fetch limits', () => {
 });
 
 describe('Fetch from files', () => {
+  test.each([
+    [1_000_000, 8],
+    [3_500, 3],
+  ])('with room for %i bytes, reads %i partitions at the same time', async (maxBytes, count) => {
+    broker.addTopic('wide', Array(12).fill(1));
+    const logs = Array.from({ length: 12 }, (_, partition) => broker.partition('wide', partition));
+    for (const log of logs) {
+      log.append(1_000);
+      log.files = new Promise(() => undefined);
+    }
+    start(
+      logs.map((_, partition) => ({ topic: 'wide', partition, partitionMaxBytes: 1_000 })),
+      { maxBytes },
+    );
+    await broker.time.runFor(0);
+    expect(logs.filter(({ reads }) => reads > 0)).toHaveLength(count);
+  });
+
+  test('returns the same batches as from the cache, under any limits', async () => {
+    const batches = fc.array(fc.integer({ min: 1, max: 300 }), { maxLength: 4 });
+    const partition = fc.record({ batches, partitionMaxBytes: fc.nat(500), isInFile: fc.boolean() });
+    const property = fc.asyncProperty(fc.array(partition, { minLength: 2 }), fc.nat(2_000), async (all, maxBytes) => {
+      broker = new FakeBroker();
+      broker.addTopic('t', Array(all.length).fill(1));
+      for (const [at, each] of all.entries()) for (const size of each.batches) broker.partition('t', at).append(size);
+      const wanted = all.map(({ partitionMaxBytes }, at) => ({ partition: at, partitionMaxBytes }));
+      const cached = sizes(await fetch(wanted, { maxBytes }));
+      for (const [at, { isInFile }] of all.entries()) if (isInFile) broker.partition('t', at).files = Promise.resolve();
+      expect(sizes(await fetch(wanted, { maxBytes }))).toEqual(cached);
+    });
+    await fc.assert(property, { numRuns: 300, seed: 1 });
+  });
+
   test('reserves memory before reading, so that concurrent fetches share the limit', async () => {
     const log = broker.partition('t');
     for (let record = 0; record < 10; record++) log.append(100_000);

@@ -3,7 +3,7 @@
  * session, `fetch-wait.ts` decides when to respond, and `read-targets.ts` reads.
  *
  * - The first partition served rotates, so that full responses do not starve the same ones.
- * - Records are never copied. Unsent responses count against a broker-wide limit, above which each has one batch.
+ * - Records stay in their pages. Unsent responses count against a broker-wide limit, above which each has one batch.
  * - Leaders serve reads, and followers serve the consumers of their rack.
  * - With read_committed the broker filters out aborted records, so clients have nothing to filter.
  * - zstd batches are also sent below v10. A client that cannot decode them reports that itself.
@@ -82,7 +82,7 @@ async function fetch(
   const reservedBytes = Math.min(bytesMax, wait.availableBytes);
   responseMemory.take(reservedBytes);
   try {
-    const answers = await readTargets(scope, cold, bytesMax, records);
+    const answers = await readTargets(scope, cold, bytesMax, records, context.pages);
     // ACLs changed while it waited.
     if (context.rights !== rights) dropUnauthorized(context, targets, answers);
     if (rack !== undefined) addRedirects(rack, targets, answers);

@@ -17,8 +17,10 @@ import { decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-
 import { type ApiVersionsRequest, apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
 import type { SaslAuthenticateResponse } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
+import { assert } from '../../std/assert.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
+import type { PageOwner } from '../../std/page-owner.ts';
 import { clientName, namePattern } from '../limits/holders.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
@@ -150,6 +152,10 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
 
   get authorizer(): Authorizer {
     return this.#environment.authorizer;
+  }
+
+  get responseMemory(): MemoryBudget {
+    return this.#environment.responseMemory;
   }
 
   /** Always true on a listener without SASL. */
@@ -452,7 +458,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     while (this.#inFlight[0]?.answer !== undefined) {
       const first = this.#inFlight.shift()!;
       this.#release(first.sizeBytes);
-      this.#write(first.answer!);
+      this.#write(first.answer!, first.heldPages);
     }
     if (this.#isStopping && this.#inFlight.length === 0 && !this.#isClosed) this.#end();
     this.#advance();
@@ -483,8 +489,8 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#environment.requestMemory.repay(this.#memoryFreed);
   }
 
-  #write(pieces: readonly Uint8Array[]): void {
-    if (this.#isClosed || pieces.length === 0) return;
+  #write(pieces: readonly Uint8Array[], pages?: PageOwner): void {
+    if (this.#isClosed || pieces.length === 0) return pages?.release();
     const { responseMemory, clock, observer } = this.#environment;
     const sizeBytes = sizeOf(pieces);
     observer.sent(sizeBytes);
@@ -494,6 +500,8 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#bufferedResponseBytes += sizeBytes;
     responseMemory.take(sizeBytes);
     this.#socket.write(pieces, () => {
+      assert(pages === undefined || pieces.every(isAttached), 'A page was returned before its response was sent');
+      pages?.release();
       this.#bufferedResponseBytes -= sizeBytes;
       responseMemory.release(sizeBytes);
       this.#oldestUnwrittenMs = clock.monotonicMs();
@@ -539,6 +547,11 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
 const EMPTY = new Uint8Array(0);
 /** The implied header of a raw SASL token. */
 const BARE_TOKEN = { apiKey: ApiKey.SaslAuthenticate, apiVersion: 0, correlationId: 0, clientId: null };
+
+/** The encoder makes no empty pieces. */
+function isAttached(piece: Uint8Array): boolean {
+  return piece.length > 0;
+}
 
 function sizeOf(pieces: readonly Uint8Array[]): number {
   let sizeBytes = 0;

@@ -4,9 +4,11 @@
  * A handler returns the response, a promise of it, or undefined for none (Produce with acks=0). It reports bad input
  * with error codes. A thrown ProtocolError closes the connection; any other error stops the broker.
  */
+
 import type { AnyApi, RequestOf, ResponseOf } from '../../kafka-protocol/api.ts';
 import { includesVersion, type VersionRange } from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
+import type { PageOwner } from '../../std/page-owner.ts';
 import type { Client, ClientRights } from '../security/authorizer.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
@@ -45,6 +47,8 @@ export interface RequestContext extends Client {
   readonly session?: SaslSession | undefined;
   /** The quota's limit on the size of a Fetch response. */
   readonly fetchBytesMax: number;
+  /** Holds pages until the response is sent. Undefined if the sender cannot tell when that is. */
+  readonly pages?: PageOwner | undefined;
   /** Unique within the process. */
   readonly connectionId: number;
   readonly connection: ConnectionFacts;

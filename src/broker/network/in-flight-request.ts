@@ -1,8 +1,10 @@
+import { PageOwner } from '../../std/page-owner.ts';
 import type { Authorizer, Client, ClientRights } from '../security/authorizer.ts';
 import type { Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
 import type { AnyHandler, ConnectionFacts, DirectConnection, RequestContext } from './dispatch.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 
 /** What a request needs from the connection that it arrived on. */
 interface RequestConnection extends ConnectionFacts, DirectConnection, Client {
@@ -10,6 +12,7 @@ interface RequestConnection extends ConnectionFacts, DirectConnection, Client {
   readonly session: SaslSession | undefined;
   readonly isClosed: boolean;
   readonly authorizer: Authorizer;
+  readonly responseMemory: MemoryBudget;
   readonly throttle: { fetchBytesMax(request: InFlightRequest): number };
   noteDenial(request: InFlightRequest, right: Right, name: string | undefined): void;
   close(reason: string): void;
@@ -34,6 +37,8 @@ export class InFlightRequest implements RequestContext {
   closedListener: (() => void) | undefined;
   /** A raw SASL token: neither it nor its response has a header. */
   isBareToken = false;
+  /** Set once the handler has asked for {@link pages}. */
+  heldPages: PageOwner | undefined;
   #isAwaited = false;
   #onAwaited: (() => void) | undefined;
 
@@ -108,6 +113,11 @@ export class InFlightRequest implements RequestContext {
 
   get fetchBytesMax(): number {
     return this.#connection.throttle.fetchBytesMax(this);
+  }
+
+  get pages(): PageOwner {
+    this.heldPages ??= new PageOwner(this.#connection.responseMemory);
+    return this.heldPages;
   }
 
   closeConnection(reason: string): void {

@@ -9,6 +9,7 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
+import type { PageOwner } from '../../std/page-owner.ts';
 import type { NamedClient } from '../limits/holders.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
@@ -111,7 +112,8 @@ export interface PartitionLog {
 
   /**
    * Reads up to `maxBytes` (at least one batch if `atLeastOne`), from the batch containing `fetchOffset`. Synchronous
-   * from the tail cache. Remote reads can be slow: see {@link prepareRead}. The returned pieces never change.
+   * from the tail cache. Remote reads can be slow: see {@link prepareRead}. The returned pieces never change. With an
+   * `owner` they are in pooled pages, and are detached some time after it has released them.
    *
    * Errors carry no records: OFFSET_OUT_OF_RANGE (below the log start, or from a ready leader), KAFKA_STORAGE_ERROR
    * (corrupt file), REQUEST_TIMED_OUT (object store unavailable).
@@ -121,6 +123,7 @@ export interface PartitionLog {
     maxBytes: number,
     atLeastOne: boolean,
     isolation?: Isolation,
+    owner?: PageOwner,
   ): ReadResult | Promise<ReadResult>;
   /**
    * Returns true, and starts a prefetch, if {@link read} needs the object store for this offset. The caller sets its

@@ -1,6 +1,8 @@
 /** Serves client reads from local or tiered records, at the requested isolation level. */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
+import type { PageOwner } from '../../std/page-owner.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import type { LogRead } from './log/segmented-log.ts';
@@ -32,6 +34,7 @@ export class PartitionReader {
     maxBytes: number,
     atLeastOne: boolean,
     isolation: Isolation,
+    owner: PageOwner | undefined,
   ): ReadResult | Promise<ReadResult> {
     const { stateMachine, records, isDestroyed, isEndKnown } = this.#options;
     const { log, lastStableOffset } = stateMachine;
@@ -51,7 +54,7 @@ export class PartitionReader {
             aborted: stateMachine.transactions.aborted.view(),
             hasNoGaps: isolation === 'committedWithoutGaps',
           };
-    const read = records.read(fetchOffset, maxBytes, atLeastOne);
+    const read = records.read(fetchOffset, maxBytes, atLeastOne, owner);
     return read instanceof Promise ? this.#readFiles(read, committed) : this.#readLog(read, committed);
   }
 

@@ -17,6 +17,7 @@ import { majority } from '../../raft/core/quorum.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
+import type { PageOwner } from '../../std/page-owner.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { Holder } from '../limits/holders.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
@@ -519,8 +520,9 @@ export class Partition implements PartitionLog {
     maxBytes: number,
     atLeastOne: boolean,
     isolation: Isolation = 'uncommitted',
+    owner?: PageOwner,
   ): ReadResult | Promise<ReadResult> {
-    return this.#reader.read(fetchOffset, maxBytes, atLeastOne, isolation);
+    return this.#reader.read(fetchOffset, maxBytes, atLeastOne, isolation, owner);
   }
 
   prepareRead(fetchOffset: number): boolean {

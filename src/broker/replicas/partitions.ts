@@ -23,6 +23,7 @@ import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
 import type { AdjustLimits } from '../partition/compaction/partition-compaction.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
+import type { PagePoolMachine } from '../partition/log/page-pool.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -36,7 +37,7 @@ import { TieredLog } from '../partition/tier/tiered-log.ts';
 import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
 
 export interface PartitionsOptions {
-  readonly machine: Environment & { readonly log: Log; readonly recompressionThread: Thread };
+  readonly machine: Environment & PagePoolMachine & { readonly log: Log; readonly recompressionThread: Thread };
   readonly config: BrokerConfig;
   readonly isSpaceShort: () => boolean;
   readonly whenCopied: PartitionResources['whenCopied'];
@@ -96,6 +97,8 @@ export class Partitions {
       timers: machine.timers,
       stampMs: () => this.#requireTime().stampMs(),
       whenCopied: options.whenCopied,
+      watchReturnedPage: machine.watchReturnedPage,
+      readPageBytesMax: config['fetch.max.buffered.bytes'] / 4,
       tailBytesMax: config['log.tail.cache.bytes'],
       ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
       catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,

@@ -199,6 +199,7 @@ export class SimulatedNode {
               return Promise.resolve({ store: backups.connect(machine), prefix: '' });
             },
           }),
+        watchReturnedPage: (page) => page.fill(0xdb),
         watchStateMachine: (group, stateMachine) => watch(this, group, stateMachine),
         processFacts: () => ({
           residentBytes: 0,

@@ -2,24 +2,30 @@
  * Reads the targets of one Fetch request. The first with records returns at least one whole batch, regardless of limits
  * (KIP-74). Reads need no quorum, but OFFSET_OUT_OF_RANGE for a future offset does.
  */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { PageOwner } from '../../../std/page-owner.ts';
 import type { ReadResult } from '../../partition/partition-log.ts';
 import type { RecordCounters } from '../handler-services.ts';
 import { confirmed } from '../partition-access.ts';
 import type { ColdReads } from './cold-reads.ts';
 import type { FetchScope, PartitionResponse } from './fetch-scope.ts';
 import { divergenceOf, type FetchTarget, isServed } from './fetch-target.ts';
+import { FileReads, isInFile } from './file-reads.ts';
 import { NO_REPLICA } from './replica-selector.ts';
 
 const NO_RECORDS: readonly Uint8Array[] = [];
 
 /** Returns results in target order, but reads starting at target `rotation`. */
 export async function readTargets(
-  { targets, rotation }: FetchScope,
+  scope: FetchScope,
   cold: ColdReads | undefined,
   bytesMax: number,
   counters: RecordCounters,
+  pages: PageOwner | undefined,
 ): Promise<PartitionResponse[]> {
+  const { targets, rotation } = scope;
+  let files: FileReads | undefined;
   let bytesLeft = bytesMax;
   let isEmpty = true;
   const answers: PartitionResponse[] = new Array(targets.length);
@@ -54,8 +60,11 @@ export async function readTargets(
     if (cold?.has(position) === true) {
       const late = cold.resultOf(position);
       result = late !== undefined && (isEmpty || late.sizeBytes <= bytesLeft) ? late : undefined;
+    } else if (isInFile(target)) {
+      files ??= new FileReads(scope, pages);
+      result = await files.read(step, bytesLeft, isEmpty);
     } else {
-      const pending = target.log!.read(target.fetchOffset, maxBytes, isEmpty, target.isolation);
+      const pending = target.log!.read(target.fetchOffset, maxBytes, isEmpty, target.isolation, pages);
       result = pending instanceof Promise ? await pending : pending;
     }
     answers[position] = toAnswer(target, result);
@@ -65,6 +74,7 @@ export async function readTargets(
     counters.recordBytesOut += result.sizeBytes;
     if (target.isFollower) counters.followerBytesOut += result.sizeBytes;
   }
+  if (files !== undefined) await files.finish();
   return answers;
 }
 

@@ -1,12 +1,42 @@
-/** Reusable pages. A page must have no outstanding views when it is returned. */
+/**
+ * Reusable pages, because fresh memory costs a page fault for every 4 KiB. A returned page moves to a new ArrayBuffer.
+ * That detaches its old views, so none of them can show the bytes of its next user.
+ */
+import { assert } from '../../../std/assert.ts';
+import type { Timers } from '../../../std/environment.ts';
+
+const SIZE_STEP_BYTES_MIN = 1024;
+/** Pages that nobody has needed for a whole interval are freed. */
+const TRIM_INTERVAL_MS = 5_000;
+
+export interface PagePoolMachine {
+  readonly timers: Timers;
+  /** Lets the simulation overwrite each page that is returned. */
+  readonly watchReturnedPage?: ((page: Uint8Array) => void) | undefined;
+}
+
+/** The pages of one size. The most recently used one is last. */
+interface Stack {
+  readonly pages: Uint8Array[];
+  /** How many were not taken since the last trim. */
+  unneeded: number;
+}
+
 export class PagePool {
   readonly #bytesMax: number;
+  readonly #machine: PagePoolMachine;
   /** By size. */
-  readonly #pages = new Map<number, Uint8Array[]>();
+  readonly #stacks = new Map<number, Stack>();
   #bytes = 0;
+  #isTrimScheduled = false;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, machine: PagePoolMachine) {
     this.#bytesMax = bytesMax;
+    this.#machine = machine;
+  }
+
+  get sizeBytes(): number {
+    return this.#bytes;
   }
 
   /**
@@ -17,36 +47,76 @@ export class PagePool {
     return this.#pop(sizeBytes) ?? this.#popBetween(bytesMin, 2 * sizeBytes) ?? Buffer.allocUnsafeSlow(sizeBytes);
   }
 
-  /** A full pool evicts other sizes first, since they are probably left from an earlier workload. */
-  giveBack(page: Uint8Array): void {
-    const pages = this.#pages.get(page.length);
-    if (pages === undefined) this.#pages.set(page.length, [page]);
-    else pages.push(page);
-    this.#bytes += page.length;
-    while (this.#bytes > this.#bytesMax) this.#dropOne(page.length);
+  /** No read or write of the page may be under way, because the kernel does not notice the detaching. */
+  giveBack(used: Uint8Array): void {
+    const { length } = used;
+    assert(length > 0, 'A page was returned twice');
+    const page = Buffer.from(detach(used, length));
+    this.#machine.watchReturnedPage?.(page);
+    const stack = this.#stacks.get(length);
+    if (stack === undefined) this.#stacks.set(length, { pages: [page], unneeded: 0 });
+    else stack.pages.push(page);
+    this.#bytes += length;
+    while (this.#bytes > this.#bytesMax) this.#free(this.#sizeToEvict(length));
+    this.#scheduleTrim();
   }
 
-  #dropOne(sizeInUse: number): void {
+  /** Other sizes go first, since they are probably left from an earlier workload. */
+  #sizeToEvict(sizeInUse: number): number {
     let sizeBytes = sizeInUse;
     let mostBytes = 0;
-    for (const [size, { length }] of this.#pages) {
-      if (size === sizeInUse || size * length <= mostBytes) continue;
+    for (const [size, { pages }] of this.#stacks) {
+      if (size === sizeInUse || size * pages.length <= mostBytes) continue;
       sizeBytes = size;
-      mostBytes = size * length;
+      mostBytes = size * pages.length;
     }
-    this.#pop(sizeBytes);
+    return sizeBytes;
+  }
+
+  #scheduleTrim(): void {
+    if (this.#isTrimScheduled || this.#bytes === 0) return;
+    this.#isTrimScheduled = true;
+    this.#machine.timers.after(TRIM_INTERVAL_MS, () => {
+      for (const [size, stack] of this.#stacks) {
+        for (let left = stack.unneeded; left > 0; left--) this.#free(size);
+        stack.unneeded = stack.pages.length;
+      }
+      this.#isTrimScheduled = false;
+      this.#scheduleTrim();
+    });
+  }
+
+  /** Dropping the page would leave it to a full collection, which an idle broker does not run. */
+  #free(sizeBytes: number): void {
+    detach(this.#pop(sizeBytes)!, 0);
   }
 
   #pop(sizeBytes: number): Uint8Array | undefined {
-    const page = this.#pages.get(sizeBytes)?.pop();
-    if (page !== undefined) this.#bytes -= sizeBytes;
-    return page;
+    const stack = this.#stacks.get(sizeBytes);
+    if (stack === undefined || stack.pages.length === 0) return undefined;
+    this.#bytes -= sizeBytes;
+    stack.unneeded = Math.min(stack.unneeded, stack.pages.length - 1);
+    return stack.pages.pop();
   }
 
   #popBetween(bytesMin: number, bytesBelow: number): Uint8Array | undefined {
-    for (const [size, { length }] of this.#pages) {
-      if (length > 0 && size >= bytesMin && size < bytesBelow) return this.#pop(size);
+    for (const [size, { pages }] of this.#stacks) {
+      if (pages.length > 0 && size >= bytesMin && size < bytesBelow) return this.#pop(size);
     }
     return undefined;
   }
+}
+
+/** Rounds up to a size class. There are four per power of two, so a 65 KiB batch does not take 128 KiB. */
+export function pageClassOf(bytes: number): number {
+  let step = SIZE_STEP_BYTES_MIN;
+  while (step * 8 < bytes) step *= 2;
+  return Math.ceil(bytes / step) * step;
+}
+
+/** Moves at least `keptBytes` to a new buffer without a copy. Node 20 has no `transfer`, and always moves all. */
+function detach(page: Uint8Array, keptBytes: number): ArrayBuffer {
+  const buffer = page.buffer as ArrayBuffer & { transfer?(length: number): ArrayBuffer };
+  assert(buffer.byteLength === page.length, 'A page must be a whole buffer');
+  return buffer.transfer?.(keptBytes) ?? structuredClone(buffer, { transfer: [buffer] });
 }

@@ -5,7 +5,9 @@ import { Semaphore } from '../../../std/semaphore.ts';
 import { ByteCache } from './byte-cache.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
+import { PagePool, type PagePoolMachine } from './page-pool.ts';
 import type { PartitionDamageError } from './partition-damage-error.ts';
+import { Bookmarks } from './read-ahead.ts';
 import { TailCache } from './tail-cache.ts';
 
 /** Well below the descriptor limit. With more active partitions than this, every write opens and closes a file. */
@@ -21,6 +23,9 @@ export interface PartitionResources {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly tail: TailCache;
+  /** For consumers' reads of files. */
+  readonly readPages: PagePool;
+  readonly bookmarks: Bookmarks;
   readonly files: FilePool;
   readonly syncs: Semaphore;
   readonly indexes: ByteCache;
@@ -37,16 +42,17 @@ export interface PartitionResources {
   readonly whenCopied: (done: () => void) => void;
 }
 
-export interface PartitionResourceOptions {
+export interface PartitionResourceOptions extends PagePoolMachine {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly timers: Timers;
   readonly stampMs: () => number | undefined;
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
   readonly whenCopied?: PartitionResources['whenCopied'];
   /** The tail cache's budget. */
   readonly tailBytesMax?: number;
+  /** How much memory is kept for further reads of files. */
+  readonly readPageBytesMax?: number;
   /** The index cache's budget. */
   readonly indexBytesMax?: number;
   readonly catchUpFreeBytesMin?: number;
@@ -67,7 +73,9 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     onDamage,
     catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
     whenCopied: options.whenCopied ?? ((done) => done()),
-    tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024),
+    tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024, options),
+    readPages: new PagePool(options.readPageBytesMax ?? 16 * 1024 * 1024, options),
+    bookmarks: new Bookmarks(timers),
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
     syncs: new Semaphore(SYNCING_BYTES_MAX),

@@ -2,15 +2,19 @@
  * Reads whole batches from a segment file. Verifies length, magic and checksum, plus the base offset and leader epoch,
  * which Kafka's checksum omits. A batch that fails is reported as corrupt and never served.
  */
-import { DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { DiskError, isUnreadable } from '../../../std/disk.ts';
+import type { PageOwner } from '../../../std/page-owner.ts';
 import type { EpochTable } from './epoch-table.ts';
 import type { FileUse } from './file-pool.ts';
 import type { LogSegment } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
+import { type SegmentRead, SegmentWindow } from './segment-window.ts';
 import { OffsetIndex, type TimeEntry, TimeIndex } from './sparse-index.ts';
 import {
   BATCH_HEADER_BYTES,
+  type ExpectedBatch,
+  follows,
   storedBaseOffset,
   storedBatchFlaw,
   storedLeaderEpoch,
@@ -19,18 +23,14 @@ import {
   storedSizeBytes,
 } from './stored-batch.ts';
 
-const WINDOW_BYTES_MIN = 32 * 1024;
-const WINDOW_BYTES_MAX = 1024 * 1024;
-/** Roughly the distance from an index entry to the target batch. */
-const SEEK_BYTES = 8 * 1024;
+type Shared = Pick<PartitionResources, 'files' | 'indexes'> & Partial<Pick<PartitionResources, 'readPages'>>;
 
-type Shared = Pick<PartitionResources, 'files' | 'indexes'>;
-
-/** A run of whole batches. */
-export interface SegmentRead {
-  readonly bytes: Uint8Array;
-  /** The offset after the last record. */
-  readonly nextOffset: number;
+export interface ReadLimits {
+  readonly maxBytes: number;
+  readonly atLeastOne: boolean;
+  readonly limitBytes?: number;
+  /** With one, the batches are in a pooled page. */
+  readonly owner?: PageOwner | undefined;
 }
 
 /**
@@ -45,19 +45,19 @@ export async function readSegment(
   segment: LogSegment,
   epochs: EpochTable,
   offset: number,
-  maxBytes: number,
-  atLeastOne: boolean,
-  limitBytes = segment.writtenBytes,
+  { maxBytes, atLeastOne, limitBytes = segment.writtenBytes, owner }: ReadLimits,
 ): Promise<SegmentRead | undefined> {
   const limit = Math.min(limitBytes, segment.writtenBytes);
   const use = await useLog(shared, segment);
   if (use === undefined) return undefined;
+  const reader = new SegmentWindow(segment, use.file, limit, maxBytes, owner && shared.readPages);
   try {
-    const reader = new SegmentWindow(segment, use.file, limit, Math.min(maxBytes, WINDOW_BYTES_MAX) + SEEK_BYTES);
     const start = await seek(shared, segment, reader, offset);
     if (start === undefined) return { bytes: new Uint8Array(0), nextOffset: segment.nextOffset };
     return await collect(segment, reader, epochs, start, maxBytes, atLeastOne);
   } finally {
+    // Not earlier, so that the owner cannot release a page while the disk fills it.
+    owner?.hold(reader, reader.bytes.length);
     use.release();
   }
 }
@@ -91,7 +91,7 @@ async function isValidTimeEntry(
 ): Promise<boolean> {
   const offset = segment.baseOffset + entry.relativeOffset;
   if (offset < segment.baseOffset || offset >= segment.nextOffset) return false;
-  const read = await readSegment(shared, segment, epochs, offset, 1, true);
+  const read = await readSegment(shared, segment, epochs, offset, { maxBytes: 1, atLeastOne: true });
   if (read === undefined) return false;
   return storedNextOffset(read.bytes, 0) - 1 === offset && storedMaxTimestampMs(read.bytes, 0) === entry.timestampMs;
 }
@@ -109,7 +109,7 @@ export async function rebuildIndexes(shared: Shared, segment: LogSegment, interv
   let expected = segment.baseOffset;
   const use = await shared.files.use(segment.logPath);
   try {
-    const reader = new SegmentWindow(segment, use.file, limit, WINDOW_BYTES_MIN);
+    const reader = new SegmentWindow(segment, use.file, limit, BATCH_HEADER_BYTES);
     for (let position = 0, bytesSinceEntry = 0; position < limit; ) {
       const at = await reader.batch(position, expected);
       expected = storedNextOffset(reader.bytes, at);
@@ -149,7 +149,7 @@ export async function findBatch(shared: Shared, segment: LogSegment, offset: num
   const use = await useLog(shared, segment);
   if (use === undefined) return undefined;
   try {
-    const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, SEEK_BYTES);
+    const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, BATCH_HEADER_BYTES);
     return await seek(shared, segment, reader, offset);
   } finally {
     use.release();
@@ -238,12 +238,6 @@ async function collect(
   return { bytes: bytes.subarray(from, at), nextOffset };
 }
 
-/** A batch must start at `offset`, or after it up to `gapsTo`. */
-export interface ExpectedBatch {
-  readonly offset: number;
-  readonly gapsTo: number;
-}
-
 /** Checks a batch's integrity, base offset and leader epoch. Returns the problem, or undefined. */
 export function batchFlaw(
   bytes: Uint8Array,
@@ -261,10 +255,6 @@ export function batchFlaw(
     return `leader epoch is ${storedLeaderEpoch(bytes, at)} instead of ${epoch}`;
   }
   return undefined;
-}
-
-export function follows(baseOffset: number, { offset, gapsTo }: ExpectedBatch): boolean {
-  return baseOffset === offset || (baseOffset > offset && baseOffset <= gapsTo);
 }
 
 async function findIndexEntry(shared: Shared, segment: LogSegment, offset: number) {
@@ -307,62 +297,4 @@ async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promi
 
 function isMissing(error: unknown): boolean {
   return error instanceof DiskError && error.code === 'ENOENT';
-}
-
-/** A sliding read window over a segment file. */
-class SegmentWindow {
-  readonly limit: number;
-  readonly gapsTo: number;
-  bytes: Uint8Array = new Uint8Array(0);
-  #position = 0;
-  readonly #segment: LogSegment;
-  readonly #file: DiskFile;
-  readonly #windowBytes: number;
-
-  constructor(segment: LogSegment, file: DiskFile, limit: number, windowBytes: number) {
-    this.#segment = segment;
-    this.#file = file;
-    this.limit = limit;
-    this.gapsTo = segment.gapsTo;
-    this.#windowBytes = Math.max(WINDOW_BYTES_MIN, windowBytes);
-  }
-
-  /** Loads at least the header at `position`, and returns its index in {@link bytes}. It must follow `offset`. */
-  async batch(position: number, offset: number): Promise<number> {
-    const at = await this.batchOrFlaw(position);
-    if (typeof at === 'string') throw this.damage(position, at);
-    const baseOffset = storedBaseOffset(this.bytes, at);
-    if (!follows(baseOffset, { offset, gapsTo: this.gapsTo })) {
-      throw this.damage(position, `base offset is ${baseOffset} instead of ${offset}`);
-    }
-    return at;
-  }
-
-  async batchOrFlaw(position: number): Promise<number | string> {
-    if (position + BATCH_HEADER_BYTES > this.limit) return 'the log ends inside a batch';
-    let at = position - this.#position;
-    if (at < 0 || at + BATCH_HEADER_BYTES > this.bytes.length) at = await this.load(position, BATCH_HEADER_BYTES);
-    const sizeBytes = storedSizeBytes(this.bytes, at);
-    if (this.bytes[at + 16] !== 2) return `magic is ${this.bytes[at + 16]}`;
-    if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > this.limit)
-      return `batch length ${sizeBytes} is invalid`;
-    return at;
-  }
-
-  /** Moves the window to `position` and reads `atLeastBytes` or more. */
-  async load(position: number, atLeastBytes: number): Promise<number> {
-    const wanted = Math.min(this.limit - position, Math.max(atLeastBytes, this.#windowBytes));
-    const bytes = await this.#file.read(position, wanted).catch((error: unknown) => {
-      if (isUnreadable(error)) throw this.damage(position, 'the disk cannot read it');
-      throw error;
-    });
-    if (bytes.length < wanted) throw this.damage(position, `the file ends ${wanted - bytes.length} bytes early`);
-    this.bytes = bytes;
-    this.#position = position;
-    return 0;
-  }
-
-  damage(position: number, flaw: string): PartitionDamageError {
-    return new PartitionDamageError(this.#segment.logPath, `at position ${position}, ${flaw}`);
-  }
 }

@@ -11,12 +11,14 @@
  * File changes are serialized by {@link SegmentedLog.exclusive}. Reads run concurrently.
  */
 import { assert } from '../../../std/assert.ts';
+import type { PageOwner } from '../../../std/page-owner.ts';
 import { EpochTable } from './epoch-table.ts';
 import { LogFiles } from './log-files.ts';
 import { LogSegment, type SegmentDescription } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
-import { offsetBeforeTimestamp, readSegment, rebuildIndexes } from './segment-reader.ts';
+import { offsetBeforeTimestamp, type ReadLimits, readSegment, rebuildIndexes } from './segment-reader.ts';
+import { FILE_READ_BYTES, type SegmentRead } from './segment-window.ts';
 import {
   stampStoredBatch,
   storedBaseOffset,
@@ -44,8 +46,6 @@ export interface LogRead {
   /** The offset after the last record. */
   readonly nextOffset: number;
 }
-
-export type FileRead = { readonly bytes: Uint8Array; readonly nextOffset: number };
 
 /** A point-in-time view of the log. */
 export interface LogCut {
@@ -203,25 +203,33 @@ export class SegmentedLog implements TailOwner {
   /**
    * Reads up to `maxBytes` (at least one batch if `atLeastOne`), from the batch containing `offset`. Synchronous from
    * the tail cache, otherwise reads one file. Undefined if the segment was dropped. Rejects with a
-   * PartitionDamageError.
+   * PartitionDamageError. With an `owner`, the pieces are valid until it releases them.
    */
-  read(offset: number, maxBytes: number, atLeastOne: boolean): LogRead | Promise<LogRead | undefined> {
+  read(
+    offset: number,
+    maxBytes: number,
+    atLeastOne: boolean,
+    owner?: PageOwner,
+  ): LogRead | Promise<LogRead | undefined> {
     assert(offset >= this.localStartOffset && offset < this.#endOffset, `Offset ${offset} is not in the local log`);
-    const first = this.#chunks[0];
-    if (first !== undefined && offset >= first.firstOffset) return this.#readTail(offset, maxBytes, atLeastOne);
-    return this.#readFile(this.segmentOf(offset), offset, maxBytes, atLeastOne);
+    if (this.#isCached(offset)) return this.#readTail(offset, maxBytes, atLeastOne, owner);
+    return this.#readFile(this.segmentOf(offset), offset, { maxBytes, atLeastOne, owner });
   }
 
   /** Like {@link read}, but only from the first `limitBytes` of the file. Undefined if the file was removed. */
-  readFile(segment: LogSegment, offset: number, maxBytes: number, limitBytes: number): Promise<FileRead | undefined> {
-    return readSegment(this.#resources, segment, this.epochs, offset, maxBytes, true, limitBytes);
+  readFile(
+    segment: LogSegment,
+    offset: number,
+    maxBytes: number,
+    limitBytes: number,
+  ): Promise<SegmentRead | undefined> {
+    return readSegment(this.#resources, segment, this.epochs, offset, { maxBytes, atLeastOne: true, limitBytes });
   }
 
   /** Bytes from `offset` to the end, capped at `maxBytes`. Returns `maxBytes` if `offset` is not cached. */
   bytesAvailable(offset: number, maxBytes: number): number {
     if (offset >= this.#endOffset) return 0;
-    const first = this.#chunks[0];
-    if (first === undefined || offset < first.firstOffset) return maxBytes;
+    if (!this.#isCached(offset)) return maxBytes;
     let bytes = 0;
     for (let i = this.#chunks.length - 1; i >= 0 && bytes < maxBytes; i--) {
       const chunk = this.#chunks[i]!;
@@ -416,7 +424,12 @@ export class SegmentedLog implements TailOwner {
     return chunk;
   }
 
-  #readTail(offset: number, maxBytes: number, atLeastOne: boolean): LogRead {
+  #isCached(offset: number): boolean {
+    const first = this.#chunks[0];
+    return first !== undefined && offset >= first.firstOffset;
+  }
+
+  #readTail(offset: number, maxBytes: number, atLeastOne: boolean, owner: PageOwner | undefined): LogRead {
     const chunks = this.#chunks;
     let index = chunks.length - 1;
     while (chunks[index]!.firstOffset > offset) index--;
@@ -427,8 +440,7 @@ export class SegmentedLog implements TailOwner {
       const chunk = chunks[index]!;
       const end = endInChunk(chunk, at, maxBytes - sizeBytes, atLeastOne && sizeBytes === 0);
       if (end > at) {
-        chunk.shared = true;
-        pieces.push(chunk.page.subarray(at, end));
+        pieces.push(chunk.view(at, end, owner));
         sizeBytes += end - at;
         nextOffset = end === chunk.usedBytes ? chunk.nextOffset : storedBaseOffset(chunk.page, end);
       }
@@ -437,26 +449,43 @@ export class SegmentedLog implements TailOwner {
     return { pieces, sizeBytes, nextOffset };
   }
 
-  async #readFile(
-    segment: LogSegment,
-    offset: number,
-    maxBytes: number,
-    atLeastOne: boolean,
-  ): Promise<LogRead | undefined> {
-    const read = await readSegment(this.#resources, segment, this.epochs, offset, maxBytes, atLeastOne);
+  async #readFile(segment: LogSegment, offset: number, limits: ReadLimits): Promise<LogRead | undefined> {
+    const { maxBytes, atLeastOne, owner } = limits;
+    const read = await this.#readInSequence(segment, offset, limits);
     if (segment.isIndexDamaged) this.#rebuildSoon(segment);
     if (read === undefined) {
       const isHere = !this.#isClosed && offset >= this.localStartOffset && offset < this.#endOffset;
       const now = isHere ? this.segmentOf(offset) : segment;
       // Compaction may have replaced the segment.
-      return now === segment ? undefined : this.#readFile(now, offset, maxBytes, atLeastOne);
+      return now === segment ? undefined : this.#readFile(now, offset, limits);
     }
     const { bytes, nextOffset } = read;
     // Skip the compaction gap. The next offset may be in a different segment by now.
     if (bytes.length === 0 && nextOffset > offset && nextOffset < this.#endOffset) {
-      return nextOffset < this.localStartOffset ? undefined : this.read(nextOffset, maxBytes, atLeastOne);
+      return nextOffset < this.localStartOffset ? undefined : this.read(nextOffset, maxBytes, atLeastOne, owner);
     }
     return { pieces: bytes.length === 0 ? [] : [bytes], sizeBytes: bytes.length, nextOffset };
+  }
+
+  /** Takes what was read ahead, and reads ahead again if the consumer has continued its last read. */
+  async #readInSequence(segment: LogSegment, offset: number, limits: ReadLimits): Promise<SegmentRead | undefined> {
+    const { owner } = limits;
+    const { bookmarks } = this.#resources;
+    const maxBytes = Math.min(limits.maxBytes, FILE_READ_BYTES);
+    const bookmark = owner && bookmarks.take({ segment, offset, maxBytes });
+    const ahead = bookmark && (await bookmark.redeem(owner));
+    assert(ahead?.bytes.length !== 0, 'A page that was read ahead was returned before its use');
+    const read = ahead ?? (await readSegment(this.#resources, segment, this.epochs, offset, limits));
+    if (owner === undefined || read === undefined || this.#isClosed || segment.isDropped) return read;
+    const { nextOffset } = read;
+    if (read.bytes.length === 0 || nextOffset >= segment.nextOffset || this.#isCached(nextOffset)) return read;
+    const next = bookmarks.add({ segment, offset: nextOffset, maxBytes });
+    if (bookmark !== undefined && storedSizeBytes(read.bytes, 0) <= maxBytes) {
+      next?.readAhead(owner, (pages) =>
+        readSegment(this.#resources, segment, this.epochs, nextOffset, { maxBytes, atLeastOne: false, owner: pages }),
+      );
+    }
+    return read;
   }
 
   /** Writes the next piece of the tail to its file; false if everything is written. */
@@ -478,7 +507,7 @@ export class SegmentedLog implements TailOwner {
     await this.#files.appendToSegment(segment, pieces);
     segment.writtenBytes += sizeBytes;
     for (const { chunk, usedBytes } of written) {
-      if (!chunk.released) this.#unwrittenBytes -= usedBytes - chunk.writtenBytes;
+      if (!chunk.isEvicted) this.#unwrittenBytes -= usedBytes - chunk.writtenBytes;
       chunk.writtenBytes = usedBytes;
     }
     this.#releaseDropped();
@@ -516,9 +545,9 @@ export class SegmentedLog implements TailOwner {
     for (let first = this.#chunks[0]; first !== undefined && first.usedBytes > 0; first = this.#chunks[0]) {
       if (first.writtenBytes < first.usedBytes) return;
       this.#chunks.shift();
-      this.#resources.tail.release(first);
       // Without this, each checkpoint would double the page of a quiet follower.
       if (this.#chunks.length === 0) this.#previousPageBytes = Math.max(first.usedBytes, first.page.length / 4);
+      this.#resources.tail.release(first);
     }
   }
 

@@ -97,3 +97,13 @@ export function storedBatchFlaw(bytes: Uint8Array, at: number, end: number): str
   if (stored !== computed) return `checksum is ${computed} instead of ${stored}`;
   return undefined;
 }
+
+/** A batch must start at `offset`, or after it up to `gapsTo`. */
+export interface ExpectedBatch {
+  readonly offset: number;
+  readonly gapsTo: number;
+}
+
+export function follows(baseOffset: number, { offset, gapsTo }: ExpectedBatch): boolean {
+  return baseOffset === offset || (baseOffset > offset && baseOffset <= gapsTo);
+}

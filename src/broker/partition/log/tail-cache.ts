@@ -2,12 +2,13 @@
  * Caches the newest batches of all partitions of a broker, under one memory budget.
  *
  * Apply copies every batch into a page, which serves both caught-up consumers and file writes. The oldest pages are
- * evicted first, but only once they are written. A page is reused only if no view of it was handed out, so a slow
- * connection never sees its bytes change.
+ * evicted first, but only once they are written. A page is reused once all its readers have released it, and never if
+ * one of them had no {@link PageOwner}.
  */
 import { assert } from '../../../std/assert.ts';
+import type { PageLoan, PageOwner } from '../../../std/page-owner.ts';
 import type { LogSegment } from './log-segment.ts';
-import { PagePool } from './page-pool.ts';
+import { PagePool, type PagePoolMachine, pageClassOf } from './page-pool.ts';
 
 const PAGE_BYTES_MIN = 4 * 1024;
 const PAGE_BYTES_MAX = 256 * 1024;
@@ -29,7 +30,7 @@ export interface TailOwner {
 }
 
 /** Consecutive batches of one segment in one page. */
-export class TailChunk {
+export class TailChunk implements PageLoan {
   readonly owner: TailOwner;
   readonly page: Uint8Array;
   readonly segment: LogSegment;
@@ -43,16 +44,18 @@ export class TailChunk {
   writtenBytes = 0;
   /** Prefix that the owner was asked to write because the budget is used up. */
   askedBytes = 0;
-  /** A view of the page was handed out, so it must not be reused. */
-  shared = false;
-  released = false;
+  isEvicted = false;
   readonly markOffsets: number[] = [];
   readonly markPositions: number[] = [];
   /** Links in the cache's list of live chunks, in allocation order. */
   older: TailChunk | undefined;
   newer: TailChunk | undefined;
+  readonly #pool: PagePool;
+  /** The cache, and each view that has not been released. */
+  #holders = 1;
 
-  constructor(owner: TailOwner, page: Uint8Array, segment: LogSegment) {
+  constructor(owner: TailOwner, page: Uint8Array, segment: LogSegment, pool: PagePool) {
+    this.#pool = pool;
     this.owner = owner;
     this.page = page;
     this.segment = segment;
@@ -79,6 +82,20 @@ export class TailChunk {
     return at;
   }
 
+  /** Without a `reader`, the view stays valid for ever. */
+  view(from: number, to: number, reader: PageOwner | undefined): Uint8Array {
+    this.#holders++;
+    reader?.hold(this);
+    return this.page.subarray(from, to);
+  }
+
+  release(): void {
+    if (--this.#holders > 0) return;
+    assert(this.isEvicted, 'A cached page has lost its last holder');
+    // A write of the rest may still be under way.
+    if (this.writtenBytes === this.usedBytes && this.page.length <= PAGE_BYTES_MAX) this.#pool.giveBack(this.page);
+  }
+
   /** Last marked batch boundary at or before `offset`. */
   markBefore(offset: number): number {
     return this.markPositions[lastAtMost(this.markOffsets, offset)]!;
@@ -98,12 +115,13 @@ export class TailCache {
   /** A doubly linked list, because most chunks are released while much older ones remain. */
   #oldest: TailChunk | undefined;
   #newest: TailChunk | undefined;
-  readonly #free = new PagePool(FREE_BYTES_MAX);
+  readonly #free: PagePool;
   /** Chunk count per owner. */
   readonly #owners = new Map<TailOwner, number>();
   #awaitingRoom: (() => void)[] = [];
 
-  constructor(budgetBytes: number) {
+  constructor(budgetBytes: number, machine: PagePoolMachine) {
+    this.#free = new PagePool(FREE_BYTES_MAX, machine);
     this.budgetBytes = budgetBytes;
     let pageBytes = PAGE_BYTES_MIN;
     while (pageBytes < PAGE_BYTES_MAX && pageBytes * 16 <= budgetBytes) pageBytes *= 2;
@@ -134,7 +152,7 @@ export class TailCache {
   allocate(owner: TailOwner, segment: LogSegment, sizeBytes: number, previousPageBytes: number): TailChunk {
     this.#owners.set(owner, (this.#owners.get(owner) ?? 0) + 1);
     const page = this.#page(sizeBytes, previousPageBytes);
-    const chunk = new TailChunk(owner, page, segment);
+    const chunk = new TailChunk(owner, page, segment, this.#free);
     this.#usedBytes += page.length;
     chunk.older = this.#newest;
     if (this.#newest === undefined) this.#oldest = chunk;
@@ -144,8 +162,8 @@ export class TailCache {
   }
 
   release(chunk: TailChunk): void {
-    assert(!chunk.released, 'A chunk was released twice');
-    chunk.released = true;
+    assert(!chunk.isEvicted, 'A chunk was released twice');
+    chunk.isEvicted = true;
     this.#unlink(chunk);
     const { owner, page } = chunk;
     this.#usedBytes -= page.length;
@@ -154,8 +172,7 @@ export class TailCache {
     assert(count !== undefined, 'A released chunk has an unknown owner');
     if (count === 1) this.#owners.delete(owner);
     else this.#owners.set(owner, count - 1);
-    if (chunk.shared || chunk.writtenBytes < chunk.usedBytes) return;
-    if (page.length <= PAGE_BYTES_MAX) this.#free.giveBack(page);
+    chunk.release();
   }
 
   /** Evicts the oldest pages down to the budget. Called after pages are added or written. */
@@ -168,7 +185,7 @@ export class TailCache {
         break;
       }
       chunk.owner.dropOldestChunk(chunk);
-      assert(chunk.released, 'A dropped chunk must be released');
+      assert(chunk.isEvicted, 'A dropped chunk must be released');
     }
   }
 
@@ -204,13 +221,6 @@ export class TailCache {
     const pageBytes = pageClassOf(Math.max(PAGE_BYTES_MIN, sizeBytes, wantedBytes));
     return this.#free.take(pageBytes, Math.max(sizeBytes, pageBytes / 2));
   }
-}
-
-/** Rounds up to a size class. There are four per power of two, so a 65 KiB batch does not take 128 KiB. */
-function pageClassOf(bytes: number): number {
-  let step = PAGE_BYTES_MIN / 4;
-  while (step * 8 < bytes) step *= 2;
-  return Math.ceil(bytes / step) * step;
 }
 
 /** The index of the last value ≤ `limit`. `values` must ascend, and start at or below `limit`. */

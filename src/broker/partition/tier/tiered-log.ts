@@ -2,7 +2,9 @@
  * Reads a partition's whole log: local segments, tiered storage, and the backup that it was restored from. If a segment
  * is released during a read or search, the operation falls back to the bucket.
  */
+
 import { ObjectStoreError } from '../../../std/object-store.ts';
+import type { PageOwner } from '../../../std/page-owner.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { LogRead, SegmentedLog } from '../log/segmented-log.ts';
@@ -60,10 +62,15 @@ export class TieredLog implements ColdLog {
   }
 
   /** Like {@link SegmentedLog.read}, for any offset. May reject with an ObjectStoreError, or hang: set a timeout. */
-  read(offset: number, maxBytes: number, atLeastOne: boolean): LogRead | Promise<LogRead | undefined> {
+  read(
+    offset: number,
+    maxBytes: number,
+    atLeastOne: boolean,
+    owner?: PageOwner,
+  ): LogRead | Promise<LogRead | undefined> {
     const { log, tier } = this.#replica;
     if (offset < log.localStartOffset) return this.#readCold(offset, maxBytes, atLeastOne);
-    const read = log.read(offset, maxBytes, atLeastOne);
+    const read = log.read(offset, maxBytes, atLeastOne, owner);
     return tier.isNone || !(read instanceof Promise) ? read : this.#orCold(read, offset, maxBytes, atLeastOne);
   }
 

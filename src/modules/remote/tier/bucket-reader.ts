@@ -7,10 +7,11 @@
 
 import type { EpochTable } from '../../../broker/partition/log/epoch-table.ts';
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
-import { type BatchStart, batchFlaw, type ExpectedBatch } from '../../../broker/partition/log/segment-reader.ts';
+import { type BatchStart, batchFlaw } from '../../../broker/partition/log/segment-reader.ts';
 import type { LogRead } from '../../../broker/partition/log/segmented-log.ts';
 import {
   BATCH_HEADER_BYTES,
+  type ExpectedBatch,
   storedBaseOffset,
   storedMaxTimestampMs,
   storedNextOffset,
