@@ -19,6 +19,7 @@ import { CpuGroup } from './cpu-group.ts';
 import { FlotillaKind, type FlotillaOptions } from './flotilla-system.ts';
 import { GivenKind } from './given-system.ts';
 import { describeEnvironment, takeSnapshot, usageBetween } from './machine.ts';
+import { describeNativeRates } from './native-rates.ts';
 import { PeerKind, peerHome, runPeerTool } from './peer-system.ts';
 import { drawPictures } from './pictures.ts';
 import { mergeCells, type Results } from './results.ts';
@@ -57,7 +58,7 @@ interface Options {
   readonly earlier?: string;
   readonly kafka?: true;
   readonly peerScript?: string;
-  readonly peer: 'default' | 'fsync' | 'both' | 'none';
+  readonly peer?: 'default' | 'fsync' | 'both' | 'none';
   readonly fsyncProperty: string;
   readonly property: string[];
   readonly bootstrap?: string[];
@@ -102,9 +103,10 @@ const options = new Command()
   )
   .option('--peer-script <PATH>', 'script of another system to compare with')
   .addOption(
-    new Option('--peer <VARIANT>', 'default settings, an fsync before each acknowledgement, both, or only its tools')
-      .choices(['default', 'fsync', 'both', 'none'])
-      .default('default'),
+    new Option(
+      '--peer <VARIANT>',
+      'default settings, an fsync before each acknowledgement, both, or only its tools (default: default, for compare both)',
+    ).choices(['default', 'fsync', 'both', 'none']),
   )
   .option('--fsync-property <KEY=VALUE>', 'the property that makes the peer fsync', 'log.flush.interval.messages=1')
   .option('--property <KEY=VALUE>', 'property of the Flotilla brokers, for experiments; repeatable', words, [])
@@ -152,7 +154,7 @@ async function measure(): Promise<void> {
   const peerScript = options.kafka ? KAFKA_SCRIPT : options.peerScript && resolve(options.peerScript);
   const kinds = await kindsOf(directory, peerScript, isComparison);
   const results: Results = {
-    environment: describeEnvironment(group.description),
+    environment: { ...describeEnvironment(group.description), libraries: describeNativeRates() },
     command: `npm run bench -- ${process.argv.slice(2).join(' ')}`,
     systems: kinds.map(({ name }) => name),
     cells: [],
@@ -303,10 +305,11 @@ async function kindsOf(
   console.error(`Installing the peer into ${peerHome()}`);
   await runPeerTool(peerScript, ['install']);
   const peer = { script: peerScript, directory };
-  if (options.peer === 'default' || options.peer === 'both') {
+  const variant = options.peer ?? (isComparison ? 'both' : 'default');
+  if (variant === 'default' || variant === 'both') {
     kinds.push(new PeerKind({ ...peer, name: 'Kafka', port: options.peerPort, properties: common }));
   }
-  if (options.peer === 'fsync' || options.peer === 'both') {
+  if (variant === 'fsync' || variant === 'both') {
     const port = options.peerPort + FSYNC_PORT_OFFSET;
     kinds.push(new PeerKind({ ...peer, name: 'Kafka-fsync', port, properties: [...common, options.fsyncProperty] }));
   }

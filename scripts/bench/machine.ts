@@ -19,6 +19,8 @@ export interface Environment {
   readonly node: string;
   readonly java: string | undefined;
   readonly commit: string;
+  /** The rates of the native libraries, in words. */
+  readonly libraries?: string;
   /** How the scheduler shares the CPU between the processes measured. */
   readonly scheduling: string;
   readonly loadAtStart: number;

@@ -22,7 +22,7 @@ const SLOT_OWN = 1;
 /** Keeps the previous run's deletions and elections out of the next run. */
 const SETTLE_MS = 1_000;
 const CELL_LIMIT_SECONDS = 240;
-const HEAT_LIMIT_SECONDS = 600;
+const HEAT_LIMIT_SECONDS = 1200;
 const START_LIMIT_SECONDS = 180;
 const WIPE_LIMIT_SECONDS = 60;
 /** The machine counts as idle if a busy loop gets this fraction of a core. */

@@ -37,7 +37,8 @@ export function renderSummary(
 export function renderEnvironment(environment: Environment): string {
   const { cpu, cores, memoryGb, kernel, node, java, commit, date, scheduling, loadAtStart, loadAtEnd } = environment;
   const versions = java === undefined ? `Node ${node}` : `Node ${node}, ${java}`;
-  return `- ${date} UTC, commit ${commit}: ${cores} × ${cpu}, ${memoryGb} GB, ${kernel}; ${versions}; ${scheduling}; load average ${loadAtStart.toFixed(2)} at the start, ${loadAtEnd.toFixed(2)} at the end`;
+  const libraries = environment.libraries === undefined ? '' : `\n  - ${environment.libraries}`;
+  return `- ${date} UTC, commit ${commit}: ${cores} × ${cpu}, ${memoryGb} GB, ${kernel}; ${versions}; ${scheduling}; load average ${loadAtStart.toFixed(2)} at the start, ${loadAtEnd.toFixed(2)} at the end${libraries}`;
 }
 
 function renderTable(cells: readonly CellResult[]): string {

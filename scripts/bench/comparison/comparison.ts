@@ -5,8 +5,11 @@ import { type Cell, type Context, type Outcome, sleep, type Workload } from '../
 import { brokersCpu, recordsPerSecond, residentMemory } from '../workloads/figures.ts';
 import { columnOf, measureTool, produceForAWhile } from '../workloads/tools.ts';
 import { readBacklog, sendAndDeliver, sendKeyed } from './kafkajs-loads.ts';
+import { readCached, readFromDisk, writeBatches } from './light-loads.ts';
 import { BACKLOG_RECORDS, createTopics, PARTITIONS, RECORD_BYTES, topicsOf } from './topics.ts';
+import { warmUp } from './warm-up.ts';
 
+const READERS = 3;
 const PRODUCED_RECORDS = 150_000;
 /** The JVM compiles a method fully after about 15,000 calls. */
 const WARM_UP_SENDS = { short: 500, full: 20_000 };
@@ -18,7 +21,7 @@ function cell(id: string, label: string, run: Cell['run']): Cell {
 
 export const comparison: Workload = {
   name: 'compare',
-  about: 'everyday work with kafkajs and the Java clients',
+  about: 'everyday work with kafkajs and the Java clients, and the brokers alone with light clients',
   everyday: false,
   warmUpRounds: 1,
   async heat(context, secondsMin) {
@@ -27,6 +30,7 @@ export const comparison: Workload = {
     await sendAndDeliver(context, WARM_UP_SENDS[context.scale], 0);
     for (let run = 0; run < WARM_UP_KEYED_RUNS[context.scale] || performance.now() < endMs; run++)
       await sendKeyed(context, run % 2 === 0 ? 'plaintext' : 'TLS');
+    if (context.scale === 'full') await warmUpFully(context);
   },
   cells: () => [
     cell('keyed', 'kafkajs, 100 keyed records a send', (context) => sendKeyed(context, 'plaintext')),
@@ -39,8 +43,26 @@ export const comparison: Workload = {
     cell('java-producer', 'Java producer, defaults', produceWithDefaults),
     cell('batches-12', 'Java producer, 64 KB batches', (context) => produceBatches(context, PARTITIONS)),
     cell('batches-100', 'Java producer, 64 KB batches, 100 partitions', (context) => produceBatches(context, 100)),
+    cell('light-read', 'Light reader', readCached),
+    cell('light-disk', 'Light reader, cold page cache', readFromDisk),
+    ...[PARTITIONS, 100].flatMap((count) => [
+      cell(`light-write-${count}`, `Light writer, ${count} partitions`, (context) => writeBatches(context, count)),
+      cell(`light-mixed-${count}`, `Light writer, ${count} partitions, three readers`, (context) =>
+        writeBatches(context, count, READERS),
+      ),
+    ]),
   ],
 };
+
+async function warmUpFully(context: Context): Promise<void> {
+  const loads = {
+    'keyed sends': () => sendKeyed(context, 'plaintext'),
+    reads: () => readCached(context),
+    writes: () => writeBatches(context, PARTITIONS, READERS).finally(() => context.deleteTopics()),
+  };
+  for (const [name, load] of Object.entries(loads))
+    if (!(await warmUp(load))) console.error(`Warning: ${context.system.name} is still getting faster at ${name}`);
+}
 
 async function idle(context: Context): Promise<Outcome> {
   const before = context.takeSnapshot();

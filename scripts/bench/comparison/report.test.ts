@@ -30,6 +30,11 @@ test('a higher rate counts for Flotilla, and a higher latency against it, in noi
   expect(drawComparison(rows)).toMatch(/A &amp; B<.*>2.00x<.*p50<.*>0.50x</s);
 });
 
+test('a Kafka that fsyncs gets a last column, and the ratio stays that to the default one', () => {
+  const cell = cellOf(run('Flotilla', 0, 300, 4), run('Kafka', 0, 100, 2), run('Kafka-fsync', 0, 50, 9));
+  expect(renderComparison(comparedRows([cell]))).toContain('| 300 | 100 | 3.00x | 50 |');
+});
+
 test('work that failed on one system has no row', () => {
   expect(comparedRows([cellOf(run('Flotilla', 0, 300, 4)), cellOf()])).toEqual([]);
 });

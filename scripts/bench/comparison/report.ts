@@ -5,6 +5,7 @@ import { type CellResult, ratioOf, type Spread, summarize } from '../results.ts'
 
 const OURS = 'Flotilla';
 const THEIRS = 'Kafka';
+const FSYNCING = 'Kafka-fsync';
 const CHART = { width: 880, left: 370, right: 810, top: 64, rowHeight: 26 };
 
 export interface ComparedRow {
@@ -13,16 +14,26 @@ export interface ComparedRow {
   readonly ours: number;
   readonly theirs: number;
   readonly ratio: Spread;
+  readonly theirsWithFsync: number | undefined;
 }
 
 /** Leaves out a figure that one of the systems lacks. */
 export function comparedRows(cells: readonly CellResult[]): ComparedRow[] {
   return cells.map(withAllRuns).flatMap((cell) =>
     (cell.runs[0]?.figures ?? []).flatMap(({ name, unit, better }) => {
-      const [ours, theirs] = [OURS, THEIRS].map((system) => summarize(cell, system, name)?.median);
+      const [ours, theirs, theirsWithFsync] = [OURS, THEIRS, FSYNCING].map(
+        (system) => summarize(cell, system, name)?.median,
+      );
       const ratio = better === 'lower' ? ratioOf(cell, THEIRS, OURS, name) : ratioOf(cell, OURS, THEIRS, name);
       if (ours === undefined || theirs === undefined || ratio === undefined) return [];
-      return { label: name === 'throughput' ? cell.label : `${cell.label}: ${name}`, unit, ours, theirs, ratio };
+      return {
+        label: name === 'throughput' ? cell.label : `${cell.label}: ${name}`,
+        unit,
+        ours,
+        theirs,
+        ratio,
+        theirsWithFsync,
+      };
     }),
   );
 }
@@ -34,14 +45,16 @@ function withAllRuns(cell: CellResult): CellResult {
 
 export function renderComparison(rows: readonly ComparedRow[]): string {
   const rounded = (value: number): string => number(Number(value.toPrecision(3)));
-  const lines = rows.map(({ label, unit, ours, theirs, ratio }) => [
+  const hasFsync = rows.some(({ theirsWithFsync }) => theirsWithFsync !== undefined);
+  const lines = rows.map(({ label, unit, ours, theirs, ratio, theirsWithFsync = Number.NaN }) => [
     label,
     unit,
     rounded(ours),
     rounded(theirs),
     renderRatio(ratio),
+    ...(hasFsync ? [rounded(theirsWithFsync)] : []),
   ]);
-  const header = ['Work', 'Unit', OURS, THEIRS, `${OURS}'s advantage`];
+  const header = ['Work', 'Unit', OURS, THEIRS, `${OURS}'s advantage`, ...(hasFsync ? [`${THEIRS} with fsync`] : [])];
   return [header, header.map(() => '---'), ...lines].map((line) => `| ${line.join(' | ')} |\n`).join('');
 }
 
