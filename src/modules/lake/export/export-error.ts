@@ -18,3 +18,10 @@ export function errorTypeOf(error: unknown): ErrorType {
   if (error instanceof TableError || error instanceof ObjectStoreError) return error.kind;
   return 'internal';
 }
+
+/** `exists` is undefined if the metadata could not be refreshed. */
+export function checkTopicExists(exists: boolean | undefined): void {
+  if (exists === undefined) throw new ExportError('unavailable', 'Cannot check whether the topic still exists');
+  if (!exists)
+    throw new ExportError('foreign', "The topic was deleted, but this broker's metadata is not up to date yet");
+}

@@ -5,6 +5,7 @@
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest, ExportTable } from '../../../iceberg/export-table.ts';
 import type { OffsetRange, RecordSlice } from './encoder.ts';
+import { checkTopicExists } from './export-error.ts';
 import type { ExportCounters } from './export-status.ts';
 import { decodeWatermark, type ExportWatermark, encodeWatermark, type NextOffset } from './export-watermark.ts';
 import { earlierIn } from './exported-rows.ts';
@@ -13,13 +14,13 @@ import type { LiveFile } from './live-files.ts';
 import { readRejects } from './read-rejects.ts';
 import { rejectFingerprint } from './reject-fingerprint.ts';
 import { TableAppender } from './table-appender.ts';
+import type { RecordSource } from './topic-cursor.ts';
 
 export interface RejectsTableOptions {
   readonly table: ExportTable;
   readonly files: () => AsyncIterable<LiveFile>;
   readonly counters: ExportCounters;
-  /** Throws if the topic has been deleted. */
-  readonly checkTopic: () => Promise<void>;
+  readonly source: Pick<RecordSource, 'exists'>;
 }
 
 /** Rejects from earlier exporters beyond the main table's watermark, by partition. */
@@ -46,19 +47,19 @@ export class RejectsTable {
 
   /** `current` is the main table's watermark. Returns undefined if another exporter is active. */
   static async open(options: RejectsTableOptions, current: ExportWatermark): Promise<RejectsTable | undefined> {
-    const { table, files, checkTopic } = options;
+    const { table, files, source } = options;
     await table.refresh();
     const appender = new TableAppender(table);
     const found = table.watermark === undefined ? undefined : decodeWatermark(table.watermark);
     const before = found?.topicId === current.topicId ? found : current;
     // The other topic may be our successor, whose watermark must stay.
-    if (found !== undefined && found !== before) await checkTopic();
+    if (found !== undefined && found !== before) checkTopicExists(await source.exists());
     const { clusterId, exporterId } = current;
     // An empty append fences earlier exporters, whose later rejects would be missed here.
     const watermark = encodeWatermark({ ...before, clusterId, exporterId });
     if ((await appender.append({ files: [], watermark })) === 'overtaken') return undefined;
-    // If the topic still exists, its successor's fence comes after ours.
-    await checkTopic();
+    // If the topic still exists, its successor's fence comes after ours. Without a metadata quorum, the export goes on.
+    checkTopicExists((await source.exists()) ?? true);
     return new RejectsTable(options, appender, await findPending(files, before, current));
   }
 

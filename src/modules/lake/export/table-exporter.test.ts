@@ -1087,6 +1087,34 @@ describe('TableExporter', () => {
     expect(again).toMatchObject({ rows: 22, duplicates: 2, missing: 0 });
   });
 
+  it('begins a run without a metadata quorum', async () => {
+    settings = { ...settings, mode: 'json' };
+    Object.assign(topic, { exists: async () => undefined });
+    topic.write(0, 3);
+    const exporter = start();
+    await time.runFor(5_000);
+    expect(exporter.status).toMatchObject({ state: 'running', lagRecords: 0, deadLetters: 3 });
+  });
+
+  it('writes nothing to verify a recreated topic, and keeps counting the earlier dead letters', async () => {
+    settings = { ...settings, mode: 'json' };
+    topic.write(0, 3);
+    start();
+    await time.runFor(5_000);
+    exporters[0]!.stop();
+    topic = Object.assign(new Topic(3), { topicId: 'BAAAAAAAAAAAAAAAAAAAAQ' });
+    settings = { ...settings, isPaused: true };
+    const stored: string[] = [];
+    bucket.onStored = (key) => stored.push(key);
+    await time.settle(start().verify());
+    expect(stored).toEqual([]);
+    exporters[1]!.stop();
+    settings = { ...settings, isPaused: false };
+    const exporter = start();
+    await time.runFor(5_000);
+    expect(exporter.status.deadLetters).toBe(3);
+  });
+
   it('verifies a recreated topic that has no records yet', async () => {
     topic.write(0, 4);
     const deleted = start();

@@ -56,7 +56,7 @@ export class TableRepairs {
     this.#tables.checkWhole(positions);
     const cursor = TopicCursor.atStart(positions);
     if (cursor.lag(positions) > 0) throw nothingYet();
-    return { ...cursor, ...(await this.#tables.newIdentity(table)) };
+    return { ...cursor, ...(await this.#tables.earlierTopics(table)) };
   }
 
   /** A cheap approximation of {@link verify} from row counts. */

@@ -12,7 +12,7 @@ import type { TableSettings } from '../../../std/table-settings.ts';
 import { ColumnReplacer } from './column-replacer.ts';
 import type { Encoder, RowFormat, TableMode } from './encoder.ts';
 import { JsonLayout } from './encoding/json-layout.ts';
-import { ExportError } from './export-error.ts';
+import { checkTopicExists, ExportError } from './export-error.ts';
 import { ExportRun } from './export-run.ts';
 import type { ExportCounters } from './export-status.ts';
 import {
@@ -191,11 +191,7 @@ export class TopicTables {
         writer: new TableWriter({ table, format, encoder, replacer: this.replacer, random }),
         openRejects: async (current) => {
           const { table: rejects } = await this.open('rejects');
-          const checkTopic = (): Promise<void> => this.#checkTopic();
-          return RejectsTable.open(
-            { table: rejects, files: () => readFiles('rejects'), counters, checkTopic },
-            current,
-          );
+          return RejectsTable.open({ table: rejects, files: () => readFiles('rejects'), counters, source }, current);
         },
         identity,
         clock,
@@ -353,7 +349,7 @@ export class TopicTables {
     const { earlier, earlierRejects } = before;
     if (before.topicId === source.topicId) return { ...identity, earlier, earlierRejects };
     // The table belongs to another incarnation of the topic. Ours is the later one only if it still exists.
-    await this.#checkTopic();
+    checkTopicExists(await source.exists());
     const owner = source.nameOf(before.topicId);
     if (owner !== undefined) {
       throw new ExportError(
@@ -365,26 +361,33 @@ export class TopicTables {
       { event: 'export-topic-recreated', topic: source.topic },
       'The topic was created again. Its records are appended after those of the deleted topic',
     );
-    const unpassed = await this.#fenceRejects(before, identity.exporterId);
-    return { ...identity, earlier: exportedRows(before), earlierRejects: [...earlierRejects, ...unpassed] };
+    await this.#fenceRejects(before, identity.exporterId);
+    return { ...identity, ...(await this.earlierTopics(table)) };
   }
 
-  async #checkTopic(): Promise<void> {
-    const exists = await this.#options.source.exists();
-    if (exists === undefined) throw new ExportError('unavailable', 'Cannot check whether the topic still exists');
-    if (!exists)
-      throw new ExportError('foreign', "The topic was deleted, but this broker's metadata is not up to date yet");
+  /** What deleted topics have left in a table that has no watermark of this topic yet. */
+  async earlierTopics(table: ExportTable): Promise<Pick<ExportWatermark, 'earlier' | 'earlierRejects'>> {
+    const before = this.#readAnyWatermark(table);
+    if (before === undefined) return { earlier: [], earlierRejects: [] };
+    const unpassed = await this.#unpassedRejects(before);
+    return { earlier: exportedRows(before), earlierRejects: [...before.earlierRejects, ...unpassed] };
   }
 
-  /** Keeps a deleted topic's exporter from adding rejects, and returns the ranges in which it has left pending ones. */
-  async #fenceRejects({ topicId, next }: ExportWatermark, exporterId: string): Promise<readonly PartitionRange[]> {
-    if (!(await this.#options.hasTable('rejects'))) return [];
+  /** Keeps a deleted topic's exporter from adding rejects after they were counted. */
+  async #fenceRejects({ clusterId, topicId }: ExportWatermark, exporterId: string): Promise<void> {
+    if (!(await this.#options.hasTable('rejects'))) return;
     const { table } = await this.open('rejects');
     await table.refresh();
-    const refused = table.watermark && decodeWatermark(table.watermark);
-    if (refused?.topicId !== topicId) return [];
-    if ((await table.append({ files: [], watermark: encodeWatermark({ ...refused, exporterId }) })) === 'overtaken')
+    const found = table.watermark && decodeWatermark(table.watermark);
+    if (found?.topicId !== topicId || found.clusterId !== clusterId) return;
+    if ((await table.append({ files: [], watermark: encodeWatermark({ ...found, exporterId }) })) === 'overtaken')
       throw new ExportError('unavailable', 'Another broker is still exporting the deleted topic');
+  }
+
+  /** Ranges in which a deleted topic may have left pending rejects, if its exporter stopped between the commits. */
+  async #unpassedRejects({ topicId, next }: ExportWatermark): Promise<readonly PartitionRange[]> {
+    const refused = await this.#rejectsWatermark();
+    if (refused?.topicId !== topicId) return [];
     return [...refused.next]
       .map(([partition, { offset: to }]) => ({ partition, from: next.get(partition)?.offset ?? 0, to }))
       .filter(({ from, to }) => from < to);
