@@ -154,7 +154,11 @@ export class ForwardedFetch {
     const answers = response?.responses.flatMap(({ partitions }) => partitions) ?? [];
     const sizeBytes = answers.reduce((sum, answer) => sum + bytesOf(answer), 0);
     // Response memory has run out since `maxBytes` was computed. The next round asks for less.
-    if (maxBytes > 1 && sizeBytes > 0 && responseMemory.isExhausted) return;
+    if (maxBytes > 1 && sizeBytes > 0 && responseMemory.isExhausted) {
+      // Only this broker's own part borrows pages.
+      if (broker === this.#parts.cluster.brokerId) this.#context.pages?.release();
+      return;
+    }
     responseMemory.take(sizeBytes);
     this.#heldBytes += sizeBytes;
     for (const [position, answer] of answers.entries()) {

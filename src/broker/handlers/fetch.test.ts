@@ -4,6 +4,7 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import { PersistentMap } from '../cluster/metadata/persistent-map.ts';
+import { MemoryBudget } from '../network/memory-budget.ts';
 import { aclKey } from '../security/acl.ts';
 import { AclAuthorizer } from '../security/authorizer.ts';
 import { fetchHandler } from './fetch.ts';
@@ -205,6 +206,20 @@ describe('Fetch from files', () => {
     );
     await broker.time.runFor(0);
     expect(logs.filter(({ reads }) => reads > 0)).toHaveLength(count);
+  });
+
+  test('reads a large batch once', async () => {
+    const services = { ...broker.services, responseMemory: new MemoryBudget(50e6) };
+    const logs = [0, 1, 2].map((partition) => broker.partition('t', partition));
+    for (const log of logs) {
+      log.append(1_100_000);
+      log.files = Promise.resolve();
+    }
+    const wanted = logs.map((_, partition) => ({ partition, partitionMaxBytes: 10e6 }));
+    expect(sizes(await fetch(wanted, { maxBytes: 50e6 }, 12, fetchHandler(services)))).toEqual(
+      Array(3).fill(1_100_000),
+    );
+    expect(logs.map(({ reads }) => reads)).toEqual([1, 1, 1]);
   });
 
   test('returns the same batches as from the cache, under any limits', async () => {

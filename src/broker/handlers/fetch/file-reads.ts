@@ -55,7 +55,7 @@ export class FileReads {
     for (let step = current + 1; step < this.#scope.targets.length && this.#early.size < EARLY_READS_MAX; step++) {
       const isNew = expected[step] === undefined;
       const target = this.#targetAt(step);
-      const maxBytes = expected[step] ?? expectedBytesOf(target);
+      const maxBytes = expected[step] ?? expectedBytesOf(target, roomBytes);
       bytesLeft -= maxBytes;
       if (bytesLeft < 0) return;
       expected[step] = maxBytes;
@@ -96,9 +96,10 @@ export function isInFile({ log, fetchOffset, isolation }: FetchTarget): boolean 
   return fetchOffset >= log!.localStartOffset && log!.bytesAvailable(fetchOffset, Infinity, isolation) === Infinity;
 }
 
-function expectedBytesOf(target: FetchTarget): number {
+/** An early read gets its share of the room, because it is wasted if its first batch does not fit. */
+function expectedBytesOf(target: FetchTarget, roomBytes: number): number {
   if (!isReadable(target)) return 0;
   const maxBytes = Math.max(0, target.maxBytes);
-  if (isInFile(target)) return Math.min(maxBytes, FILE_READ_BYTES);
+  if (isInFile(target)) return Math.min(maxBytes, Math.max(FILE_READ_BYTES, Math.floor(roomBytes / EARLY_READS_MAX)));
   return target.log!.bytesAvailable(target.fetchOffset, maxBytes, target.isolation);
 }

@@ -84,6 +84,15 @@ describe('reading ahead', () => {
     expect(budget.takenBytes).toBe(0);
   });
 
+  it('does not open the file of a log that was closed during the wait', async () => {
+    const { fixture, log, read } = await startLog();
+    const { bytes } = (await fixture.readAll())[4]!;
+    await fixture.time.settle(log.patch(log.segments[0]!, 4 * bytes.length, new Uint8Array(100)));
+    for (const offset of [0, 2]) await read(offset);
+    const [result] = await Promise.all([read(4), log.close()]);
+    expect([result.sizeBytes, fixture.resources.files.openCount]).toEqual([0, 0]);
+  });
+
   it.each([false, true])('reports a corrupt batch, unless it was repaired meanwhile (%s)', async (isRepaired) => {
     const { fixture, log, read } = await startLog();
     const { bytes } = (await fixture.readAll())[4]!;

@@ -475,6 +475,9 @@ export class SegmentedLog implements TailOwner {
     const bookmark = owner && bookmarks.take({ segment, offset, maxBytes });
     const ahead = bookmark && (await bookmark.redeem(owner));
     assert(ahead?.bytes.length !== 0, 'A page that was read ahead was returned before its use');
+    // Opening the file again could outlast its removal. The consumer's next request learns what has happened.
+    if (bookmark !== undefined && (this.#isClosed || segment.isDropped))
+      return ahead ?? { bytes: new Uint8Array(0), nextOffset: offset };
     const read = ahead ?? (await readSegment(this.#resources, segment, this.epochs, offset, limits));
     if (owner === undefined || read === undefined || this.#isClosed || segment.isDropped) return read;
     const { nextOffset } = read;
