@@ -585,8 +585,10 @@ export class ClusterSimulation {
     ];
     const stops = workloads.map((workload) => Promise.resolve(workload?.stop()));
     Promise.all(stops).catch((error: unknown) => this.#fail(error));
+    // An abandoned transaction times out after a minute on its coordinator's clock.
+    const limitMs = Math.ceil(CONVERGE_MS / Math.min(1, ...this.plan.clockRates));
     for (const [at, stopped] of stops.entries())
-      await this.#settle(stopped, CONVERGE_MS, `The requests to ${workloads[at]?.name}`);
+      await this.#settle(stopped, limitMs, `The requests to ${workloads[at]?.name}`);
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
     await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
