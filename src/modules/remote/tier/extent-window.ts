@@ -1,6 +1,6 @@
 /** Reads the batches of one tiered extent by byte position, fetching chunks on demand. */
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
-import { type BatchStart } from '../../../broker/partition/log/segment-reader.ts';
+import type { BatchStart } from '../../../broker/partition/log/segment-reader.ts';
 import {
   BATCH_HEADER_BYTES,
   follows,
