@@ -1,4 +1,4 @@
-/** Loads whose clients cost almost nothing. On a small machine, real clients take so much CPU that they hide the brokers. */
+/** Loads whose clients cost almost nothing. On a small machine, the CPU time of real clients hides the brokers. */
 import { type CpuUsage, usageBetween } from '../machine.ts';
 import { evictFiles } from '../page-cache.ts';
 import { produceThroughput } from '../produce-throughput.ts';
