@@ -46,7 +46,7 @@ export interface DiskFile {
   write(position: number, buffers: readonly Uint8Array[]): Promise<void>;
   /** Reads up to `length` bytes at `position`; shorter only at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
-  /** Returns the bytes read, fewer only at the end of the file. A direct file needs aligned memory. */
+  /** Returns the bytes read, fewer only at the end of the file. Aligned memory saves a direct file a copy. */
   readInto(position: number, bytes: Uint8Array): Promise<number>;
   /** fdatasync. */
   sync(): Promise<void>;

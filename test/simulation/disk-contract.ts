@@ -46,6 +46,9 @@ export function itKeepsTheDiskContract(make: () => Promise<DiskUnderTest>): void
     const memory = disk.allocateAligned(12_288);
     expect(await settle(file.readInto(8192, memory))).toBe(8192);
     expect(memory.slice(0, 8192)).toEqual(block.slice(4096));
+    const unaligned = new Uint8Array(8193).subarray(1);
+    expect(await settle(file.readInto(8192, unaligned))).toBe(8192);
+    expect(unaligned).toEqual(block.slice(4096));
     await expect(settle(file.read(1, 4096))).rejects.toThrow('align');
     await expect(settle(file.readInto(1, memory))).rejects.toThrow('align');
     await expect(settle(file.write(512, [block]))).rejects.toThrow('align');

@@ -211,7 +211,7 @@ class SimulatedHandle implements DiskFile {
   }
 
   async readInto(position: number, bytes: Uint8Array): Promise<number> {
-    this.#check(position, bytes.length, bytes.byteOffset);
+    this.#check(position, bytes.length, 0);
     return this.#mount.operate('read', this.path, position, bytes.length, () => {
       const read = this.#file.read(position, bytes.length);
       bytes.set(read);

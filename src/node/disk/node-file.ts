@@ -79,21 +79,15 @@ export class NodeFile implements DiskFile {
   }
 
   async read(position: number, length: number): Promise<Uint8Array> {
-    this.#check();
     noteBuffered(length);
     // Not from Node's shared pool, whose slices may not be aligned for word views.
     const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
-    const read = this.#direct ? await this.#readDirect(position, bytes) : await this.#fill(position, bytes);
+    const read = await this.readInto(position, bytes);
     return read === length ? bytes : bytes.subarray(0, read);
   }
 
-  async readInto(position: number, bytes: Uint8Array): Promise<number> {
-    this.#check();
-    if (this.#direct) {
-      assert(this.#memory.isAligned(bytes), `A direct read of ${this.path} needs aligned memory`);
-      assert(position % BLOCK_BYTES === 0, `A direct read of ${this.path} needs an aligned position`);
-    }
-    return this.#fill(position, bytes);
+  readInto(position: number, bytes: Uint8Array): Promise<number> {
+    return this.#direct ? this.#readDirect(position, bytes) : this.#fill(position, bytes);
   }
 
   async sync(): Promise<void> {
@@ -124,6 +118,7 @@ export class NodeFile implements DiskFile {
 
   /** Returns the number of bytes read, which is short only at the end of the file. */
   async #fill(position: number, bytes: Uint8Array): Promise<number> {
+    this.#check();
     let done = 0;
     while (done < bytes.length) {
       const read = await this.#disk.run<number>(this.#priority, 'read', this.path, (callback) =>
@@ -141,6 +136,7 @@ export class NodeFile implements DiskFile {
       position % BLOCK_BYTES === 0 && bytes.length % BLOCK_BYTES === 0,
       `A direct read of ${this.path} must be aligned`,
     );
+    if (this.#memory.isAligned(bytes)) return this.#fill(position, bytes);
     const scratch = this.#memory.borrow(Math.min(bytes.length, SCRATCH_BYTES));
     try {
       let done = 0;

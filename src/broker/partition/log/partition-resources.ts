@@ -23,7 +23,7 @@ export interface PartitionResources {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly tail: TailCache;
-  /** For consumers' reads of files. */
+  /** For the file reads of consumers and the scrub. */
   readonly readPages: PagePool;
   readonly bookmarks: Bookmarks;
   readonly files: FilePool;

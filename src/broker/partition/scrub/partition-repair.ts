@@ -48,7 +48,7 @@ export interface RepairOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'isBrokerLive'>;
   readonly peers: ScrubPeers;
-  readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'catchUpFreeBytesMin'>;
+  readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'readPages' | 'catchUpFreeBytesMin'>;
   readonly log: Log;
   readonly isStopped: () => boolean;
   /** The size of a walk's reads. */
@@ -110,7 +110,10 @@ export class PartitionRepair {
     return this.walk(target, segment, visit, await startAt(this.#options.resources, segment, offset));
   }
 
-  /** Visits the batches from `start` to `toOffset` and repairs corruption. Not whole if that fails or is stopped. */
+  /**
+   * Visits the batches from `start` to `toOffset` and repairs corruption. Not whole if that fails or is stopped. The
+   * bytes are valid only during their visit.
+   */
   async walk(
     target: ScrubTarget,
     segment: LogSegment,
@@ -119,8 +122,8 @@ export class PartitionRepair {
     toOffset?: number,
   ): Promise<Walk> {
     const { resources, isStopped, windowBytes } = this.#options;
-    const { disk } = resources;
-    const scan = new SegmentScan({ disk, windowBytes }, segment, () => target.log.epochs, start, toOffset);
+    const { disk, readPages } = resources;
+    const scan = new SegmentScan({ disk, readPages, windowBytes }, segment, () => target.log.epochs, start, toOffset);
     let found = 0;
     let place = { position: -1, times: 0 };
     /** The end of the last repair. Corruption that continues there is not counted again. */
@@ -298,7 +301,7 @@ function intact(
 
 /** The batch that has `offset`. Undefined means the whole segment, also if corruption hides the batch. */
 async function startAt(
-  resources: Pick<PartitionResources, 'files' | 'indexes'>,
+  resources: Pick<PartitionResources, 'files' | 'indexes' | 'readPages'>,
   segment: LogSegment,
   offset: number,
 ): Promise<BatchStart | undefined> {

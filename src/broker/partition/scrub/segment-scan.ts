@@ -8,6 +8,7 @@ import { type Disk, DiskError, type DiskFile, isUnreadable } from '../../../std/
 import { STORED_BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogSegment } from '../log/log-segment.ts';
+import { type PagePool, pageClassOf } from '../log/page-pool.ts';
 import { type BatchStart, batchFlaw } from '../log/segment-reader.ts';
 import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 
@@ -25,14 +26,21 @@ export interface SegmentFlaw {
 }
 
 export type ScanStep =
-  /** Whole, intact batches. */
+  /** Whole, intact batches, which are valid until the next step. */
   | { readonly kind: 'run'; readonly bytes: Uint8Array }
   | ({ readonly kind: 'flaw' } & SegmentFlaw)
   /** The limit was reached, or the segment left the log. */
   | { readonly kind: 'end' };
 
+interface ScanOptions {
+  readonly disk: Disk;
+  readonly readPages: PagePool;
+  readonly windowBytes: number;
+}
+
 export class SegmentScan {
   readonly #disk: Disk;
+  readonly #pool: PagePool;
   readonly #windowBytes: number;
   readonly #segment: LogSegment;
   readonly #epochs: () => EpochTable;
@@ -41,18 +49,20 @@ export class SegmentScan {
   #position: number;
   #offset: number;
   #file: DiskFile | undefined;
+  #page: Uint8Array | undefined;
   /** The last read hit the end of the file. */
   #isAtEnd = false;
 
   /** Scans from `start` to `toOffset` or the current end of the file. */
   constructor(
-    { disk, windowBytes }: { readonly disk: Disk; readonly windowBytes: number },
+    { disk, readPages, windowBytes }: ScanOptions,
     segment: LogSegment,
     epochs: () => EpochTable,
     start: BatchStart = { position: 0, baseOffset: segment.baseOffset },
     toOffset = Number.POSITIVE_INFINITY,
   ) {
     this.#disk = disk;
+    this.#pool = readPages;
     this.#windowBytes = windowBytes;
     this.#segment = segment;
     this.#epochs = epochs;
@@ -92,9 +102,15 @@ export class SegmentScan {
   }
 
   async close(): Promise<void> {
+    this.#returnPage();
     const file = this.#file;
     this.#file = undefined;
     await file?.close();
+  }
+
+  #returnPage(): void {
+    if (this.#page !== undefined) this.#pool.giveBack(this.#page);
+    this.#page = undefined;
   }
 
   /** Finds the intact prefix of `bytes`. It ends at a `flaw`, or at a batch that needs a window of `wanted` bytes. */
@@ -127,7 +143,9 @@ export class SegmentScan {
     const length = Math.ceil((to - from) / BLOCK_BYTES) * BLOCK_BYTES;
     try {
       this.#file ??= await this.#disk.openFile(this.#segment.logPath, { direct: this.#segment.isSealed });
-      const bytes = await this.#file.read(from, length);
+      this.#returnPage();
+      this.#page = this.#pool.take(pageClassOf(length), length);
+      const bytes = this.#page.subarray(0, await this.#file.readInto(from, this.#page.subarray(0, length)));
       this.#isAtEnd = from + bytes.length < to;
       return bytes.subarray(this.#position - from, to - from);
     } catch (error) {
