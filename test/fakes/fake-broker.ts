@@ -174,6 +174,10 @@ export class FakePartition implements PartitionLog {
     return true;
   }
 
+  isInFile(fetchOffset: number): boolean {
+    return this.files !== undefined && fetchOffset >= this.localStartOffset && fetchOffset < this.highWatermark;
+  }
+
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation: Isolation = 'uncommitted'): number {
     const readable = this.records.slice(fetchOffset, this.#endFor(isolation));
     const sizeBytes = readable.reduce((sum, { bytes }) => sum + bytes.length, 0);

@@ -130,6 +130,8 @@ export interface PartitionLog {
    * own timeout. Data that arrives late is kept for the next read.
    */
   prepareRead(fetchOffset: number): boolean;
+  /** Whether the offset is in a local file, and not in the tail cache. */
+  isInFile(fetchOffset: number): boolean;
   /** A cheap estimate for min_bytes, capped at `maxBytes`. An uncached offset gives `maxBytes`: no need to wait. */
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation?: Isolation): number;
   /**

@@ -529,6 +529,10 @@ export class Partition implements PartitionLog {
     return this.#records.prepare(fetchOffset);
   }
 
+  isInFile(fetchOffset: number): boolean {
+    return this.#stateMachine.log.isInFile(fetchOffset);
+  }
+
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation: Isolation = 'uncommitted'): number {
     return this.#reader.bytesAvailable(fetchOffset, maxBytes, isolation);
   }

@@ -31,17 +31,23 @@ export class FileReads {
   }
 
   /** Steps must ascend. `bytesLeft` is the room in the response. */
-  async read(step: number, bytesLeft: number, atLeastOne: boolean): Promise<ReadResult> {
+  read(step: number, bytesLeft: number, atLeastOne: boolean): ReadResult | Promise<ReadResult> {
     const target = this.#targetAt(step);
     const maxBytes = Math.min(Math.max(0, target.maxBytes), bytesLeft);
     const early = this.#early.get(step);
     this.#early.delete(step);
     const pending = early?.result ?? this.#read(target, maxBytes, atLeastOne);
-    this.#startAfter(step, bytesLeft - Math.min(maxBytes, FILE_READ_BYTES));
-    const result = await pending;
-    if (early === undefined || result.errorCode !== ErrorCode.NONE) return result;
-    const mayGetMore = result.sizeBytes === 0 && (atLeastOne || maxBytes > early.maxBytes);
-    return mayGetMore || result.sizeBytes > maxBytes ? this.#read(target, maxBytes, atLeastOne) : result;
+    if (pending instanceof Promise) this.#startAfter(step, bytesLeft - Math.min(maxBytes, FILE_READ_BYTES));
+    if (early === undefined) return pending;
+    return early.result.then((result) => {
+      if (result.errorCode !== ErrorCode.NONE) return result;
+      const mayGetMore = result.sizeBytes === 0 && (atLeastOne || maxBytes > early.maxBytes);
+      return mayGetMore || result.sizeBytes > maxBytes ? this.#read(target, maxBytes, atLeastOne) : result;
+    });
+  }
+
+  get hasUnused(): boolean {
+    return this.#early.size > 0;
   }
 
   /** Waits for the reads that the response had no use for. */
@@ -59,22 +65,22 @@ export class FileReads {
       bytesLeft -= maxBytes;
       if (bytesLeft < 0) return;
       expected[step] = maxBytes;
-      if (!isNew || maxBytes === 0 || !isInFile(target)) continue;
-      const result = this.#read(target, maxBytes, false);
+      if (!isNew || maxBytes === 0 || !target.log!.isInFile(target.fetchOffset)) continue;
+      const result = Promise.resolve(this.#read(target, maxBytes, false));
       // It is awaited later.
       result.catch(() => undefined);
       this.#early.set(step, { maxBytes, result });
     }
   }
 
-  async #read(
-    { log, fetchOffset, isolation }: FetchTarget,
-    maxBytes: number,
-    atLeastOne: boolean,
-  ): Promise<ReadResult> {
+  #read(target: FetchTarget, maxBytes: number, atLeastOne: boolean): ReadResult | Promise<ReadResult> {
     const pages = this.#pages && new PageOwner(this.#pages.budget);
-    const result = await log!.read(fetchOffset, maxBytes, atLeastOne, isolation, pages);
-    if (pages === undefined) return result;
+    const read = target.log!.read(target.fetchOffset, maxBytes, atLeastOne, target.isolation, pages);
+    if (pages === undefined) return read;
+    return read instanceof Promise ? read.then((result) => this.#keep(result, pages)) : this.#keep(read, pages);
+  }
+
+  #keep(result: ReadResult, pages: PageOwner): ReadResult {
     if (2 * result.sizeBytes >= pages.sizeBytes) {
       this.#pages?.hold(pages);
       return result;
@@ -91,15 +97,11 @@ export class FileReads {
   }
 }
 
-/** Whether the target has records to read that are local, and not in the tail cache. */
-export function isInFile({ log, fetchOffset, isolation }: FetchTarget): boolean {
-  return fetchOffset >= log!.localStartOffset && log!.bytesAvailable(fetchOffset, Infinity, isolation) === Infinity;
-}
-
 /** An early read gets its share of the room, because it is wasted if its first batch does not fit. */
 function expectedBytesOf(target: FetchTarget, roomBytes: number): number {
   if (!isReadable(target)) return 0;
-  const maxBytes = Math.max(0, target.maxBytes);
-  if (isInFile(target)) return Math.min(maxBytes, Math.max(FILE_READ_BYTES, Math.floor(roomBytes / EARLY_READS_MAX)));
-  return target.log!.bytesAvailable(target.fetchOffset, maxBytes, target.isolation);
+  const { log, fetchOffset, maxBytes, isolation } = target;
+  const bytes = log!.bytesAvailable(fetchOffset, Math.max(0, maxBytes), isolation);
+  if (!log!.isInFile(fetchOffset)) return bytes;
+  return Math.min(bytes, Math.max(FILE_READ_BYTES, Math.floor(roomBytes / EARLY_READS_MAX)));
 }

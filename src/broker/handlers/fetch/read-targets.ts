@@ -11,7 +11,7 @@ import { confirmed } from '../partition-access.ts';
 import type { ColdReads } from './cold-reads.ts';
 import type { FetchScope, PartitionResponse } from './fetch-scope.ts';
 import { divergenceOf, type FetchTarget, isServed } from './fetch-target.ts';
-import { FileReads, isInFile } from './file-reads.ts';
+import { FileReads } from './file-reads.ts';
 import { NO_REPLICA } from './replica-selector.ts';
 
 const NO_RECORDS: readonly Uint8Array[] = [];
@@ -60,9 +60,10 @@ export async function readTargets(
     if (cold?.has(position) === true) {
       const late = cold.resultOf(position);
       result = late !== undefined && (isEmpty || late.sizeBytes <= bytesLeft) ? late : undefined;
-    } else if (isInFile(target)) {
+    } else if (target.log!.isInFile(target.fetchOffset)) {
       files ??= new FileReads(scope, pages);
-      result = await files.read(step, bytesLeft, isEmpty);
+      const pending = files.read(step, bytesLeft, isEmpty);
+      result = pending instanceof Promise ? await pending : pending;
     } else {
       const pending = target.log!.read(target.fetchOffset, maxBytes, isEmpty, target.isolation, pages);
       result = pending instanceof Promise ? await pending : pending;
@@ -74,7 +75,7 @@ export async function readTargets(
     counters.recordBytesOut += result.sizeBytes;
     if (target.isFollower) counters.followerBytesOut += result.sizeBytes;
   }
-  if (files !== undefined) await files.finish();
+  if (files?.hasUnused === true) await files.finish();
   return answers;
 }
 

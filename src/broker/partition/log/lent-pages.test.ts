@@ -75,6 +75,23 @@ describe('reading ahead', () => {
     expect([budget.usedBytes, readPages.sizeBytes]).toEqual([0, 0]);
   });
 
+  it('serves each of several readers at the same offset at once', async () => {
+    const { fixture, log, budget, read } = await startLog();
+    for (const offset of [0, 0, 2, 2]) await read(offset);
+    await fixture.time.runFor(100);
+    const reads = [1, 2].map(() => log.read(4, 2_500, true, new PageOwner(budget)));
+    expect(reads).toMatchObject([{ nextOffset: 6 }, { nextOffset: 6 }]);
+  });
+
+  it('leaves a batch above the limit to the read that needs it', async () => {
+    const { fixture, append, read } = await startLog();
+    fixture.apply(batchesCommand([testBatch({ records: 1, valueBytes: 5_000 })]));
+    await append(20);
+    const ends = [];
+    for (const offset of [36, 38, 40, 41]) ends.push((await read(offset)).nextOffset);
+    expect(ends).toEqual([38, 40, 41, 43]);
+  });
+
   it.each([
     ['for a reader that jumps', 2 ** 20, [0, 10, 5]],
     ['when responses need the memory', 100_000, [0, 2, 4]],

@@ -38,6 +38,7 @@ interface NewSegment {
 export class LogSegment {
   readonly baseOffset: number;
   readonly path: string;
+  readonly logPath: string;
   /** Increases when the segment is rewritten, so that each version has its own file name. */
   readonly generation: number;
   /** Compaction may have left offset gaps below this offset. */
@@ -69,6 +70,7 @@ export class LogSegment {
     this.gapsTo = from.gapsTo ?? 0;
     const suffix = this.generation === 0 ? '' : `.${this.generation}`;
     this.path = `${directory}/${String(from.baseOffset).padStart(20, '0')}${suffix}`;
+    this.logPath = `${this.path}.log`;
     this.createdTimeMs = from.createdTimeMs;
     const known = 'sizeBytes' in from ? from : undefined;
     this.nextOffset = known?.nextOffset ?? from.baseOffset;
@@ -84,10 +86,6 @@ export class LogSegment {
   /** Offsets from here on belong to another segment. */
   get offsetLimit(): number {
     return this.baseOffset + OFFSETS_MAX;
-  }
-
-  get logPath(): string {
-    return `${this.path}.log`;
   }
 
   get offsetIndexPath(): string {

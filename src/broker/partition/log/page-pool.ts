@@ -3,7 +3,9 @@
  * That detaches its old views, so none of them can show the bytes of its next user.
  */
 import { assert } from '../../../std/assert.ts';
+import { entryOf } from '../../../std/entry-of.ts';
 import type { Timers } from '../../../std/environment.ts';
+import { Sweep } from '../../../std/sweep.ts';
 
 const SIZE_STEP_BYTES_MIN = 1024;
 /** Pages that nobody has needed for a whole interval are freed. */
@@ -27,12 +29,13 @@ export class PagePool {
   readonly #machine: PagePoolMachine;
   /** By size. */
   readonly #stacks = new Map<number, Stack>();
+  readonly #trimming: Sweep;
   #bytes = 0;
-  #isTrimScheduled = false;
 
   constructor(bytesMax: number, machine: PagePoolMachine) {
     this.#bytesMax = bytesMax;
     this.#machine = machine;
+    this.#trimming = new Sweep(machine.timers, TRIM_INTERVAL_MS, () => this.#trim());
   }
 
   get sizeBytes(): number {
@@ -53,12 +56,10 @@ export class PagePool {
     assert(length > 0, 'A page was returned twice');
     const page = Buffer.from(detach(used, length));
     this.#machine.watchReturnedPage?.(page);
-    const stack = this.#stacks.get(length);
-    if (stack === undefined) this.#stacks.set(length, { pages: [page], unneeded: 0 });
-    else stack.pages.push(page);
+    entryOf(this.#stacks, length, () => ({ pages: [], unneeded: 0 })).pages.push(page);
     this.#bytes += length;
     while (this.#bytes > this.#bytesMax) this.#free(this.#sizeToEvict(length));
-    this.#scheduleTrim();
+    this.#trimming.schedule();
   }
 
   /** Other sizes go first, since they are probably left from an earlier workload. */
@@ -73,17 +74,12 @@ export class PagePool {
     return sizeBytes;
   }
 
-  #scheduleTrim(): void {
-    if (this.#isTrimScheduled || this.#bytes === 0) return;
-    this.#isTrimScheduled = true;
-    this.#machine.timers.after(TRIM_INTERVAL_MS, () => {
-      for (const [size, stack] of this.#stacks) {
-        for (let left = stack.unneeded; left > 0; left--) this.#free(size);
-        stack.unneeded = stack.pages.length;
-      }
-      this.#isTrimScheduled = false;
-      this.#scheduleTrim();
-    });
+  #trim(): void {
+    for (const [size, stack] of this.#stacks) {
+      for (let left = stack.unneeded; left > 0; left--) this.#free(size);
+      stack.unneeded = stack.pages.length;
+    }
+    if (this.#bytes > 0) this.#trimming.schedule();
   }
 
   /** Dropping the page would leave it to a full collection, which an idle broker does not run. */

@@ -3,102 +3,102 @@
  * that begins at a bookmark is sequential. What is read ahead is verified like any read, and the written batches of a
  * segment never change, so it cannot go stale.
  */
+import { assert } from '../../../std/assert.ts';
+import { entryOf } from '../../../std/entry-of.ts';
 import type { Timers } from '../../../std/environment.ts';
 import { PageOwner } from '../../../std/page-owner.ts';
+import { Sweep } from '../../../std/sweep.ts';
 import type { LogSegment } from './log-segment.ts';
-import { type SegmentRead, windowBytesFor } from './segment-window.ts';
+import { FILE_READ_BYTES, type SegmentRead, windowBytesFor } from './segment-window.ts';
 
 /** A bookmark lasts for one or two intervals. A slower consumer gains nothing from reading ahead. */
 const EXPIRY_INTERVAL_MS = 1_000;
-const BOOKMARKS_MAX = 4_096;
+const BOOKMARKS_PER_SEGMENT_MAX = 64;
 /** Above this share of the budget, the memory is left to responses. */
 const BUDGET_SHARE = 1 / 4;
 
-export interface ReadPlace {
-  readonly segment: LogSegment;
+export class Bookmark {
   readonly offset: number;
   readonly maxBytes: number;
-}
-
-export class Bookmark {
-  readonly place: ReadPlace;
   isOld = false;
-  #ahead: { readonly pages: PageOwner; readonly read: Promise<SegmentRead | undefined> } | undefined;
+  /** Set while the disk is reading ahead. It never rejects. */
+  loading: Promise<void> | undefined;
+  #pages: PageOwner | undefined;
+  #read: SegmentRead | undefined;
 
-  constructor(place: ReadPlace) {
-    this.place = place;
-  }
-
-  get #costBytes(): number {
-    return windowBytesFor(this.place.maxBytes);
+  constructor(offset: number, maxBytes: number) {
+    this.offset = offset;
+    this.maxBytes = maxBytes;
   }
 
   /** A failure is ignored, because the consumer's own read will meet and report it. */
-  readAhead({ budget }: PageOwner, read: (pages: PageOwner) => Promise<SegmentRead | undefined>): void {
-    if (budget.usedBytes + this.#costBytes > BUDGET_SHARE * budget.limitBytes) return;
-    budget.take(this.#costBytes);
-    const pages = new PageOwner(budget);
-    this.#ahead = { pages, read: read(pages).catch(() => undefined) };
+  readAhead({ budget }: PageOwner, read: (pages: PageOwner) => Promise<SegmentRead>): void {
+    const costBytes = windowBytesFor(this.maxBytes);
+    if (budget.usedBytes + costBytes > BUDGET_SHARE * budget.limitBytes) return;
+    budget.take(costBytes);
+    this.#pages = new PageOwner(budget);
+    const finish = (result?: SegmentRead): void => {
+      this.loading = undefined;
+      if (result?.bytes.length !== 0) this.#read = result;
+    };
+    this.loading = read(this.#pages).then(finish, () => finish());
   }
 
-  /** Hands the batches that were read ahead to `owner`, or discards them. Call it once. */
-  async redeem(owner: PageOwner | undefined): Promise<SegmentRead | undefined> {
-    if (this.#ahead === undefined) return undefined;
-    const { pages } = this.#ahead;
-    const read = await this.#ahead.read;
-    pages.budget.release(this.#costBytes);
-    if (owner === undefined || read === undefined || read.bytes.length === 0) {
+  /** Hands the batches that were read ahead to `owner`, if there are any. Call it once, after {@link loading}. */
+  redeem(owner: PageOwner | undefined): SegmentRead | undefined {
+    assert(this.loading === undefined, 'A bookmark was redeemed while the disk was filling its page');
+    const pages = this.#pages;
+    if (pages === undefined) return undefined;
+    pages.budget.release(windowBytesFor(this.maxBytes));
+    if (owner === undefined || this.#read === undefined) {
       pages.release();
       return undefined;
     }
     owner.hold(pages, pages.sizeBytes);
-    return read;
+    assert(this.#read.bytes.length > 0, 'A page that was read ahead was returned before its use');
+    return this.#read;
+  }
+
+  async discard(): Promise<void> {
+    await this.loading;
+    this.redeem(undefined);
   }
 }
 
 export class Bookmarks {
-  readonly #timers: Timers;
-  readonly #bookmarks = new Map<string, Bookmark>();
-  #isExpiryScheduled = false;
+  /** Oldest first. */
+  readonly #bySegment = new Map<LogSegment, Bookmark[]>();
+  readonly #expiry: Sweep;
 
   constructor(timers: Timers) {
-    this.#timers = timers;
+    this.#expiry = new Sweep(timers, EXPIRY_INTERVAL_MS, () => this.#expire());
   }
 
-  /** Undefined if another consumer has one at this place, or if there are too many. */
-  add(place: ReadPlace): Bookmark | undefined {
-    const key = keyOf(place);
-    if (this.#bookmarks.has(key) || this.#bookmarks.size >= BOOKMARKS_MAX) return undefined;
-    const bookmark = new Bookmark(place);
-    this.#bookmarks.set(key, bookmark);
-    this.#scheduleExpiry();
+  add(segment: LogSegment, offset: number, maxBytes: number): Bookmark {
+    const bookmarks = entryOf(this.#bySegment, segment, () => []);
+    if (bookmarks.length === BOOKMARKS_PER_SEGMENT_MAX) void bookmarks.shift()!.discard();
+    const bookmark = new Bookmark(offset, Math.min(maxBytes, FILE_READ_BYTES));
+    bookmarks.push(bookmark);
+    this.#expiry.schedule();
     return bookmark;
   }
 
-  take(place: ReadPlace): Bookmark | undefined {
-    const key = keyOf(place);
-    const bookmark = this.#bookmarks.get(key);
-    if (bookmark === undefined) return undefined;
-    this.#bookmarks.delete(key);
-    if (bookmark.place.segment === place.segment && bookmark.place.maxBytes === place.maxBytes) return bookmark;
-    void bookmark.redeem(undefined);
+  take(segment: LogSegment, offset: number, maxBytes: number): Bookmark | undefined {
+    const bookmarks = this.#bySegment.get(segment) ?? [];
+    const at = bookmarks.findIndex((bookmark) => bookmark.offset === offset);
+    if (at < 0) return undefined;
+    const bookmark = bookmarks.splice(at, 1)[0]!;
+    if (bookmark.maxBytes === Math.min(maxBytes, FILE_READ_BYTES)) return bookmark;
+    void bookmark.discard();
     return undefined;
   }
 
-  #scheduleExpiry(): void {
-    if (this.#isExpiryScheduled || this.#bookmarks.size === 0) return;
-    this.#isExpiryScheduled = true;
-    this.#timers.after(EXPIRY_INTERVAL_MS, () => {
-      for (const bookmark of this.#bookmarks.values()) {
-        if (bookmark.isOld) void this.take(bookmark.place)?.redeem(undefined);
-        bookmark.isOld = true;
-      }
-      this.#isExpiryScheduled = false;
-      this.#scheduleExpiry();
-    });
+  #expire(): void {
+    for (const [segment, bookmarks] of this.#bySegment) {
+      while (bookmarks[0]?.isOld) void bookmarks.shift()!.discard();
+      for (const bookmark of bookmarks) bookmark.isOld = true;
+      if (bookmarks.length === 0) this.#bySegment.delete(segment);
+      else this.#expiry.schedule();
+    }
   }
-}
-
-function keyOf({ segment, offset }: ReadPlace): string {
-  return `${offset} ${segment.logPath}`;
 }

@@ -62,6 +62,24 @@ export async function readSegment(
   }
 }
 
+/** Continues an earlier read, without a search. The result is empty if the next batch is larger than `maxBytes`. */
+export async function readSegmentFrom(
+  shared: Shared,
+  segment: LogSegment,
+  epochs: EpochTable,
+  start: BatchStart,
+  { maxBytes, owner }: { readonly maxBytes: number; readonly owner: PageOwner },
+): Promise<SegmentRead> {
+  const use = await shared.files.use(segment.logPath);
+  const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, maxBytes, shared.readPages);
+  try {
+    return intactRun(segment, reader, epochs, start, await reader.load(start.position, 0), maxBytes);
+  } finally {
+    owner.hold(reader, reader.bytes.length);
+    use.release();
+  }
+}
+
 /** Where to start searching for a timestamp ≥ `timestampMs`. All earlier records in the segment are older. */
 export async function offsetBeforeTimestamp(
   shared: Shared,
@@ -211,31 +229,45 @@ async function collect(
   segment: LogSegment,
   reader: SegmentWindow,
   epochs: EpochTable,
-  { position: start, baseOffset: firstOffset }: BatchStart,
+  start: BatchStart,
   maxBytes: number,
   atLeastOne: boolean,
 ): Promise<SegmentRead> {
-  let at = await reader.batch(start, firstOffset);
+  let at = await reader.batch(start.position, start.baseOffset);
   const firstSize = storedSizeBytes(reader.bytes, at);
-  if (firstSize > maxBytes && !atLeastOne) return { bytes: new Uint8Array(0), nextOffset: firstOffset };
-  if (at + firstSize > reader.bytes.length) at = await reader.load(start, firstSize);
-  const from = at;
+  if (firstSize > maxBytes && !atLeastOne) return { bytes: new Uint8Array(0), nextOffset: start.baseOffset };
+  if (at + firstSize > reader.bytes.length) at = await reader.load(start.position, firstSize);
+  const read = intactRun(segment, reader, epochs, start, at, Math.max(maxBytes, firstSize));
+  if (read.bytes.length === 0) throw reader.damage(start.position, 'the batch length differs between two reads');
+  return read;
+}
+
+/** Verifies the batches that the window has from index `from` on, which is `start` in the file. */
+function intactRun(
+  segment: LogSegment,
+  reader: SegmentWindow,
+  epochs: EpochTable,
+  start: BatchStart,
+  from: number,
+  maxBytes: number,
+): SegmentRead {
   const { bytes } = reader;
-  const end = Math.min(bytes.length, from + Math.max(maxBytes, firstSize));
-  let nextOffset = firstOffset;
-  while (at + BATCH_HEADER_BYTES <= end && (at === from || at + storedSizeBytes(bytes, at) <= end)) {
-    const position = start + at - from;
+  const end = Math.min(bytes.length, from + maxBytes);
+  let nextOffset = start.baseOffset;
+  let at = from;
+  while (at + BATCH_HEADER_BYTES <= end && at + storedSizeBytes(bytes, at) <= end) {
     const flaw = batchFlaw(bytes, at, { offset: nextOffset, gapsTo: segment.gapsTo }, epochs);
     if (flaw !== undefined) {
       // Return the intact batches before the corruption. The next read reports it.
       if (at > from) break;
-      throw reader.damage(position, flaw);
+      throw reader.damage(start.position, flaw);
     }
     nextOffset = storedNextOffset(bytes, at);
     at += storedSizeBytes(bytes, at);
   }
-  segment.readHint = { baseOffset: nextOffset, position: start + at - from };
-  return { bytes: bytes.subarray(from, at), nextOffset };
+  const nextPosition = start.position + at - from;
+  if (at > from) segment.readHint = { baseOffset: nextOffset, position: nextPosition };
+  return { bytes: bytes.subarray(from, at), nextOffset, nextPosition };
 }
 
 /** Checks a batch's integrity, base offset and leader epoch. Returns the problem, or undefined. */

@@ -15,6 +15,8 @@ export interface SegmentRead {
   readonly bytes: Uint8Array;
   /** The offset after the last record. */
   readonly nextOffset: number;
+  /** The position in the file after the last batch, if there is one. */
+  readonly nextPosition?: number;
 }
 
 /** The memory that a read of `maxBytes` takes. */
@@ -69,10 +71,15 @@ export class SegmentWindow {
   /** Moves the window to `position` and reads `atLeastBytes` or more. */
   async load(position: number, atLeastBytes: number): Promise<number> {
     const wanted = Math.min(this.limit - position, Math.max(atLeastBytes, this.#windowBytes));
-    const bytes = await this.#read(position, wanted).catch((error: unknown) => {
-      if (isUnreadable(error)) throw this.damage(position, 'the disk cannot read it');
-      throw error;
-    });
+    this.release();
+    this.#page = this.#pool?.take(pageClassOf(wanted), wanted);
+    let bytes = this.#page?.subarray(0, wanted);
+    try {
+      if (bytes === undefined) bytes = await this.#file.read(position, wanted);
+      else bytes = bytes.subarray(0, await this.#file.readInto(position, bytes));
+    } catch (error) {
+      throw isUnreadable(error) ? this.damage(position, 'the disk cannot read it') : error;
+    }
     if (bytes.length < wanted) throw this.damage(position, `the file ends ${wanted - bytes.length} bytes early`);
     this.bytes = bytes;
     this.#position = position;
@@ -82,14 +89,6 @@ export class SegmentWindow {
   release(): void {
     if (this.#page !== undefined) this.#pool?.giveBack(this.#page);
     this.#page = undefined;
-  }
-
-  async #read(position: number, length: number): Promise<Uint8Array> {
-    this.release();
-    if (this.#pool === undefined) return this.#file.read(position, length);
-    this.#page = this.#pool.take(pageClassOf(length), length);
-    const bytes = this.#page.subarray(0, length);
-    return bytes.subarray(0, await this.#file.readInto(position, bytes));
   }
 
   damage(position: number, flaw: string): PartitionDamageError {

@@ -17,8 +17,15 @@ import { LogFiles } from './log-files.ts';
 import { LogSegment, type SegmentDescription } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
-import { offsetBeforeTimestamp, type ReadLimits, readSegment, rebuildIndexes } from './segment-reader.ts';
-import { FILE_READ_BYTES, type SegmentRead } from './segment-window.ts';
+import type { Bookmark } from './read-ahead.ts';
+import {
+  offsetBeforeTimestamp,
+  type ReadLimits,
+  readSegment,
+  readSegmentFrom,
+  rebuildIndexes,
+} from './segment-reader.ts';
+import type { SegmentRead } from './segment-window.ts';
 import {
   stampStoredBatch,
   storedBaseOffset,
@@ -202,8 +209,8 @@ export class SegmentedLog implements TailOwner {
 
   /**
    * Reads up to `maxBytes` (at least one batch if `atLeastOne`), from the batch containing `offset`. Synchronous from
-   * the tail cache, otherwise reads one file. Undefined if the segment was dropped. Rejects with a
-   * PartitionDamageError. With an `owner`, the pieces are valid until it releases them.
+   * the tail cache and for what was read ahead, otherwise reads one file. Undefined if the segment was dropped. Rejects
+   * with a PartitionDamageError. With an `owner`, the pieces are valid until it releases them.
    */
   read(
     offset: number,
@@ -213,7 +220,17 @@ export class SegmentedLog implements TailOwner {
   ): LogRead | Promise<LogRead | undefined> {
     assert(offset >= this.localStartOffset && offset < this.#endOffset, `Offset ${offset} is not in the local log`);
     if (this.#isCached(offset)) return this.#readTail(offset, maxBytes, atLeastOne, owner);
-    return this.#readFile(this.segmentOf(offset), offset, { maxBytes, atLeastOne, owner });
+    const segment = this.segmentOf(offset);
+    const limits = { maxBytes, atLeastOne, owner };
+    const bookmark = owner && this.#resources.bookmarks.take(segment, offset, maxBytes);
+    if (bookmark === undefined) return this.#readFile(segment, offset, limits, false);
+    if (bookmark.loading === undefined) return this.#resume(segment, bookmark, limits);
+    return bookmark.loading.then(() => this.#resume(segment, bookmark, limits));
+  }
+
+  /** Whether `offset` is in the local log, but not in the tail cache. */
+  isInFile(offset: number): boolean {
+    return offset < this.#endOffset && !this.#isCached(offset) && offset >= this.localStartOffset;
   }
 
   /** Like {@link read}, but only from the first `limitBytes` of the file. Undefined if the file was removed. */
@@ -449,46 +466,53 @@ export class SegmentedLog implements TailOwner {
     return { pieces, sizeBytes, nextOffset };
   }
 
-  async #readFile(segment: LogSegment, offset: number, limits: ReadLimits): Promise<LogRead | undefined> {
+  async #readFile(
+    segment: LogSegment,
+    offset: number,
+    limits: ReadLimits,
+    isSequential: boolean,
+  ): Promise<LogRead | undefined> {
     const { maxBytes, atLeastOne, owner } = limits;
-    const read = await this.#readInSequence(segment, offset, limits);
+    const read = await readSegment(this.#resources, segment, this.epochs, offset, limits);
     if (segment.isIndexDamaged) this.#rebuildSoon(segment);
     if (read === undefined) {
       const isHere = !this.#isClosed && offset >= this.localStartOffset && offset < this.#endOffset;
       const now = isHere ? this.segmentOf(offset) : segment;
       // Compaction may have replaced the segment.
-      return now === segment ? undefined : this.#readFile(now, offset, limits);
+      return now === segment ? undefined : this.#readFile(now, offset, limits, false);
     }
     const { bytes, nextOffset } = read;
     // Skip the compaction gap. The next offset may be in a different segment by now.
     if (bytes.length === 0 && nextOffset > offset && nextOffset < this.#endOffset) {
       return nextOffset < this.localStartOffset ? undefined : this.read(nextOffset, maxBytes, atLeastOne, owner);
     }
+    this.#leaveBookmark(segment, read, limits, isSequential);
     return { pieces: bytes.length === 0 ? [] : [bytes], sizeBytes: bytes.length, nextOffset };
   }
 
-  /** Takes what was read ahead, and reads ahead again if the consumer has continued its last read. */
-  async #readInSequence(segment: LogSegment, offset: number, limits: ReadLimits): Promise<SegmentRead | undefined> {
-    const { owner } = limits;
-    const { bookmarks } = this.#resources;
-    const maxBytes = Math.min(limits.maxBytes, FILE_READ_BYTES);
-    const bookmark = owner && bookmarks.take({ segment, offset, maxBytes });
-    const ahead = bookmark && (await bookmark.redeem(owner));
-    assert(ahead?.bytes.length !== 0, 'A page that was read ahead was returned before its use');
-    // Opening the file again could outlast its removal. The consumer's next request learns what has happened.
-    if (bookmark !== undefined && (this.#isClosed || segment.isDropped))
-      return ahead ?? { bytes: new Uint8Array(0), nextOffset: offset };
-    const read = ahead ?? (await readSegment(this.#resources, segment, this.epochs, offset, limits));
-    if (owner === undefined || read === undefined || this.#isClosed || segment.isDropped) return read;
-    const { nextOffset } = read;
-    if (read.bytes.length === 0 || nextOffset >= segment.nextOffset || this.#isCached(nextOffset)) return read;
-    const next = bookmarks.add({ segment, offset: nextOffset, maxBytes });
-    if (bookmark !== undefined && storedSizeBytes(read.bytes, 0) <= maxBytes) {
-      next?.readAhead(owner, (pages) =>
-        readSegment(this.#resources, segment, this.epochs, nextOffset, { maxBytes, atLeastOne: false, owner: pages }),
-      );
+  /** Serves a consumer that continues its last read. */
+  #resume(segment: LogSegment, bookmark: Bookmark, limits: ReadLimits): LogRead | Promise<LogRead | undefined> {
+    const ahead = bookmark.redeem(limits.owner);
+    if (ahead !== undefined) {
+      this.#leaveBookmark(segment, ahead, limits, true);
+      return { pieces: [ahead.bytes], sizeBytes: ahead.bytes.length, nextOffset: ahead.nextOffset };
     }
-    return read;
+    // Opening the file again could outlast its removal. The consumer's next request learns what has happened.
+    if (this.#isClosed || segment.isDropped) return { pieces: [], sizeBytes: 0, nextOffset: bookmark.offset };
+    return this.#readFile(segment, bookmark.offset, limits, true);
+  }
+
+  #leaveBookmark(segment: LogSegment, read: SegmentRead, limits: ReadLimits, readsAhead: boolean): void {
+    const { bytes, nextOffset, nextPosition = segment.writtenBytes } = read;
+    if (limits.owner === undefined || this.#isClosed || segment.isDropped) return;
+    if (nextPosition >= segment.writtenBytes || this.#isCached(nextOffset)) return;
+    const bookmark = this.#resources.bookmarks.add(segment, nextOffset, limits.maxBytes);
+    const { maxBytes } = bookmark;
+    if (!readsAhead || storedSizeBytes(bytes, 0) > maxBytes) return;
+    const start = { baseOffset: nextOffset, position: nextPosition };
+    bookmark.readAhead(limits.owner, (owner) =>
+      readSegmentFrom(this.#resources, segment, this.epochs, start, { maxBytes, owner }),
+    );
   }
 
   /** Writes the next piece of the tail to its file; false if everything is written. */
