@@ -1,4 +1,5 @@
 import type { BrokerId } from '../std/brands.ts';
+import type { PageLoan } from '../std/page-owner.ts';
 
 export interface ForwardListener {
   /** The listener owns the bytes. */
@@ -16,8 +17,11 @@ export interface ForwardChannel {
   listen(listener: ForwardListener): void;
   /** The brokers whose link is up and has this channel, registered or not. */
   linkedPeers(): Iterable<BrokerId>;
-  /** False if the link is down, the peer's version has no such channel, or the message is larger than any entry. */
-  send(to: BrokerId, pieces: readonly Uint8Array[]): boolean;
+  /**
+   * False if the link is down, the peer's version has no such channel, or the message is larger than any entry. The
+   * `pages` that hold the pieces are released once the message is sent.
+   */
+  send(to: BrokerId, pieces: readonly Uint8Array[], pages?: PageLoan): boolean;
   /** Bytes that wait because the peer does not take them. */
   backlogBytes(to: BrokerId): number;
   /** How much more the link takes without making later messages wait for long. */

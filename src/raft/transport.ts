@@ -23,6 +23,8 @@ export const MESSAGE_BYTES_MAX = 16 * 2 ** 20;
 export interface MessagePieces extends ReadonlyArray<Uint8Array> {
   /** CRC-32C of all of them, where it is known without reading them again. */
   readonly checksum?: number;
+  /** Called when the transport has no more use for them, possibly within `send`. A lost link may never call it. */
+  readonly written?: () => void;
 }
 
 export interface HostPort {

@@ -21,6 +21,14 @@ export const FETCH_CANARIES: readonly Canary[] = [
     replace: 'pages.release();',
   },
   {
+    name: 'page-returned-before-forwarded',
+    bug: 'The pages of a forwarded response return to the pool while it still waits for the link to the gateway',
+    harness: 'kafkajs',
+    file: 'src/raft/driver/forwarding.ts',
+    find: 'outbox.loans.push(pages);',
+    replace: '{ outbox.loans.push(pages); pages.release(); }',
+  },
+  {
     name: 'session-forgets-error',
     bug: 'A fetch session leaves out a partition whose error is over',
     harness: 'story',

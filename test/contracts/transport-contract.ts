@@ -156,6 +156,17 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       }
     });
 
+    it('reports when the pieces of a message may be overwritten', async () => {
+      const a = await world.start(1);
+      const b = await world.start(2);
+      await world.until(() => bothUp(a, b));
+      const bytes = new Uint8Array(MESSAGE_BYTES_MAX).fill(1);
+      const message = Object.assign([bytes], { written: () => bytes.fill(0) });
+      expect(a.transport.send(b.id, CHANNEL.append, message)).toBe(true);
+      await world.until(() => bytes[0] === 0 && messagesOf(b, 1, CHANNEL.append).length > 0);
+      expect(messagesOf(b, 1, CHANNEL.append)[0]!.includes(0)).toBe(false);
+    });
+
     it('carries messages of the largest size in both directions at once, more than any buffer holds', async () => {
       const a = await world.start(1);
       const b = await world.start(2);

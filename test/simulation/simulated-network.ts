@@ -14,6 +14,7 @@ import {
   type LinkDownReason,
   type LinkInfo,
   MESSAGE_BYTES_MAX,
+  type MessagePieces,
   type PeerAddress,
   type Transport,
   type TransportHandlers,
@@ -488,8 +489,10 @@ export class SimulatedTransport implements Transport {
     return this.#lives.has(peer);
   }
 
-  send(peer: BrokerId, channel: Channel, pieces: readonly Uint8Array[]): boolean {
-    return this.#network.send(this.info.brokerId, peer, this.#lives.get(peer), channel, pieces);
+  send(peer: BrokerId, channel: Channel, pieces: MessagePieces): boolean {
+    const isSent = this.#network.send(this.info.brokerId, peer, this.#lives.get(peer), channel, pieces);
+    if (isSent) pieces.written?.();
+    return isSent;
   }
 
   queuedBytes(peer: BrokerId, channel: Channel): number {

@@ -89,7 +89,10 @@ export class Gateway {
     const groups = coordinators.find(({ definition }) => definition.keyType === GROUP_KEY_TYPE)!;
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
     for (const each of [fetch, ...offsets, forwardedCommitHandler(options.commit, groups)])
-      served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
+      served.set(
+        each.api.key,
+        leaderService(each, { channel, timers, responseMemory: services.responseMemory, onFailure }),
+      );
     const onStatus = (): void => this.#reviewConsumersSoon();
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import { type ByteBudget, PageOwner } from '../../std/page-owner.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { EVERY_RIGHT } from '../security/authorizer.ts';
 import type { Principal } from '../security/principal.ts';
@@ -88,11 +89,17 @@ export function askBroker<Response>(
 /** Serves forwarded requests at the leader. The gateway has authorized them; the principal is for the audit log. */
 export function leaderService(
   handler: AnyHandler,
-  options: { readonly channel: ForwardChannel; readonly timers: Timers; readonly onFailure: (error: unknown) => void },
+  options: {
+    readonly channel: ForwardChannel;
+    readonly timers: Timers;
+    readonly responseMemory: ByteBudget;
+    readonly onFailure: (error: unknown) => void;
+  },
 ): CallService {
   const api = handler.api as Api;
   return (from, reader, reply) => {
     const apiVersion = reader.int16();
+    const pages = new PageOwner(options.responseMemory);
     const context = new PartContext(
       {
         apiVersion,
@@ -101,6 +108,7 @@ export function leaderService(
         listener: reader.compactString(),
         rights: EVERY_RIGHT,
         isAllowed: () => true,
+        pages,
         get fetchBytesMax() {
           const { channel } = options;
           const bytesMax = Math.max(0, BACKLOG_BYTES_MAX - channel.backlogBytes(from));
@@ -113,6 +121,7 @@ export function leaderService(
       .then((response) => {
         reply(
           response === undefined ? undefined : (writer) => api.response.write(writer, response as never, apiVersion),
+          pages,
         );
       })
       .catch(options.onFailure);

@@ -16,6 +16,7 @@ import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { assert } from '../../std/assert.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import type { PageLoan } from '../../std/page-owner.ts';
 
 const KIND = { status: 1, call: 2, reply: 3, hurry: 4, cancel: 5 } as const;
 const OUTCOMES = ['answered', 'stale', 'failed'] as const;
@@ -39,7 +40,7 @@ export type WriteBody = (writer: ByteWriter) => void;
 export type CallService = (
   from: BrokerId,
   request: ByteReader,
-  reply: (response: WriteBody | undefined) => void,
+  reply: (response: WriteBody | undefined, pages?: PageLoan) => void,
 ) => CallControl | undefined;
 
 interface OpenCall {
@@ -173,11 +174,11 @@ export class PeerCalls {
   }
 
   #serve(from: BrokerId, link: PeerLink, slot: number, serial: number, reader: ByteReader): void {
-    const send = (outcome: CallOutcome['kind'], response?: WriteBody): boolean => {
+    const send = (outcome: CallOutcome['kind'], response?: WriteBody, pages?: PageLoan): boolean => {
       const writer = callMessage(KIND.reply, slot, serial);
       writer.int8(OUTCOMES.indexOf(outcome));
       response?.(writer);
-      return this.#options.channel.send(from, writer.finish());
+      return this.#options.channel.send(from, writer.finish(), pages);
     };
     if (reader.int32() !== this.#epochFor(from)) {
       send('stale');
@@ -186,10 +187,10 @@ export class PeerCalls {
     const apiKey = reader.int16();
     const service = this.#options.services.get(apiKey);
     assert(service !== undefined, `Broker ${from} forwarded API ${apiKey}, which is never forwarded`);
-    const control = service(from, reader, (response) => {
+    const control = service(from, reader, (response, pages) => {
       if (link.served[slot]?.serial === serial) link.served[slot] = undefined;
       if (this.#links.get(from) !== link) return;
-      if (response === undefined || !send('answered', response)) send('failed');
+      if (response === undefined || !send('answered', response, pages)) send('failed');
     });
     if (control !== undefined) link.served[slot] = { serial, control };
   }

@@ -86,8 +86,10 @@ export class SendWindow {
 
   /** Sends even without room, which is for the caller to check. False if the transport rejects the message. */
   send(message: MessagePieces): boolean {
+    // The transport may release the message's pages.
+    const sizeBytes = sizeOf(message);
     if (!this.#channel.send(message)) return false;
-    this.#sentBytes += sizeOf(message);
+    this.#sentBytes += sizeBytes;
     this.flush();
     return true;
   }

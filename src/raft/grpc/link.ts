@@ -79,6 +79,7 @@ export class Link {
     }
     state.queuedBytes += length;
     state.outgoing.write(pieces, () => {
+      pieces.written?.();
       state.queuedBytes -= length;
       // Wait until half empty. Otherwise the sender would be woken for one message at a time.
       if (state.refused && state.queuedBytes <= state.budgetBytes / 2) {

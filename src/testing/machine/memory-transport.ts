@@ -68,6 +68,7 @@ export class MemoryTransport implements Transport {
     const isFull = (): boolean => queuedBytes[channel] >= MESSAGE_BYTES_MAX;
     if (isFull()) return false;
     const bytes = Buffer.concat(pieces);
+    pieces.written?.();
     queuedBytes[channel] += bytes.length;
     to.#options.timers.soon(() => {
       if (this.#links.get(peer) !== link) return;
