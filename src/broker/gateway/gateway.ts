@@ -83,16 +83,13 @@ export class Gateway {
 
   constructor(services: HandlerServices, options: GatewayOptions) {
     const { channel, coordinators, random, metrics, forwardedMemory, isDiskWorking, isStarved, onFailure } = options;
-    const { cluster, raft, config, clock, timers } = services;
+    const { cluster, raft, config, clock, timers, responseMemory } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const groups = coordinators.find(({ definition }) => definition.keyType === GROUP_KEY_TYPE)!;
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
     for (const each of [fetch, ...offsets, forwardedCommitHandler(options.commit, groups)])
-      served.set(
-        each.api.key,
-        leaderService(each, { channel, timers, responseMemory: services.responseMemory, onFailure }),
-      );
+      served.set(each.api.key, leaderService(each, { channel, timers, responseMemory, onFailure }));
     const onStatus = (): void => this.#reviewConsumersSoon();
     const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking, onStatus });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
