@@ -1,7 +1,7 @@
 /**
  * Reads the next part of a file while a consumer receives the current one. A read leaves a bookmark at its end, and one
- * that begins at a bookmark is sequential. What is read ahead is verified like any read, and the written batches of a
- * segment never change, so it cannot go stale.
+ * that begins at a bookmark is sequential. The written batches of a segment never change, so what is read ahead cannot
+ * go stale. It is verified only when it is sent, so that the socket finds it in the CPU's cache.
  */
 import { assert } from '../../../std/assert.ts';
 import { entryOf } from '../../../std/entry-of.ts';
@@ -9,7 +9,7 @@ import type { Timers } from '../../../std/environment.ts';
 import { PageOwner } from '../../../std/page-owner.ts';
 import { Sweep } from '../../../std/sweep.ts';
 import type { LogSegment } from './log-segment.ts';
-import { FILE_READ_BYTES, type SegmentRead, windowBytesFor } from './segment-window.ts';
+import { FILE_READ_BYTES, type SegmentRead, type UnverifiedRead, windowBytesFor } from './segment-window.ts';
 
 /** A bookmark lasts for one or two intervals. A slower consumer gains nothing from reading ahead. */
 const EXPIRY_INTERVAL_MS = 1_000;
@@ -24,7 +24,7 @@ export class Bookmark {
   /** Set while the disk is reading ahead. It never rejects. */
   loading: Promise<void> | undefined;
   #pages: PageOwner | undefined;
-  #read: SegmentRead | undefined;
+  #read: UnverifiedRead | undefined;
 
   constructor(offset: number, maxBytes: number) {
     this.offset = offset;
@@ -32,14 +32,14 @@ export class Bookmark {
   }
 
   /** A failure is ignored, because the consumer's own read will meet and report it. */
-  readAhead({ budget }: PageOwner, read: (pages: PageOwner) => Promise<SegmentRead>): void {
+  readAhead({ budget }: PageOwner, read: (pages: PageOwner) => Promise<UnverifiedRead>): void {
     const costBytes = windowBytesFor(this.maxBytes);
     if (budget.usedBytes + costBytes > BUDGET_SHARE * budget.limitBytes) return;
     budget.take(costBytes);
     this.#pages = new PageOwner(budget);
-    const finish = (result?: SegmentRead): void => {
+    const finish = (result?: UnverifiedRead): void => {
       this.loading = undefined;
-      if (result?.bytes.length !== 0) this.#read = result;
+      this.#read = result;
     };
     this.loading = read(this.#pages).then(finish, () => finish());
   }
@@ -50,13 +50,14 @@ export class Bookmark {
     const pages = this.#pages;
     if (pages === undefined) return undefined;
     pages.budget.release(windowBytesFor(this.maxBytes));
-    if (owner === undefined || this.#read === undefined) {
+    const read = owner && this.#read?.verify();
+    if (owner === undefined || read === undefined) {
       pages.release();
       return undefined;
     }
     owner.hold(pages, pages.sizeBytes);
-    assert(this.#read.bytes.length > 0, 'A page that was read ahead was returned before its use');
-    return this.#read;
+    assert(read.bytes.length > 0, 'A page that was read ahead was returned before its use');
+    return read;
   }
 
   async discard(): Promise<void> {

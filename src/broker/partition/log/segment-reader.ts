@@ -9,7 +9,7 @@ import type { FileUse } from './file-pool.ts';
 import type { LogSegment } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
-import { type SegmentRead, SegmentWindow } from './segment-window.ts';
+import { type SegmentRead, SegmentWindow, type UnverifiedRead } from './segment-window.ts';
 import { OffsetIndex, type TimeEntry, TimeIndex } from './sparse-index.ts';
 import {
   BATCH_HEADER_BYTES,
@@ -62,18 +62,24 @@ export async function readSegment(
   }
 }
 
-/** Continues an earlier read, without a search. The result is empty if the next batch is larger than `maxBytes`. */
+/** Continues an earlier read, without a search. */
 export async function readSegmentFrom(
   shared: Shared,
   segment: LogSegment,
   epochs: EpochTable,
   start: BatchStart,
   { maxBytes, owner }: { readonly maxBytes: number; readonly owner: PageOwner },
-): Promise<SegmentRead> {
+): Promise<UnverifiedRead> {
   const use = await shared.files.use(segment.logPath);
   const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, maxBytes, shared.readPages);
   try {
-    return intactRun(segment, reader, epochs, start, await reader.load(start.position, 0), maxBytes);
+    const at = await reader.load(start.position, 0);
+    return {
+      verify() {
+        const read = intactRun(segment, reader, epochs, start, at, maxBytes);
+        return typeof read === 'string' || read.bytes.length === 0 ? undefined : read;
+      },
+    };
   } finally {
     owner.hold(reader, reader.bytes.length);
     use.release();
@@ -238,11 +244,12 @@ async function collect(
   if (firstSize > maxBytes && !atLeastOne) return { bytes: new Uint8Array(0), nextOffset: start.baseOffset };
   if (at + firstSize > reader.bytes.length) at = await reader.load(start.position, firstSize);
   const read = intactRun(segment, reader, epochs, start, at, Math.max(maxBytes, firstSize));
+  if (typeof read === 'string') throw reader.damage(start.position, read);
   if (read.bytes.length === 0) throw reader.damage(start.position, 'the batch length differs between two reads');
   return read;
 }
 
-/** Verifies the batches that the window has from index `from` on, which is `start` in the file. */
+/** Verifies the window's batches from index `from`, which is `start` in the file. A string is the first one's flaw. */
 function intactRun(
   segment: LogSegment,
   reader: SegmentWindow,
@@ -250,7 +257,7 @@ function intactRun(
   start: BatchStart,
   from: number,
   maxBytes: number,
-): SegmentRead {
+): SegmentRead | string {
   const { bytes } = reader;
   const end = Math.min(bytes.length, from + maxBytes);
   let nextOffset = start.baseOffset;
@@ -260,7 +267,7 @@ function intactRun(
     if (flaw !== undefined) {
       // Return the intact batches before the corruption. The next read reports it.
       if (at > from) break;
-      throw reader.damage(start.position, flaw);
+      return flaw;
     }
     nextOffset = storedNextOffset(bytes, at);
     at += storedSizeBytes(bytes, at);

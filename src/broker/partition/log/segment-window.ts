@@ -19,6 +19,11 @@ export interface SegmentRead {
   readonly nextPosition?: number;
 }
 
+export interface UnverifiedRead {
+  /** Undefined if the first batch is corrupt or too large. */
+  verify(): SegmentRead | undefined;
+}
+
 /** The memory that a read of `maxBytes` takes. */
 export function windowBytesFor(maxBytes: number): number {
   return Math.max(WINDOW_BYTES_MIN, Math.min(maxBytes, FILE_READ_BYTES) + SEEK_BYTES);

@@ -301,7 +301,7 @@ function intact(
 
 /** The batch that has `offset`. Undefined means the whole segment, also if corruption hides the batch. */
 async function startAt(
-  resources: Pick<PartitionResources, 'files' | 'indexes' | 'readPages'>,
+  resources: Pick<PartitionResources, 'files' | 'indexes'>,
   segment: LogSegment,
   offset: number,
 ): Promise<BatchStart | undefined> {
