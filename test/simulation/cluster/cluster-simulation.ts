@@ -741,6 +741,9 @@ export class ClusterSimulation {
       return problem === undefined;
     };
     let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
+    // A broker that learned the cluster id before the first feature level was set is running, although it is rejected.
+    if (!isEven && this.#faults.upgradeLatecomers())
+      isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
     // The cleaner also needs time for the records of the calm period.
     if (problem?.endsWith(NOT_COMPACTED) === true) {
       const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? SLOW_CLEANER_MS : 0);
