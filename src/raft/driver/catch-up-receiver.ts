@@ -11,7 +11,7 @@ import type { LogIndex, Term } from '../../std/brands.ts';
 import { CatchUpDataError } from '../catch-up-data-error.ts';
 import type { Membership } from '../core/types.ts';
 import type { CatchUpStream, StateCheckpoint } from '../state-machine.ts';
-import { CHANNEL } from '../transport.ts';
+import { CatchUpReplies } from './catch-up-replies.ts';
 import type { Checkpointer } from './checkpointer.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
@@ -23,19 +23,18 @@ import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
 import { StallTimer } from './stall-timer.ts';
 
-/** Limits the small messages that wait for the bulk channel. A leader that misses them times out. */
-const UNSENT_MAX = 64;
-
 export class CatchUpReceiver {
   readonly #context: DriverContext;
   readonly #checkpointer: Checkpointer;
   readonly #unfrozen: (replica: GroupReplica) => void;
   readonly #receiving = new Map<GroupReplica, Receiving>();
+  readonly #replies: CatchUpReplies;
 
   constructor(context: DriverContext, checkpointer: Checkpointer, unfrozen: (replica: GroupReplica) => void) {
     this.#context = context;
     this.#checkpointer = checkpointer;
     this.#unfrozen = unfrozen;
+    this.#replies = new CatchUpReplies(context);
   }
 
   received(peer: Peer, item: CatchUpItem): void {
@@ -53,11 +52,11 @@ export class CatchUpReceiver {
     const problem = this.#problem(replica, item);
     if (problem !== undefined || replica === undefined) {
       const reason = problem ?? 'Unknown replica';
-      this.#context.sendItem(peer, CHANNEL.bulk, { kind: 'catchUpAbort', id: item.id, byReceiver: true, reason });
+      this.#replies.send(peer, { kind: 'catchUpAbort', id: item.id, byReceiver: true, reason });
       return;
     }
     replica.frozen = true;
-    const receiving = new Receiving(this.#context, peer, item, replica, () => {
+    const receiving = new Receiving(this.#context, this.#replies, peer, item, replica, () => {
       this.#receiving.delete(replica);
       replica.frozen = false;
       if (!replica.removed) this.#unfrozen(replica);
@@ -106,12 +105,13 @@ export class CatchUpReceiver {
   }
 
   writable(peer: Peer): void {
-    for (const receiving of this.#receiving.values()) if (receiving.isFrom(peer)) receiving.writable();
+    this.#replies.flush(peer);
   }
 
   linkDown(peer: Peer): void {
     for (const receiving of [...this.#receiving.values()])
       if (receiving.isFrom(peer)) receiving.fail('The link went down');
+    this.#replies.drop(peer);
   }
 
   removed(replica: GroupReplica): void {
@@ -135,7 +135,10 @@ class CatchUpFailure extends Error {
 /** begun (position sent) → installing (the state machine reads pieces) → flushing → over. */
 class Receiving {
   readonly #context: DriverContext;
+  readonly #replies: CatchUpReplies;
   readonly #peer: Peer;
+  /** Transfer ids start again when the leader restarts, so a reply must not reach a later link. */
+  readonly #link: Peer['link'];
   readonly #id: number;
   readonly leaderTerm: Term;
   readonly #replica: GroupReplica;
@@ -152,17 +155,19 @@ class Receiving {
   #ended = false;
   #failure: CatchUpFailure | undefined;
   #wake: (() => void) | undefined;
-  readonly #unsent: CatchUpItem[] = [];
 
   constructor(
     context: DriverContext,
+    replies: CatchUpReplies,
     peer: Peer,
     { id, term }: { readonly id: number; readonly term: Term },
     replica: GroupReplica,
     finished: () => void,
   ) {
     this.#context = context;
+    this.#replies = replies;
     this.#peer = peer;
+    this.#link = peer.link;
     this.#id = id;
     this.leaderTerm = term;
     this.#replica = replica;
@@ -286,22 +291,15 @@ class Receiving {
     });
   }
 
-  writable(): void {
-    const unsent = this.#unsent.splice(0);
-    for (const item of unsent) this.#send(item);
-  }
-
   #send(item: CatchUpItem): void {
-    if (this.#unsent.length > 0 || !this.#context.sendItem(this.#peer, CHANNEL.bulk, item)) {
-      if (this.#unsent.length < UNSENT_MAX) this.#unsent.push(item);
-    }
+    if (this.#peer.link === this.#link) this.#replies.send(this.#peer, item);
   }
 
   /** Aborts the catch-up. The replica stays frozen until the state machine has stopped reading. */
   fail(reason: string): void {
     if (this.#failure !== undefined || this.#stage === 'flushing' || this.#stage === 'over') return;
     this.#failure = new CatchUpFailure(reason);
-    this.#context.sendItem(this.#peer, CHANNEL.bulk, { kind: 'catchUpAbort', id: this.#id, byReceiver: true, reason });
+    this.#send({ kind: 'catchUpAbort', id: this.#id, byReceiver: true, reason });
     if (this.#stage === 'begun') this.#end();
     else this.#wakeReader();
   }
