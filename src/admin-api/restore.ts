@@ -13,6 +13,7 @@ const POINT = {
   point: optional(integer),
   replicationFactor: optional(integer),
   skipDamaged: flag,
+  assumeCommitted: flag,
 };
 /** `takesOver`: the cluster that wrote the backup is gone for good. */
 const CLUSTER = { ...POINT, from: text, takesOver: flag };

@@ -26,6 +26,11 @@ export function printHoles(holes: readonly NamedHole[]): void {
   );
   for (const line of unknown.slice(0, LINES_MAX)) print(`${style('yellow', 'Unknown outcome')}: ${line}`);
   if (unknown.length > LINES_MAX) print(`… and ${unknown.length - LINES_MAX} more (--json shows all)`);
+  if (holes.some(({ unknownOutcomes }) => unknownOutcomes?.some(({ restoredAs }) => restoredAs === 'aborted'))) {
+    print(
+      'Compaction removes aborted records, but the backup still has them. To inspect those of a compacted topic, restore it under another name with --topic, --as, --skip-damaged and --assume-committed',
+    );
+  }
 }
 
 /** Explains why a running restore cannot finish. */

@@ -23,14 +23,16 @@ export interface RestoreTopicOptions {
   readonly replicationFactor?: number;
   readonly groups: boolean;
   readonly skipDamaged: boolean;
+  readonly assumeCommitted?: true;
   readonly dryRun: boolean;
   readonly json: boolean;
 }
 
 export async function restoreTopic(client: KafkaClient, options: RestoreTopicOptions): Promise<void> {
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
+  const { point, assumeCommitted } = options;
   const beganMs = nodeClock.monotonicMs();
-  const request = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
+  const request = { topic, as, from, clusterId, asOfMs, point, replicationFactor, skipDamaged, assumeCommitted };
   if (!json) progress('Checking the backup');
   const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, request);
   progress('');

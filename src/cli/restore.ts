@@ -24,6 +24,7 @@ interface Options extends ConnectionOptions {
   readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged: boolean;
+  readonly assumeCommitted?: true;
   readonly takeOver: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -64,6 +65,10 @@ export function addRestoreCommand(program: Command): void {
       false,
     )
     .option(
+      '--assume-committed',
+      'with --skip-damaged: keep compacted records whose transactions have unknown outcomes, although some may be aborted',
+    )
+    .option(
       '--take-over',
       'permanently replace the source cluster and take over its backup and tables; it accepts no records if it returns',
       false,
@@ -74,6 +79,8 @@ export function addRestoreCommand(program: Command): void {
       withClient(options, (client) => {
         const { topic, from } = options;
         if (topic !== undefined && options.takeOver) throw new Error('--take-over cannot be combined with --topic');
+        if (options.assumeCommitted && !options.skipDamaged)
+          throw new Error('--assume-committed requires --skip-damaged');
         if (topic !== undefined) return restoreTopic(client, { ...options, topic });
         if (options.as !== undefined || options.groups) throw new Error('--as and --groups require --topic');
         if (from !== undefined) return restore(client, { ...options, from });
@@ -92,6 +99,7 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
     point: options.point,
     replicationFactor,
     skipDamaged,
+    assumeCommitted: options.assumeCommitted,
     takesOver: takeOver,
   };
   if (!json) progress('Checking the backup');

@@ -72,7 +72,7 @@ async function examine(
   root: string,
 ): Promise<BarePartition> {
   const files = await logFiles(disk, directory);
-  const scan = new TransactionScan();
+  const scan = new TransactionScan('committed');
   const startOffset = files[0]?.baseOffset ?? 0;
   let endOffset = startOffset;
   let unusableBytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);

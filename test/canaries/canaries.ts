@@ -1067,13 +1067,13 @@ export const CANARIES: readonly Canary[] = [
     replace: 'false',
   },
   {
-    name: 'abort-marker-never-backed-up',
-    bug: 'The backup keeps aborted records whose marker compaction removed before the next recovery point',
+    name: 'unknown-outcome-committed',
+    bug: 'A restore takes aborted records for committed, because compaction removed their marker before the backup got it',
     harness: 'story',
     story: 'compactedAbort',
-    file: 'src/modules/remote/backup/backup-round.ts',
-    find: 'if (log.hasCompactedAbort === true) return false;',
-    replace: '',
+    file: 'src/modules/restore/repair-point.ts',
+    find: 'assumesCommitted === true',
+    replace: 'true',
   },
   {
     name: 'last-point-thinned',

@@ -15,7 +15,6 @@ import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 export interface BackupCapture extends StateCapture {
   readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
-  readonly hasCompactedAbort: true | undefined;
   readonly tiered: TieredRecords | undefined;
   readonly hold: CompactionHold;
 }
@@ -63,12 +62,11 @@ export class BackupReplica {
   async capture(
     knownIndex: number,
     knownTerm?: number,
-    knownEnd = 0,
     shares?: Uint8Array,
   ): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const { appliedTerm, log, compaction, transactions } = this.#stateMachine;
+    const { appliedTerm, log } = this.#stateMachine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#stateMachine.tier.extents);
     // An entry without effect keeps the next round from taking the partition for unchanged.
@@ -79,8 +77,6 @@ export class BackupReplica {
       ...this.#stateMachine.capture(shares),
       knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
-      hasCompactedAbort:
-        (compaction.to > knownEnd && !transactions.aborted.within(knownEnd, knownEnd).isEmpty) || undefined,
       tiered,
       hold: this.#stateMachine.holdCompaction(HOLD_MS),
     };

@@ -1,16 +1,12 @@
 import type { NamedHole } from '../../admin-api/restore.ts';
 import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
-import type { Environment } from '../../std/environment.ts';
 import { checkPoint, type FoundPoint } from '../remote/backup/restorable-point.ts';
-import { type Hole, type RepairedPoint, repairPoint } from './repair-point.ts';
+import { type Hole, type RepairedPoint, type RepairOptions, repairPoint } from './repair-point.ts';
 
-export interface LookOptions {
-  readonly environment: Environment;
+export interface LookOptions extends RepairOptions {
   /** Reads all data, and skips and reports what is missing or corrupt. */
   readonly skipsDamaged: boolean;
-  /** A dry run: nothing is written to the backup either. */
-  readonly isCheck: boolean;
 }
 
 /** Checks a point before a restore. Rejects with a user-facing error on missing data, unless it is skipped. */

@@ -84,6 +84,7 @@ export class ClusterRestore {
     const { point, holes } = await checkOrRepairPoint(found, {
       environment,
       skipsDamaged: request.skipDamaged === true,
+      assumesCommitted: request.assumeCommitted,
       isCheck,
     });
     const allHoles = [...whole.holes, ...holes, ...sourceless];

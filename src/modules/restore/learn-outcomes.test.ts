@@ -46,8 +46,9 @@ const OTHER_POINTS = { earlier: [1, 1], later: [5, 1], recovered: [5, firstTermO
 it.each([
   ['compaction', 'later', 'aborted', 'aborted'],
   ['compaction', 'later', 'committed', 'committed'],
-  ['compaction', 'earlier', 'open', 'perhaps committed'],
-  ['compaction', 'recovered', 'aborted', 'perhaps committed'],
+  ['compaction', 'earlier', 'open', 'perhaps aborted'],
+  ['compaction', 'earlier', 'open', 'assumed committed'],
+  ['compaction', 'recovered', 'aborted', 'perhaps aborted'],
   ['restore', 'earlier', 'aborted', 'aborted'],
   ['restore', 'earlier', 'committed', 'committed'],
   ['restore', 'earlier', 'open', 'perhaps aborted'],
@@ -85,12 +86,13 @@ it.each([
   await putPoint(number, term, await put('intact', intact));
   const [, point] = await Promise.all([2, 3, 4].map((each) => putPoint(each, 1, { ...records, key: 'lost' })));
   const environment = { timers: new SimulatedTime(), random: new SeededRandom(1) };
+  const assumesCommitted = expected === 'assumed committed';
 
-  const repaired = await repairPoint({ folder, point: point! }, { environment, isCheck: false });
+  const repaired = await repairPoint({ folder, point: point! }, { environment, isCheck: false, assumesCommitted });
 
   const state = decodePartitionState(await folder.readPlace(repaired.point.rows[0]!.state));
   const aborted = [...PartitionTransactions.decode(state.transactions, new ProducerStates()).aborted.all()];
-  const restoredAs = expected.replace('perhaps ', '');
+  const restoredAs = expected.split(' ').at(-1);
   expect(aborted).toEqual(restoredAs === 'aborted' ? [{ producerId: 7, firstOffset: 0, lastOffset: 0 }] : []);
   expect(repaired.holes[0]!.unknownOutcomes).toEqual(restoredAs === expected ? [] : [{ from: 0, to: 1, restoredAs }]);
 });

@@ -9,7 +9,7 @@ import {
 import { EpochTable } from '../../broker/partition/log/epoch-table.ts';
 import { decodePartitionState, encodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { NO_PARTITION } from '../../broker/partition/restored-partition.ts';
-import { TransactionScan } from '../../broker/partition/transactions/transaction-scan.ts';
+import { type Outcome, TransactionScan } from '../../broker/partition/transactions/transaction-scan.ts';
 import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
@@ -25,9 +25,9 @@ export interface ScannedLog {
 /** Each batch of a compacted log can have an unknown outcome, so the last range covers all further ones. */
 const RANGES_MAX = 10;
 
-export async function scanLog(folder: BackupFolder, row: PointRow): Promise<ScannedLog> {
+export async function scanLog(folder: BackupFolder, row: PointRow, beforeGap: Outcome): Promise<ScannedLog> {
   const epochs = new EpochTable();
-  const transactions = new TransactionScan();
+  const transactions = new TransactionScan(beforeGap);
   // Only compaction leaves gaps, so the log was compacted at least up to the end of the last one.
   let compactedTo = 0;
   for (const extent of row.extents) {

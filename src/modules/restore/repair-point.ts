@@ -6,6 +6,7 @@
 import pMap from 'p-map';
 import type { NamedHole } from '../../admin-api/restore.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
+import type { Outcome } from '../../broker/partition/transactions/transaction-scan.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { createObject } from '../../std/create-object.ts';
@@ -26,6 +27,14 @@ export interface RepairedPoint {
   readonly holes: readonly Hole[];
 }
 
+export interface RepairOptions {
+  readonly environment: Pick<Environment, 'timers' | 'random'>;
+  /** A dry run: nothing is written to the backup either. */
+  readonly isCheck: boolean;
+  /** The operator accepts aborted records, to get the committed ones whose markers compaction removed. */
+  readonly assumesCommitted?: boolean | undefined;
+}
+
 interface Examined {
   readonly row: PointRow;
   /** What the records tell, if the state is lost. */
@@ -39,10 +48,11 @@ const NONCE_BYTES = 8;
 /** Rejects if the object store fails, because that is not corruption. */
 export async function repairPoint(
   { folder, point }: FoundPoint,
-  { environment, isCheck }: { readonly environment: Pick<Environment, 'timers' | 'random'>; readonly isCheck: boolean },
+  { environment, isCheck, assumesCommitted }: RepairOptions,
 ): Promise<RepairedPoint> {
   const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
-  const found = await pMap(point.rows, (row) => examine(folder, row), { concurrency: READS_AT_ONCE });
+  const beforeGap = assumesCommitted === true ? 'committed' : 'aborted';
+  const found = await pMap(point.rows, (row) => examine(folder, row, beforeGap), { concurrency: READS_AT_ONCE });
   const logs = found.flatMap(({ log }) => log ?? []);
   await learnOutcomes({ folder, point }, logs);
   const examined = found.map(({ row, log, hole }) => ({
@@ -73,7 +83,7 @@ export async function repairPoint(
   return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
-async function examine(folder: BackupFolder, row: PointRow): Promise<Examined> {
+async function examine(folder: BackupFolder, row: PointRow, beforeGap: Outcome): Promise<Examined> {
   const { topicId, partition, logEndOffset } = row;
   const all = restoredExtents(row);
   const extents: Extent[] = [];
@@ -96,7 +106,7 @@ async function examine(folder: BackupFolder, row: PointRow): Promise<Examined> {
     problem: problem ?? stateProblem!,
   };
   const whole = { ...row, extents };
-  return { row: whole, log: stateProblem === undefined ? undefined : await scanLog(folder, whole), hole };
+  return { row: whole, log: stateProblem === undefined ? undefined : await scanLog(folder, whole, beforeGap), hole };
 }
 
 async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<string | undefined> {

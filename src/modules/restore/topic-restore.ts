@@ -95,7 +95,7 @@ export class TopicRestore {
     await executeRestore(controller.changes, change);
     const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
-      { environment, skipsDamaged, isCheck },
+      { environment, skipsDamaged, assumesCommitted: request.assumeCommitted, isCheck },
     );
     const point = partOfPoint(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);

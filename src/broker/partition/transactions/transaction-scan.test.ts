@@ -15,7 +15,7 @@ const end = (producerId: number, isCommitted: boolean) =>
 
 /** One batch for each offset; undefined: compaction removed it. */
 function abortedIn(...log: readonly (Uint8Array | undefined)[]) {
-  const scan = new TransactionScan();
+  const scan = new TransactionScan('committed');
   for (const [offset, bytes] of log.entries()) {
     if (bytes === undefined) continue;
     writeInt64(bytes, 0, offset);

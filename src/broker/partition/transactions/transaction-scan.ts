@@ -18,11 +18,13 @@ interface Run extends AbortedTransaction {
 }
 
 export interface UndecidedRun extends Run {
-  /** The likelier outcome, which {@link TransactionScan.finish} uses. */
-  readonly assumed: 'committed' | 'aborted';
+  readonly assumed: Outcome;
 }
 
+export type Outcome = 'committed' | 'aborted';
+
 export class TransactionScan {
+  readonly #beforeGap: Outcome;
   readonly #aborted: AbortedTransaction[] = [];
   /** By producer. */
   readonly #open = new Map<number, Run>();
@@ -30,6 +32,14 @@ export class TransactionScan {
   #unmarked: UndecidedRun[] = [];
   #nextOffset = 0;
   #leaderEpoch = 0;
+
+  /**
+   * `beforeGap` is the outcome to assume where a gap may have held the marker. Compaction keeps only committed records,
+   * but a backup can have records from before a compaction and the gap from after it.
+   */
+  constructor(beforeGap: Outcome = 'aborted') {
+    this.#beforeGap = beforeGap;
+  }
 
   /** In the order of the log. */
   add(batch: RecordBatch): void {
@@ -51,9 +61,9 @@ export class TransactionScan {
     }
   }
 
-  /** The log has no batches up to `offset`. Compaction keeps only committed records, but a backup may predate it. */
+  /** The log has no batches up to `offset`. */
   skipTo(offset: number): void {
-    if (offset > this.#nextOffset) this.#end(this.#open.values(), 'committed');
+    if (offset > this.#nextOffset) this.#end(this.#open.values(), this.#beforeGap);
   }
 
   /** Takes outcomes from an earlier or later state of the same log. Call it after the last batch. */
@@ -89,7 +99,7 @@ export class TransactionScan {
     return transactions.encode();
   }
 
-  #end(runs: Iterable<Run>, assumed: UndecidedRun['assumed']): void {
+  #end(runs: Iterable<Run>, assumed: Outcome): void {
     for (const run of runs) {
       this.#unmarked.push({ ...run, assumed });
       this.#open.delete(run.producerId);

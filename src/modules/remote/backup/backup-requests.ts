@@ -17,7 +17,7 @@ export interface CaptureRequest {
     readonly knownIndex: number;
     /** After a recovery or rollback, an index can recur in another term. Older brokers do not send this. */
     readonly knownTerm?: number | undefined;
-    /** Where the backup's records end. Older brokers do not send it. */
+    /** Reserved: older brokers send it, and it is ignored. */
     readonly knownEnd?: number | undefined;
   })[];
 }
@@ -30,7 +30,7 @@ export interface CapturedLog {
   /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
   readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
-  /** Compaction has passed `knownEnd`, where a transaction was open that was later aborted. */
+  /** Reserved: older brokers send it, and it is ignored. */
   readonly hasCompactedAbort?: true | undefined;
   readonly hasShares?: true | undefined;
 }

@@ -237,7 +237,6 @@ export class BackupRound {
         partition,
         knownIndex: this.#knownIndex({ topicId, partition }),
         knownTerm: this.#rows.get(nameOf({ topicId, partition }))?.term,
-        knownEnd: this.#rows.get(nameOf({ topicId, partition }))?.extents.at(-1)?.next,
       })),
     };
     const answer = await cluster.ask(broker, 'capture', question, CAPTURE_TIMEOUT_MS).catch(() => undefined);
@@ -336,8 +335,6 @@ export class BackupRound {
     if (end === undefined) return true;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
     if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
-    // Aborted records that a gap follows would look committed to a restore that has lost the partition's state.
-    if (log.hasCompactedAbort === true) return false;
     // Start over if compaction removed tombstones that the backup lacks, because their keys would reappear, or if a
     // corrupt extent had records that the log no longer has.
     return log.compacted === undefined || (end >= log.compacted.removeTo && !this.#isDamaged(row.extents));

@@ -42,12 +42,7 @@ export interface PartitionSource extends PartitionId {
    * Covers everything acknowledged before the call. Returns `same` if the partition is still at `knownIndex`, and
    * undefined if this broker cannot confirm its leadership. The state gets `shares` instead of the current ones.
    */
-  capture(
-    knownIndex: number,
-    knownTerm?: number,
-    knownEnd?: number,
-    shares?: Uint8Array,
-  ): Promise<PartitionCapture | 'same' | undefined>;
+  capture(knownIndex: number, knownTerm?: number, shares?: Uint8Array): Promise<PartitionCapture | 'same' | undefined>;
   /**
    * Reads some committed batches, from the one containing `from` to at most the batch boundary `to`. Undefined if they
    * were deleted.

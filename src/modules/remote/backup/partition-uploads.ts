@@ -160,13 +160,13 @@ export class PartitionUploads {
 
   async #capture(
     { uploads, captured, shares }: Round,
-    { topicId, partition, knownIndex, knownTerm, knownEnd }: CaptureRequest['partitions'][number],
+    { topicId, partition, knownIndex, knownTerm }: CaptureRequest['partitions'][number],
     isSecond = false,
   ): Promise<CaptureResponse[number]> {
     const name = nameOf({ topicId, partition });
     if (isSecond && !shares.has(name)) return 'unknown';
     const source = this.#options.find({ topicId, partition });
-    const capture = await source?.capture(knownIndex, knownTerm, knownEnd, isSecond ? shares.get(name) : undefined);
+    const capture = await source?.capture(knownIndex, knownTerm, isSecond ? shares.get(name) : undefined);
     if (!isSecond) shares.set(name, source?.shares);
     if (capture === undefined || capture === 'same') return capture ?? 'unknown';
     const { state, tiered, hold, ...log } = capture;
