@@ -1,5 +1,6 @@
 /** Restores a copy of a simulated backup into another cluster, and compares it record by record. */
 
+import type { FoundCluster } from '../../../src/admin-api/restore.ts';
 import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
@@ -50,16 +51,21 @@ export async function checkRestored(
   const options = Buffer.from(
     JSON.stringify({ from: 's3://backups', replicationFactor: random.between(1, 3), skipDamaged }),
   );
-  const start = async (): Promise<true | undefined> => {
-    const answer = await client.ask(restoreApi, 0, { command: 'start', options }, ANSWER_MS);
-    client.switchBroker();
-    if (answer?.errorCode === ErrorCode.INVALID_REQUEST) refusal = `${answer.errorMessage}`;
-    const isAnswered = answer?.errorCode === ErrorCode.NONE || refusal !== undefined;
-    return isAnswered && (refusal !== undefined || isDone(answer!.result)) ? true : undefined;
+  const run = async (command: 'check' | 'start'): Promise<FoundCluster> => {
+    const ask = async (): Promise<FoundCluster | string | undefined> => {
+      const answer = await client.ask(restoreApi, 0, { command, options }, ANSWER_MS);
+      client.switchBroker();
+      if (answer?.errorCode === ErrorCode.INVALID_REQUEST) return `${answer.errorMessage}`;
+      return answer?.errorCode === ErrorCode.NONE ? resultIfDone(answer.result) : undefined;
+    };
+    const found = await cluster.retry(ask, STEP_MS, 'A restore does not start');
+    if (typeof found === 'string') throw new Violation(`A backup cannot be restored: ${found}`);
+    return found;
   };
-  let refusal: string | undefined;
-  await cluster.retry(start, STEP_MS, 'A restore does not start');
-  if (refusal !== undefined) throw new Violation(`A backup cannot be restored: ${refusal}`);
+  // The response to a retried start has no holes.
+  const checked = skipDamaged && combined !== undefined ? await run('check') : undefined;
+  const holes = checked === undefined || checked.isRepeat ? [] : checked.holes;
+  await run('start');
   const isComplete = (): boolean => nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
   await cluster.until(isComplete, STEP_MS, 'A restore does not end');
   const { restored } = imageOf(nodes[0]!)!;
@@ -84,7 +90,11 @@ export async function checkRestored(
         .stateMachine as PartitionStateMachine;
       return { start: log.startOffset, end: log.endOffset };
     };
-    await cluster.settle(combined.checkCopy(client, COMBINED, rangeOf), STEP_MS, 'A restored topic cannot be read');
+    await cluster.settle(
+      combined.checkCopy(client, COMBINED, rangeOf, holes),
+      STEP_MS,
+      'A restored topic cannot be read',
+    );
   }
   return compared;
 }
@@ -177,6 +187,7 @@ function intactContent(
   return content !== undefined && crc32c(content) === checksum ? content : undefined;
 }
 
-function isDone(result: Uint8Array): boolean {
-  return (JSON.parse(Buffer.from(result).toString()) as { isDone: boolean }).isDone;
+function resultIfDone(result: Uint8Array): FoundCluster | undefined {
+  const found = JSON.parse(Buffer.from(result).toString()) as FoundCluster | { isDone: false };
+  return found.isDone ? found : undefined;
 }

@@ -2,6 +2,7 @@
  * One topic on which transactions, compaction, tiering, export and backup are switched on and off under faults. The
  * topic, its table, each recovery point and each restored copy must have the last committed value of every key.
  */
+import type { NamedHole } from '../../../../src/admin-api/restore.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
@@ -89,10 +90,16 @@ export class CombinedTopic implements Workload {
   }
 
   /** Checks a restored copy through a consumer. `rangeOf` gives a partition's offsets in the recovery point. */
-  async checkCopy(client: VirtualClient, topic: string, rangeOf: (partition: number) => OffsetRange): Promise<void> {
+  async checkCopy(
+    client: VirtualClient,
+    topic: string,
+    rangeOf: (partition: number) => OffsetRange,
+    holes: readonly NamedHole[] = [],
+  ): Promise<void> {
     for (const [partition, history] of this.#histories.entries()) {
       const { records } = await readCommitted(client, topic, partition);
-      const flaw = history.flawOfView(rangeOf(partition), records);
+      const hole = holes.find((each) => each.topic === topic && each.partition === partition);
+      const flaw = history.flawOfView(rangeOf(partition), records, hole?.unknownOutcomes);
       if (flaw !== undefined) throw new Violation(`The restored ${topic}-${partition} ${flaw}`);
     }
     this.#copies++;

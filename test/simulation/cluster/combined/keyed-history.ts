@@ -1,4 +1,5 @@
 /** Every record of one partition of the combined topic. Copies of the partition are checked against it. */
+import type { UnknownOutcome } from '../../../../src/admin-api/restore.ts';
 import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
 import { iterateBatches, RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/records.ts';
@@ -98,9 +99,14 @@ export class KeyedHistory {
 
   /**
    * Checks a read_committed consumer's view of a range. Each key must end with its last value, and a deleted key must
-   * stay deleted. A transaction that was committed after `end` must be complete or absent.
+   * stay deleted. A transaction that was committed after `end` must be complete or absent. A key's last record may
+   * be absent if a restore has reported its transaction as `unknown`.
    */
-  flawOfView(range: OffsetRange, records: readonly LogRecord[]): string | undefined {
+  flawOfView(
+    range: OffsetRange,
+    records: readonly LogRecord[],
+    unknown: readonly UnknownOutcome[] = [],
+  ): string | undefined {
     const flaw = this.flawOfRecords(records);
     if (flaw !== undefined) return flaw;
     const read = records.map(({ offset }) => this.#written.get(offset)!);
@@ -109,7 +115,7 @@ export class KeyedHistory {
     const seen = new Set(read.map(({ transaction }) => transaction));
     const counts = (written: Written): boolean =>
       isCommitted(written) && (!isOpenAt(written, range.end) || seen.has(written.transaction));
-    return this.#flawOfKeys(range, records, counts);
+    return this.#flawOfKeys(range, records, counts, unknown);
   }
 
   flawOfRecords(records: readonly LogRecord[]): string | undefined {
@@ -130,11 +136,15 @@ export class KeyedHistory {
     { start, end }: OffsetRange,
     records: readonly LogRecord[],
     counts: (written: Written) => boolean,
+    unknown: readonly UnknownOutcome[] = [],
   ): string | undefined {
     const expected = new Map<string, number | undefined>();
+    const isExcused = new Map<string, boolean>();
     for (const [offset, written] of this.#written) {
       if (offset < start || offset >= end || !counts(written)) continue;
       expected.set(written.key, written.checksum === undefined ? undefined : offset);
+      const isReported = unknown.some(({ from, to }) => from <= offset && offset < to);
+      isExcused.set(written.key, isReported && written.transaction !== undefined);
     }
     const found = new Map(
       records.map((record) => [textOf(record.key), record.value === null ? undefined : record.offset]),
@@ -143,7 +153,8 @@ export class KeyedHistory {
       const [has, needs] = [found, expected].map((values) =>
         values.get(key) === undefined ? 'no value' : `the value of offset ${values.get(key)}`,
       );
-      if (has !== needs) return `has ${has} for key ${key} instead of ${needs} (offsets ${start} to ${end})`;
+      if (has !== needs && !isExcused.get(key))
+        return `has ${has} for key ${key} instead of ${needs} (offsets ${start} to ${end})`;
     }
     return undefined;
   }
