@@ -20,6 +20,8 @@ export const BACKUP = {
   verify: defineCommand({
     ...READS,
     name: 'verify',
+    isLong: true,
+    hasOlderClients: true,
     options: { number: optional(integer), next: optional(integer) },
     result: as<VerifiedPoint>(),
   }),
@@ -78,6 +80,8 @@ export interface VerifiedPoint extends PointFacts {
     readonly key: string;
     readonly problem: string;
   }>;
+  /** Lists that have lost one of their two copies. A restore does not need it. */
+  readonly lostCopies?: VerifiedPoint['flaws'];
   readonly next?: number | undefined;
   readonly readBytes?: number;
 }

@@ -160,6 +160,9 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
     );
     print('Brokers will upload these again if they still have them. Run flotilla backup verify later to check');
   }
+  for (const { problem } of options.json ? [] : (names.lostCopies ?? []).slice(0, LINES_MAX)) {
+    print(`${style('yellow', 'Warning')}: ${problem}. Its other copy is intact`);
+  }
   if (!isWhole) process.exitCode = 1;
 }
 

@@ -60,6 +60,8 @@ export const LEVEL = {
   scrubPosition: 16,
   /** Share groups store the locks of queue workers and the details of failures, and retention can wait for them. */
   leases: 16,
+  /** Replicas and recovery points refer to lists of old extents, which are in the bucket. */
+  extentLists: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

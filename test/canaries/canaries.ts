@@ -13,6 +13,7 @@ import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
+import { LIST_CANARIES } from './list-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
@@ -36,10 +37,21 @@ export interface Canary extends Edit {
    * - partition: the same with real partitions
    * - cluster: whole brokers and clients
    * - backup: the backup, with models of the partitions
+   * - lists: the same while its extents move into lists
    * - lake, kafkajs, schemas: the cluster seeds with an Iceberg export, kafkajs or a registry
    * - story: a scripted scenario from test/simulation/stories
    */
-  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'schemas' | 'story';
+  readonly harness:
+    | 'core'
+    | 'raft'
+    | 'partition'
+    | 'cluster'
+    | 'lake'
+    | 'backup'
+    | 'lists'
+    | 'kafkajs'
+    | 'schemas'
+    | 'story';
   readonly story?: StoryName;
   /** The features and faults that the bug needs. Cluster seeds without them are skipped. */
   readonly requires?: readonly Feature[];
@@ -1029,15 +1041,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'Backup data is deleted although older recovery points still reference it',
     harness: 'backup',
     file: 'src/modules/remote/backup/sweep-backup.ts',
-    find: 'const named = await namedBy(folder, judge);',
-    replace: 'const named = await namedBy(folder, (await folder.pointNumbers()).at(-1)!);',
-    also: [
-      {
-        file: 'src/modules/remote/backup/sweep-backup.ts',
-        find: 'const namedNext = next === undefined ? named : await namedBy(folder, next);',
-        replace: 'const namedNext = next === undefined ? named : named;',
-      },
-    ],
+    find: 'await neededBy(folder, points, first)',
+    replace: 'await neededBy(folder, [...kept, await readPoint(folder, (await folder.pointNumbers()).at(-1)!)], first)',
   },
   {
     name: 'hole-in-a-restored-log',
@@ -1045,8 +1050,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'holeInBackup',
     file: 'src/modules/restore/repair-point.ts',
-    find: '    if (problem !== undefined) break;\n',
-    replace: '    if (problem !== undefined) continue;\n',
+    find: '[...extents, ...entries.slice(at + 1)]',
+    replace: 'entries.toSpliced(at, 1, ...extents)',
   },
   {
     name: 'copied-records-skipped',
@@ -1278,8 +1283,9 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'recoveredTieredTopic',
     file: 'src/modules/remote/tier/tier-removals.ts',
-    find: 'sweep.lost = lost;',
-    replace: 'await this.#remove(lost.map((extent) => prefix + tieredKey(partition, extent)));',
+    find: 'sweep.isDone = isComplete;',
+    replace:
+      'sweep.isDone = isComplete; await this.#remove(orphans.map((each) => this.#options.prefix + tieredKey(partition, each)));',
   },
   {
     name: 'object-of-an-excluded-topic',
@@ -1687,9 +1693,9 @@ export const CANARIES: readonly Canary[] = [
     bug: 'After a rollback of all disks, leaders delete the newer objects that the backup names',
     harness: 'story',
     story: 'rolledBackCluster',
-    file: 'src/modules/remote/tier/tier-removals.ts',
-    find: 'lost.push({ ...extent, index: 0 });',
-    replace: 'await this.#remove([key]);',
+    file: 'src/modules/remote/tier/find-orphans.ts',
+    find: 'orphans.push(object);',
+    replace: 'await store.remove([key]);',
   },
   {
     name: 'backup-joins-histories',
@@ -1793,5 +1799,6 @@ export const CANARIES: readonly Canary[] = [
   ...SCHEMA_CANARIES,
   ...SLOW_CANARIES,
   ...LINK_CANARIES,
+  ...LIST_CANARIES,
   ...VOLUME_CANARIES,
 ];

@@ -49,6 +49,7 @@ const HARNESSES: Record<Canary['harness'], string> = {
   partition: '--scenario partition',
   lake: `--require lake ${BRIEF}`,
   backup: '--scenario backup',
+  lists: '--scenario lists',
   kafkajs: `--require kafkajs ${BRIEF} --topics 1 --partitions 1`,
   schemas: `--require schemas ${BRIEF}`,
   story: '--scenario',

@@ -8,7 +8,7 @@ import {
 } from '../../src/broker/partition/log/stored-batch.ts';
 import type { ColdLog } from '../../src/broker/partition/tier/cold-reader.ts';
 import type { TierablePartition, UntieredRecords } from '../../src/broker/partition/tier/tierable-partition.ts';
-import type { DroppedExtent, TieredExtent } from '../../src/broker/partition/tier/tiered-extent.ts';
+import type { DroppedExtent, HeldExtent, TieredExtent } from '../../src/broker/partition/tier/tiered-extent.ts';
 
 export class FakeTierablePartition implements TierablePartition, ColdLog {
   readonly gapsTo = 0;
@@ -20,7 +20,8 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
   ledTerm: number | undefined = 1;
   logStart = 0;
   localStartOffset = 0;
-  extents: TieredExtent[] = [];
+  readonly listableOffset = 0;
+  extents: HeldExtent[] = [];
   dropped: DroppedExtent[] = [];
   readonly epochs = new EpochTable();
   readonly batches: Uint8Array[] = [];
@@ -34,6 +35,10 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
   constructor(topicId = 'topic', readBytes = 1_000) {
     this.topicId = topicId;
     this.#readBytes = readBytes;
+  }
+
+  get logStartOffset(): number {
+    return this.logStart;
   }
 
   get end(): number {
@@ -78,9 +83,13 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
     const follows =
       last === undefined ? extent.base <= this.logStart && extent.next > this.logStart : last.next === extent.base;
     const isTaken = extent.term === this.ledTerm && follows;
-    if (isTaken) this.extents = [...this.extents, extent];
+    if (isTaken) this.extents = [...this.extents, { ...extent, addedMs: -1 }];
     if (outcome === 'lost') throw new Error('The outcome is not known');
     return isTaken;
+  }
+
+  relist(): Promise<boolean> {
+    return Promise.reject(new Error('Nothing is released'));
   }
 
   async forgetDropped(extents: readonly DroppedExtent[]): Promise<void> {

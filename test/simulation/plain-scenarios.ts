@@ -34,6 +34,7 @@ function withoutResult(run: (seed: number) => unknown): PlainScenario {
 export const PLAIN_SCENARIOS: Readonly<Record<string, PlainScenario>> = {
   core: withoutResult((seed) => new RandomCluster(seed).run(CORE_STEPS)),
   backup: withoutResult((seed) => runBackupScenario(seed).then(() => runTakeOverScenario(seed))),
+  lists: withoutResult((seed) => runBackupScenario(seed, true)),
   raft: drivers('list'),
   partition: drivers('partition'),
   ...Object.fromEntries(Object.entries(STORIES).map(([name, tell]) => [name, withoutResult(tell)])),

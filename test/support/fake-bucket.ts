@@ -1,16 +1,26 @@
 /** An in-memory bucket for partitions to read. Tests upload to it explicitly. */
+import { PartitionDamageError } from '../../src/broker/partition/log/partition-damage-error.ts';
 import type { LogRead } from '../../src/broker/partition/log/segmented-log.ts';
 import { storedMaxTimestampMs } from '../../src/broker/partition/log/stored-batch.ts';
 import { encodeTierCommand } from '../../src/broker/partition/partition-command.ts';
 import type { ColdLog, ColdReader } from '../../src/broker/partition/tier/cold-reader.ts';
-import { type TieredExtent, tieredKey } from '../../src/broker/partition/tier/tiered-extent.ts';
+import {
+  type ExtentList,
+  type HeldExtent,
+  type Relisting,
+  type TieredExtent,
+  tieredKey,
+} from '../../src/broker/partition/tier/tiered-extent.ts';
 import type { TimestampAndOffset } from '../../src/broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../src/broker/partition/timestamp-lookup.ts';
+import { encodeTieredList } from '../../src/modules/remote/tier/tiered-list.ts';
 import { ObjectStoreError } from '../../src/std/object-store.ts';
 import { type PartitionFixture, type StoredBatch, splitBatches } from './partition-fixture.ts';
 
 export class FakeBucket implements ColdReader {
   readonly objects = new Map<string, readonly StoredBatch[]>();
+  /** By nonce. */
+  readonly lists = new Map<string, readonly HeldExtent[]>();
   /** The offsets that were prefetched. */
   readonly prepared: number[] = [];
   isAway = false;
@@ -34,6 +44,22 @@ export class FakeBucket implements ColdReader {
     };
     this.objects.set(tieredKey(log, extent), batches);
     return extent;
+  }
+
+  putList(extents: readonly HeldExtent[], term: number): Relisting {
+    const { list } = encodeTieredList(
+      ORDERS,
+      { term, nonce: (++this.#uploads).toString(16).padStart(16, '0') },
+      extents,
+    );
+    this.lists.set(list.nonce, extents);
+    return { replaced: extents.map(({ nonce }) => nonce), entries: [list] };
+  }
+
+  async open(_: unknown, list: ExtentList): Promise<readonly HeldExtent[]> {
+    const extents = this.lists.get(list.nonce);
+    if (extents === undefined) throw new PartitionDamageError(tieredKey(ORDERS, list), 'the list is missing');
+    return extents;
   }
 
   prepare(_log: ColdLog, _extent: TieredExtent, offset: number): void {

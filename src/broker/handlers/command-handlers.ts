@@ -67,8 +67,8 @@ function commandHandler(
       }
       const json = Buffer.from(request.options).toString();
       const run = (): Promise<CommandAnswer> => served.run(json, topic);
-      // Older clients do not retry a command about a topic; they wait as long as it takes.
-      const isPolled = served.command.isLong === true && (!isAboutTopic || json.includes('asksAgain'));
+      const { isLong, hasOlderClients = isAboutTopic } = served.command;
+      const isPolled = isLong === true && (!hasOlderClients || json.includes('asksAgain'));
       const answer = await (isPolled ? longCommands.answer(`${name} ${topic} ${json}`, run) : run());
       if (answer.kind === 'refused') return respond(ErrorCode.INVALID_REQUEST, answer.message);
       if (right.operation === OPERATION.alter) {

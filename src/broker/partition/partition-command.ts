@@ -15,6 +15,7 @@
  *     swept            5      through index int64
  *     untiered         5      empty
  *     removed          6      nonces of 8 bytes each
+ *     relisted         16     count int32 × nonce | entries of version 5, see tier/tier-state-codec.ts
  *     compact          6      to int64 | removeTo int64
  *     compacted        6      to int64
  *     22               10     as for compact, under rules 2
@@ -36,7 +37,8 @@ import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
 import { decodeShareChange, type ShareChange } from './shares/share-command.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
-import type { TieredExtent } from './tier/tiered-extent.ts';
+import { decodeRelisting, encodeRelisting } from './tier/tier-state-codec.ts';
+import type { Relisting, TieredExtent } from './tier/tiered-extent.ts';
 import {
   decodeTransactionalHeader,
   decodeTransactionCommand,
@@ -55,6 +57,7 @@ const KIND = {
   swept: 9,
   untiered: 10,
   removed: 11,
+  relisted: 12,
   compact: 20,
   compacted: 21,
   compactBySecondRules: 22,
@@ -111,6 +114,7 @@ export type TierCommand =
   | { readonly kind: 'swept'; readonly timeMs: number; readonly throughIndex: number }
   /** The objects of these dropped extents were deleted. */
   | { readonly kind: 'removed'; readonly timeMs: number; readonly nonces: readonly string[] }
+  | ({ readonly kind: 'relisted'; readonly timeMs: number } & Relisting)
   /** Discards all tiered extents. */
   | { readonly kind: 'untiered'; readonly timeMs: number };
 
@@ -168,6 +172,8 @@ export function encodeTierCommand(command: TierCommand): Uint8Array {
       for (const [i, nonce] of command.nonces.entries()) writeNonce(bytes, COMMON_BYTES + i * NONCE_BYTES, nonce);
       return bytes;
     }
+    case 'relisted':
+      return Buffer.concat([commandHeader(KIND.relisted, timeMs, 0), ...encodeRelisting(command)]);
     case 'untiered':
       return commandHeader(KIND.untiered, timeMs, 0);
   }
@@ -261,6 +267,8 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
       const nonces = Array.from({ length: body.length / NONCE_BYTES }, (_, i) => readNonce(body, i * NONCE_BYTES));
       return { kind: 'removed', timeMs, nonces };
     }
+    case KIND.relisted:
+      return { kind: 'relisted', timeMs, ...decodeRelisting(payload.subarray(COMMON_BYTES)) };
     case KIND.untiered:
       assert(payload.length === COMMON_BYTES, 'An untiered command has the wrong length');
       return { kind: 'untiered', timeMs };

@@ -9,7 +9,7 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import { type RetainedSegment, type RetentionSettings, retentionLogStart } from './retention.ts';
 import type { RetentionHold } from './retention-hold.ts';
-import type { StoredPart } from './tier/stored-parts.ts';
+import { type StoredPart, withEvenPieces } from './tier/stored-parts.ts';
 
 export interface PartitionRetentionOptions {
   readonly log: PartitionLog;
@@ -26,6 +26,9 @@ export interface PartitionRetentionOptions {
 export class PartitionRetention {
   readonly #options: PartitionRetentionOptions;
   #isMoving = false;
+  /** Resolves when the latest move of the log start has ended. */
+  #moved: Promise<void> | undefined;
+  #repeatRound: (() => void) | undefined;
   #blockedBy: StoredPart | undefined;
 
   constructor(options: PartitionRetentionOptions) {
@@ -43,6 +46,7 @@ export class PartitionRetention {
   maintain(nowMs: number | undefined, adjust = (retentionMs: number): number => retentionMs): void {
     const { log, settings, confirmSettings } = this.#options;
     this.#blockedBy = undefined;
+    this.#repeatRound = log.isReady ? () => this.maintain(nowMs, adjust) : undefined;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(settings().retentionMs) };
@@ -54,10 +58,19 @@ export class PartitionRetention {
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
-    const done = (): void => {
-      this.#isMoving = false;
-    };
-    confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
+    this.#moved = new Promise((resolve) => {
+      const done = (): void => {
+        this.#isMoving = false;
+        resolve();
+      };
+      confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
+    });
+  }
+
+  /** Repeats the last {@link maintain} with its time, and resolves when the log start has moved, if it does. */
+  async repeat(): Promise<void> {
+    this.#repeatRound?.();
+    await this.#moved;
   }
 
   /** Where a share group's unfinished records would start if they had only this fraction of their time and size. */
@@ -66,7 +79,10 @@ export class PartitionRetention {
     const { cleanupPolicy, retentionBytes } = settings();
     if (cleanupPolicy === 'compact') return 0;
     const limits = { retentionMs: fraction * this.#unfinishedMs, retentionBytes: fraction * retentionBytes };
-    return this.#start(log.parts, limits, nowMs, this.#expiresFuture) ?? 0;
+    const startIn = (parts: readonly StoredPart[]): number =>
+      this.#start(parts, limits, nowMs, this.#expiresFuture) ?? 0;
+    const { parts } = log;
+    return startIn(withEvenPieces(parts, startIn(parts)));
   }
 
   /** Releases this partition's retention hold. */
@@ -106,7 +122,8 @@ export class PartitionRetention {
     expiresFuture: boolean,
   ): number | undefined {
     const { timeMs } = this.#options.stateMachine;
-    const dated = expiresFuture && nowMs !== undefined ? withWriteTimes(parts, nowMs, timeMs) : parts;
+    const known = this.#withoutEstimates(parts);
+    const dated = expiresFuture && nowMs !== undefined ? withWriteTimes(known, nowMs, timeMs) : known;
     return retentionLogStart(this.#sized(this.#aged(dated)), limits, nowMs, timeMs);
   }
 
@@ -130,15 +147,24 @@ export class PartitionRetention {
     });
   }
 
+  /** The size of a backup's list is only an estimate while its records are being tiered, so it must not count. */
+  #withoutEstimates(parts: readonly StoredPart[]): readonly StoredPart[] {
+    const { log, restored } = this.#options;
+    if (restored === undefined) return parts;
+    return parts.map((part) =>
+      part.isList && part.baseOffset === log.tieredEndOffset ? { ...part, sizeBytes: 0 } : part,
+    );
+  }
+
   /** Shifts the age of restored records. Otherwise a backup older than retention.ms would be deleted on restore. */
-  #aged(parts: readonly RetainedSegment[]): readonly RetainedSegment[] {
+  #aged(parts: readonly StoredPart[]): readonly RetainedSegment[] {
     const { stateMachine, restored } = this.#options;
     const { epochs, endOffset } = stateMachine.log;
     const { term, pauseMs } = restored ?? { term: 0, pauseMs: 0 };
     if (pauseMs === 0) return parts;
     const last = epochs.endOffset(term, endOffset);
-    return parts.map(({ nextOffset, sizeBytes, maxTimestampMs, createdTimeMs }) => {
-      const isPaused = nextOffset <= last.endOffset && maxTimestampMs >= 0;
+    return parts.map(({ baseOffset, nextOffset, sizeBytes, maxTimestampMs, createdTimeMs, isList }) => {
+      const isPaused = (isList ? baseOffset < last.endOffset : nextOffset <= last.endOffset) && maxTimestampMs >= 0;
       return { nextOffset, sizeBytes, createdTimeMs, maxTimestampMs: maxTimestampMs + (isPaused ? pauseMs : 0) };
     });
   }

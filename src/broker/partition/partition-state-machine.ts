@@ -594,6 +594,11 @@ export class PartitionStateMachine implements StateMachine {
         this.#tier = tier ?? this.#tier;
         return tier !== undefined;
       }
+      case 'relisted': {
+        const tier = this.#tier.relist(command, this.log, { term, index: this.#index });
+        this.#tier = tier ?? this.#tier;
+        return tier !== undefined;
+      }
       case 'released': {
         const { releasedOffset } = this.#tier;
         this.#tier = this.#tier.release(command.to);

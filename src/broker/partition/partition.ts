@@ -197,6 +197,7 @@ export class Partition implements PartitionLog {
       group: options.group,
       replica: options.stateMachine,
       records: this.#records,
+      retention: this.retention,
       timers,
       settings: options.settings,
       featureLevel: this.#featureLevel,

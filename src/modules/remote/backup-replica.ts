@@ -10,7 +10,8 @@ import {
 } from '../../broker/partition/partition-state-machine.ts';
 import { encodeShareCommand } from '../../broker/partition/shares/share-command.ts';
 import { assert } from '../../std/assert.ts';
-import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
+import type { TieredRecords } from './backup/partition-source.ts';
+import { tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
   readonly knownTermEnd: number | undefined;

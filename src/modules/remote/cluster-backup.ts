@@ -14,7 +14,7 @@ import { crc32c } from '../../std/crc32c.ts';
 import type { ObjectStore, OpenStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
 import { withoutCommits } from '../transactions/without-commits.ts';
-import { Backup } from './backup/backup.ts';
+import { Backup, type BackupOptions } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
 import type { BackupRequestKind, BackupRequests } from './backup/backup-requests.ts';
 import type { ClusterSource, MetadataCapture, TakenOverFolder } from './backup/cluster-source.ts';
@@ -23,7 +23,7 @@ import type { OwnerWatch } from './backup/owner-watch.ts';
 import { POINTS_KEPT, type RetentionRules } from './backup/retained-points.ts';
 import { BackupReplica } from './backup-replica.ts';
 
-interface ClusterBackupOptions extends BrokerCore {
+interface ClusterBackupOptions extends BrokerCore, Required<Pick<BackupOptions, 'rebuildList'>> {
   /** Opens the backups of other clusters. */
   readonly openStore: OpenStore;
   readonly ownership: OwnerWatch;
@@ -68,6 +68,7 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
     retention: { ...(place.pointsKept ?? POINTS_KEPT), retentionMs: config['backup.keep.deleted.ms'] },
     sweepMs: place.sweepMs ?? SWEEP_MS,
     pace,
+    rebuildList: options.rebuildList,
     find({ topicId, partition }) {
       const topic = cluster.image.topicById(topicId);
       const replica = topic && cluster.partition(topic.name, partition);

@@ -53,7 +53,7 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
   }
   const missing = tier.missingObjects();
   if (missing.length > 0) {
-    const { topic, partition, address, next } = missing[0]!;
+    const { topic, partition, address, next, isList } = missing[0]!;
     yield {
       code: 'tiered-objects-missing',
       severity: 'critical',
@@ -62,7 +62,9 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
         `${broker} cannot find objects of tiered partitions in the bucket`,
         missing.map((each) => `${each.topic}-${each.partition}`),
       ),
-      cause: `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
+      cause: isList
+        ? `The list ${address} is missing or corrupt, and cannot be rebuilt because one of its objects is too`
+        : `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
       consequence: 'Consumers and restores fail at these records, unless brokers still have them. Disks may fill up',
       remedy: `Correct the property, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then delete up to that offset with DeleteRecords`,
     };

@@ -15,6 +15,7 @@ import { BackupFolder } from './backup/backup-folder.ts';
 import { OwnedStore } from './backup/owned-store.ts';
 import { OwnerWatch } from './backup/owner-watch.ts';
 import { readOwner } from './backup/ownership.ts';
+import { countOf, type Extent } from './backup/point.ts';
 import { TierNeeds } from './backup/tier-needs.ts';
 import { type BackupPlace, createClusterBackup } from './cluster-backup.ts';
 import { Tier, type TieredCluster } from './tier/tier.ts';
@@ -77,7 +78,11 @@ export class RemoteStorage {
   start(openStore: OpenStore): Backup {
     const { cluster, raft, partitions } = this.#core;
     const { ownership } = this;
-    this.#backup = createClusterBackup({ ...this.#core, openStore, ownership, pace: this.#copyPace }, this.#place);
+    const rebuildList = (list: Extent): void => this.tier.lists.rebuild({ ...list, count: countOf(list) });
+    this.#backup = createClusterBackup(
+      { ...this.#core, openStore, ownership, rebuildList, pace: this.#copyPace },
+      this.#place,
+    );
     this.#backup.start();
     FINDS.serve(raft, async ({ key }) => ({ isFound: (await this.#place.store.sizeOf(key)) !== undefined }));
     const tiered: TieredCluster = {

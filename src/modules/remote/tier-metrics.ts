@@ -36,7 +36,7 @@ function register(registry: Registry, tier: Tier): void {
     ],
     remote_delete_lag_segments: [
       'Objects in the bucket awaiting deletion, for partitions led here',
-      ({ dropped }) => dropped.length,
+      ({ dropped }) => dropped.reduce((sum, { whole }) => sum + 1 + (whole?.count ?? 0), 0),
     ],
     remote_log_size_bytes: [
       'Bytes of record batches in the bucket, for partitions led here',

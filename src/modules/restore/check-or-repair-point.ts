@@ -2,6 +2,7 @@ import type { NamedHole } from '../../admin-api/restore.ts';
 import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { checkPoint, type FoundPoint } from '../remote/backup/restorable-point.ts';
+import { rebuildTieredLists } from './rebuild-tiered-lists.ts';
 import { type Hole, type RepairedPoint, type RepairOptions, repairPoint } from './repair-point.ts';
 
 export interface LookOptions extends RepairOptions {
@@ -11,6 +12,7 @@ export interface LookOptions extends RepairOptions {
 
 /** Checks a point before a restore. Rejects with a user-facing error on missing data, unless it is skipped. */
 export async function checkOrRepairPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
+  await rebuildTieredLists(found, options.isCheck);
   if (options.skipsDamaged) return repairPoint(found, options);
   await checkPoint(found, (_, state) => void decodePartitionState(state));
   return { point: found.point, holes: [] };

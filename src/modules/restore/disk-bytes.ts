@@ -34,7 +34,8 @@ export async function diskBytes({ folder, point }: FoundPoint, options: DiskByte
 /** The partition's former size. Points from earlier versions lack it, so the uncompacted part is a lower bound. */
 function compactedBytes(row: PointRow, state: Uint8Array): number {
   const { compaction, segments } = decodePartitionState(state);
-  const parts = segments.length > 0 ? segments : row.extents.filter(({ next }) => next > compaction.to);
+  const parts =
+    segments.length > 0 ? segments : row.extents.filter(({ base, next, list }) => (list ? base : next) > compaction.to);
   return Math.min(
     sizeOfRecords(row),
     parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),

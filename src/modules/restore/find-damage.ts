@@ -1,6 +1,9 @@
-import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
-import type { ObjectRange } from '../remote/backup/point.ts';
+import { rangeAt } from '../../std/offset-range.ts';
+import { asDamage, BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
+import { isTiered } from '../remote/backup/backup-keys.ts';
+import type { Extent, ObjectRange } from '../remote/backup/point.ts';
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
+import { rebuildTieredList } from './rebuild-tiered-lists.ts';
 
 /** Reads the range, and says how it is missing or corrupt, if it is. Rejects if the object store fails. */
 export async function findDamage(folder: BackupFolder, place: ObjectRange): Promise<string | undefined> {
@@ -11,4 +14,17 @@ export async function findDamage(folder: BackupFolder, place: ObjectRange): Prom
     if (error instanceof BackupDamageError) return error.message;
     throw error;
   }
+}
+
+/** Like {@link findDamage}, for the extent or list that ends at `to`. It rebuilds a list if that is possible. */
+export async function findDamageBefore(
+  folder: BackupFolder,
+  entries: readonly Extent[],
+  to: number,
+): Promise<string | undefined> {
+  const entry = rangeAt(entries, to - 1);
+  if (entry?.list === undefined) return entry?.next === to ? findDamage(folder, entry) : undefined;
+  const listed = await folder.readList(entry).catch(asDamage);
+  if (!(listed instanceof BackupDamageError)) return findDamageBefore(folder, listed, to);
+  return isTiered(entry.key) && (await rebuildTieredList(folder, entry)) ? undefined : listed.message;
 }

@@ -13,6 +13,7 @@ import { type Outcome, TransactionScan } from '../../broker/partition/transactio
 import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { entriesIn } from '../remote/backup/listed-extents.ts';
 import type { PointRow } from '../remote/backup/point.ts';
 
 export interface ScannedLog {
@@ -30,7 +31,8 @@ export async function scanLog(folder: BackupFolder, row: PointRow, beforeGap: Ou
   const transactions = new TransactionScan(beforeGap);
   // Only compaction leaves gaps, so the log was compacted at least up to the end of the last one.
   let compactedTo = 0;
-  for (const extent of row.extents) {
+  for await (const extent of entriesIn(folder, row.extents)) {
+    if (extent.list) continue;
     let nextOffset = extent.base;
     for (const batch of iterateBatches(await folder.readPlace(extent))) {
       if (batch.baseOffset > nextOffset) compactedTo = batch.baseOffset;

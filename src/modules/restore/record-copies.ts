@@ -13,6 +13,7 @@ import type { Log } from '../../std/log.ts';
 import type { Pace } from '../../std/pace.ts';
 import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
+import { entriesIn, type ListSource } from '../remote/backup/listed-extents.ts';
 import { type Extent, restoredExtents } from '../remote/backup/point.ts';
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
 import { findDamage } from './find-damage.ts';
@@ -132,7 +133,8 @@ export class RecordCopies {
     const roomBytes = (await environment.disk.space()).freeBytes - freeBytesMin;
     if (this.#waitsForCompaction(stateMachine, roomBytes)) return 'compacting';
     const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
-    const run = lastRun(row === undefined ? [] : restoredExtents(row), log, runBytes);
+    const lists = { readList: (list: Extent) => source.records.readList({ topicId, partition }, folder, list) };
+    const run = await lastRun(lists, row === undefined ? [] : restoredExtents(row), log, runBytes);
     if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
     if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
       throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
@@ -187,11 +189,22 @@ export class RecordCopies {
 }
 
 /** The last extents with records that are missing here. */
-function lastRun(extents: readonly Extent[], log: PartitionStateMachine['log'], sizeBytes: number): readonly Extent[] {
-  const missing = extents.filter(({ base, next }) => base < log.localStartOffset && next > log.commonStartOffset);
-  let first = missing.length;
-  for (let bytes = 0; first > 0 && bytes < sizeBytes; first--) bytes += missing[first - 1]!.sizeBytes;
-  return missing.slice(first);
+async function lastRun(
+  lists: ListSource,
+  entries: readonly Extent[],
+  { localStartOffset, commonStartOffset }: PartitionStateMachine['log'],
+  sizeBytes: number,
+): Promise<readonly Extent[]> {
+  const isWanted = ({ base, next }: Extent): boolean => base < localStartOffset && next > commonStartOffset;
+  const run: Extent[] = [];
+  let runBytes = 0;
+  for await (const entry of entriesIn(lists, entries, { isWanted, isNewestFirst: true })) {
+    if (entry.list) continue;
+    run.push(entry);
+    runBytes += entry.sizeBytes;
+    if (runBytes >= sizeBytes) break;
+  }
+  return run.reverse();
 }
 
 async function* read(folder: BackupFolder, extents: readonly Extent[], pace: Pace): AsyncGenerator<Uint8Array> {

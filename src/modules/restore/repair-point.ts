@@ -7,14 +7,20 @@ import pMap from 'p-map';
 import type { NamedHole } from '../../admin-api/restore.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { Outcome } from '../../broker/partition/transactions/transaction-scan.ts';
-import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { createObject } from '../../std/create-object.ts';
 import type { Environment } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { asDamage, BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import { packKey } from '../remote/backup/backup-keys.ts';
-import { type Extent, type ObjectRange, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
+import {
+  type Extent,
+  type ObjectRange,
+  objectsOf,
+  type Point,
+  type PointRow,
+  restoredExtents,
+} from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 import { findDamage } from './find-damage.ts';
 import { learnOutcomes } from './learn-outcomes.ts';
@@ -77,23 +83,14 @@ export async function repairPoint(
     position += state.length;
     return { ...row, state: place };
   });
-  const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map((extent) => extent.key)]));
-  const objects = new Map([...sizes].filter(([name]) => named.has(name)));
-  assert(objects.size === named.size, 'A repaired point lists every object that it needs, so that its hold keeps them');
+  const objects = objectsOf(rows, sizes);
   return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
 async function examine(folder: BackupFolder, row: PointRow, beforeGap: Outcome): Promise<Examined> {
   const { topicId, partition, logEndOffset } = row;
   const all = restoredExtents(row);
-  const extents: Extent[] = [];
-  let problem: string | undefined;
-  // Newest first, because nothing before a hole is restored.
-  for (const extent of all.toReversed()) {
-    problem = await findDamage(folder, extent);
-    if (problem !== undefined) break;
-    extents.unshift(extent);
-  }
+  const { extents, problem } = await afterLastHole(folder, all);
   const stateProblem = await stateFlawOf(folder, row);
   if (problem === undefined && stateProblem === undefined) return { row, log: undefined, hole: undefined };
   const to = extents[0]?.base ?? logEndOffset;
@@ -107,6 +104,30 @@ async function examine(folder: BackupFolder, row: PointRow, beforeGap: Outcome):
   };
   const whole = { ...row, extents };
   return { row: whole, log: stateProblem === undefined ? undefined : await scanLog(folder, whole, beforeGap), hole };
+}
+
+interface IntactEnd {
+  readonly extents: readonly Extent[];
+  /** What is wrong with the object before them, if there is one. */
+  readonly problem: string | undefined;
+}
+
+/** Reads the newest first, because nothing before a hole is restored. Only lists with the hole are replaced by extents. */
+async function afterLastHole(folder: BackupFolder, entries: readonly Extent[]): Promise<IntactEnd> {
+  for (let at = entries.length - 1; at >= 0; at--) {
+    const { extents, problem } = await intactEndOf(folder, entries[at]!);
+    if (problem !== undefined) return { extents: [...extents, ...entries.slice(at + 1)], problem };
+  }
+  return { extents: entries, problem: undefined };
+}
+
+async function intactEndOf(folder: BackupFolder, entry: Extent): Promise<IntactEnd> {
+  if (entry.list === undefined) {
+    const problem = await findDamage(folder, entry);
+    return { extents: problem === undefined ? [entry] : [], problem };
+  }
+  const listed = await folder.readList(entry).catch(asDamage);
+  return listed instanceof BackupDamageError ? { extents: [], problem: listed.message } : afterLastHole(folder, listed);
 }
 
 async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<string | undefined> {

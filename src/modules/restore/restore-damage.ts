@@ -13,7 +13,7 @@ import type { ProposalOutcome, RaftGroups } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';
 import { BackupDamageError } from '../remote/backup/backup-folder.ts';
 import { nameOf } from '../remote/backup/backup-keys.ts';
-import { findDamage } from './find-damage.ts';
+import { findDamage, findDamageBefore } from './find-damage.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import type { RestoreSource } from './restore-source.ts';
 
@@ -87,8 +87,10 @@ export class RestoreDamage {
     if (report.to === undefined && raft.leaderOf(groupId)?.ready === true) return undefined;
     try {
       const { folder, row } = await source.find(report);
-      const place = report.to === undefined ? row?.state : row?.extents.find(({ next }) => next === report.to);
-      return place && (await findDamage(folder, place));
+      if (row === undefined) return undefined;
+      return await (report.to === undefined
+        ? findDamage(folder, row.state)
+        : findDamageBefore(folder, row.extents, report.to));
     } catch (error) {
       // Other errors decide nothing, and must not hide what was skipped in other partitions. The client asks again.
       return error instanceof BackupDamageError && report.to === undefined ? error.message : undefined;

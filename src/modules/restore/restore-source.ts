@@ -99,10 +99,8 @@ export class RestoreSource implements BackupRecords {
 
   /** Drops what finished restores have cached. Call it after each metadata change. */
   forget(): void {
-    for (const [name, log] of this.#logs) {
-      if (this.#isNeeded(name.slice(0, name.lastIndexOf('-')))) continue;
-      this.#logs.delete(name);
-      if (!(log instanceof Promise)) this.#options.records.forget(log);
+    for (const name of this.#logs.keys()) {
+      if (!this.#isNeeded(name.slice(0, name.lastIndexOf('-')))) this.#logs.delete(name);
     }
     if (this.#opening.size === 0) return;
     const { clusterId, restored, restoredTopics } = this.#options.image();

@@ -3,13 +3,15 @@
 import { PartitionDamageError } from '../../broker/partition/log/partition-damage-error.ts';
 import type { BackedUpLog } from '../../broker/partition/tier/backup-records.ts';
 import type { ColdReader } from '../../broker/partition/tier/cold-reader.ts';
-import type { TieredExtent } from '../../broker/partition/tier/tiered-extent.ts';
+import type { ExtentList, TierEntry, TieredExtent } from '../../broker/partition/tier/tiered-extent.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
-import type { BackupFolder } from '../remote/backup/backup-folder.ts';
-import { type Extent, type ObjectRange, type PointRow, restoredExtents } from '../remote/backup/point.ts';
+import { asDamage, type BackupFolder } from '../remote/backup/backup-folder.ts';
+import type { PartitionId } from '../remote/backup/backup-keys.ts';
+import { ListCache } from '../remote/backup/list-cache.ts';
+import { type Extent, type PointRow, restoredExtents } from '../remote/backup/point.ts';
 import { BucketReader } from '../remote/tier/bucket-reader.ts';
 import { ChunkCache } from '../remote/tier/chunk-cache.ts';
 import { TIER_RULES } from '../remote/tier/tier-rules.ts';
@@ -28,14 +30,22 @@ interface BackedUpExtent extends TieredExtent {
   readonly key: string;
 }
 
+interface BackedUpList extends ExtentList {
+  readonly folder: BackupFolder;
+  readonly source: Extent;
+}
+
 export class UncopiedRecords {
   readonly pace: Pace;
   readonly #extents = new ExtentStore();
   readonly #chunks: ChunkCache;
   readonly #reader: ColdReader;
+  readonly #stalled: StalledReplicas;
+  readonly #lists = new ListCache<readonly Extent[]>();
 
   constructor({ environment, cacheBytes, pace, stalled }: UncopiedRecordsOptions) {
     this.pace = pace;
+    this.#stalled = stalled;
     this.#chunks = new ChunkCache({
       store: this.#extents,
       environment,
@@ -46,6 +56,7 @@ export class UncopiedRecords {
     });
     const reader = new BucketReader({
       chunks: this.#chunks,
+      open: (log, list) => this.#open(log, list as BackedUpList),
       keyOf: (_, extent) => (extent as BackedUpExtent).key,
       chunkBytes: TIER_RULES.chunkBytes,
       clock: environment.clock,
@@ -59,20 +70,40 @@ export class UncopiedRecords {
 
   /** `row` is undefined if the partition was never written to. */
   logOf(folder: BackupFolder, row: PointRow | undefined): BackedUpLog {
-    const extents = (row === undefined ? [] : restoredExtents(row)).map((extent) =>
-      asTiered(extent, this.#extents.add(folder, extent)),
-    );
-    return { reader: this.#reader, extents };
+    const extents = row === undefined ? [] : restoredExtents(row);
+    return { reader: this.#reader, extents: extents.map((extent) => this.#asTiered(folder, extent)) };
   }
 
-  forget({ extents }: BackedUpLog): void {
-    for (const extent of extents) this.#extents.remove((extent as BackedUpExtent).key);
+  /** Like {@link BackupFolder.readList}. It caches the list, or notes that the partition is stalled. */
+  readList(partition: PartitionId, folder: BackupFolder, list: Extent): Promise<readonly Extent[]> {
+    return this.#lists
+      .get(folder.addressOf(list.key), () => folder.readList(list))
+      .catch((error: unknown) => {
+        this.#stalled.note(partition, asDamage(error).message, list.next);
+        throw error;
+      });
+  }
+
+  async #open(partition: PartitionId, { folder, source }: BackedUpList): Promise<readonly TierEntry[]> {
+    const listed = await this.readList(partition, folder, source).catch((error: unknown) => {
+      throw new PartitionDamageError(source.key, asDamage(error).message);
+    });
+    return listed.map((extent) => this.#asTiered(folder, extent));
+  }
+
+  #asTiered(folder: BackupFolder, source: Extent): BackedUpExtent | BackedUpList {
+    const { base, next, sizeBytes, checksum, list } = source;
+    const entry = { base, next, sizeBytes, checksum, term: 0, nonce: '', maxTimestampMs: Number.MAX_SAFE_INTEGER };
+    if (list === undefined) return { ...entry, indexBytes: 0, key: this.#extents.keyOf(folder, source) };
+    const unknown = { listBytes: 0, addedMs: -1, agedFromMs: entry.maxTimestampMs };
+    return { ...entry, ...unknown, isList: true, count: list.count, folder, source };
   }
 }
 
 /** Records that go to tiered storage are never copied to a disk, so only these reads meet their damage. */
 function notingDamage(reader: ColdReader, stalled: StalledReplicas): ColdReader {
   return {
+    open: reader.open,
     prepare: reader.prepare.bind(reader),
     findByTimestamp: reader.findByTimestamp.bind(reader),
     read(log, extent, offset, limit) {
@@ -87,38 +118,23 @@ function notingDamage(reader: ColdReader, stalled: StalledReplicas): ColdReader 
   };
 }
 
-function asTiered({ base, next, sizeBytes, checksum }: Extent, key: string): BackedUpExtent {
-  const unknown = { term: 0, nonce: '', indexBytes: 0, maxTimestampMs: Number.MAX_SAFE_INTEGER };
-  return { ...unknown, base, next, sizeBytes, checksum, key };
-}
-
-interface ExtentPlace {
-  readonly folder: BackupFolder;
-  readonly place: ObjectRange;
-}
-
 /** Presents each extent of a backup as a separate object, so that it can be read like a tiered object. */
 class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
   readonly location = 'backup:';
-  readonly #places = new Map<string, ExtentPlace>();
+  /** By address. */
+  readonly #folders = new Map<string, BackupFolder>();
 
-  /** Returns the key for {@link read}. */
-  add(folder: BackupFolder, place: ObjectRange): string {
-    const key = `${folder.addressOf(place.key)} from ${place.position}`;
-    this.#places.set(key, { folder, place });
-    return key;
+  /** Returns the key for {@link read}. It says where the extent is, so nothing is kept for each extent. */
+  keyOf(folder: BackupFolder, { key, position }: Extent): string {
+    this.#folders.set(folder.addressOf(''), folder);
+    return `${folder.addressOf(key)} from ${position}`;
   }
 
-  remove(key: string): void {
-    this.#places.delete(key);
-  }
-
-  async read(key: string, range: ByteRange = { from: 0 }, memory?: Uint8Array): Promise<Uint8Array | undefined> {
-    const extent = this.#places.get(key);
-    if (extent === undefined) return undefined;
-    const { folder, place } = extent;
-    const from = place.position + range.from;
-    const to = place.position + Math.min(place.sizeBytes, range.to ?? place.sizeBytes);
-    return folder.store.read(folder.keyOf(place.key), { from, to }, memory);
+  /** `range` must be within the extent. */
+  async read(name: string, range?: ByteRange, memory?: Uint8Array): Promise<Uint8Array | undefined> {
+    const [, address, key, position] = /^(.*\/)((?:data|tier)\/.*) from (\d+)$/.exec(name)!;
+    const folder = this.#folders.get(address!)!;
+    const [from, to] = [Number(position) + range!.from, Number(position) + range!.to!];
+    return folder.store.read(folder.keyOf(key!), { from, to }, memory);
   }
 }

@@ -90,6 +90,7 @@ export class BackedUpCluster {
       find: (id) => this.#replica(id, broker, machine),
     });
     const tier = new ModelTier({
+      featureLevel: () => this.featureLevel,
       clusterId: this.clusterId,
       broker,
       machine,

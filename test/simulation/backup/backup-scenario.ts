@@ -2,14 +2,18 @@
  * Runs the backup against a model cluster with random changes and crashes, in virtual time. Every recovery point is
  * restored and compared with the cluster's history.
  */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
-import { DATA, dataNumberOf, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { DATA, dataNumberOf, isTiered, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodeList } from '../../../src/modules/remote/backup/extent-list.ts';
 import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/modules/remote/backup/point.ts';
 import { findPointOfTopic } from '../../../src/modules/remote/backup/restorable-point.ts';
 import { newestTiered } from '../../../src/modules/remote/backup/tiered-extents.ts';
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { DirectStore } from '../cluster/direct-store.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
 import { HEALTHY_BUCKET, LATE_MS, SimulatedBucket } from '../simulated-object-store.ts';
@@ -26,10 +30,21 @@ const INTERVAL_MS = 1_000;
 const FROZEN_MS = 30_000;
 export const SETTINGS = {
   intervalMs: INTERVAL_MS,
-  rules: { joined: 3, fullBytes: 400, objectBytes: 300, singleBytes: 150, packBytes: 800, packPoints: 10 },
+  rules: {
+    joined: 3,
+    fullBytes: 400,
+    objectBytes: 300,
+    singleBytes: 150,
+    packBytes: 800,
+    packPoints: 10,
+    listRows: 3,
+    listEdge: 2,
+    listsPerRound: 4,
+  },
   retention: { retentionMs: 40_000, recentPoints: 3, recentMs: 3_000, step: 4 },
   sweepMs: 2_000,
 };
+const SMALL_OBJECTS = { fullBytes: 60, objectBytes: 100, singleBytes: 40 };
 
 interface Deletion {
   /** The index of each partition when the deletion was requested. */
@@ -46,7 +61,15 @@ export class Scenario {
   readonly folder: BackupFolder;
   /** Includes deleted partitions. */
   readonly known = new Map<string, ModelPartition>();
-  readonly restored = { points: 0, even: 0, incomplete: 0, deleted: 0, tiered: 0, compacted: 0 };
+  readonly restored = {
+    points: 0,
+    even: 0,
+    incomplete: 0,
+    deleted: 0,
+    tiered: 0,
+    compacted: 0,
+    lists: new Set<string>(),
+  };
   /** Half of the partitions use tiered storage. */
   isTiered = true;
   /** By topic. */
@@ -54,10 +77,15 @@ export class Scenario {
   /** The backup leader freezes at the next such call, and resumes with a stale response. */
   #freezesAt: 'list' | 'sizeOf' | undefined;
 
-  constructor(seed: number) {
+  /** Its logs grow long, and their extents move into lists when the feature level is raised. */
+  readonly #migrates: boolean;
+
+  constructor(seed: number, migrates = false) {
+    this.#migrates = migrates;
+    const settings = migrates ? { ...SETTINGS, rules: { ...SETTINGS.rules, ...SMALL_OBJECTS } } : SETTINGS;
     this.random = new SeededRandom(seed);
     this.bucket = new SimulatedBucket(this.time, { seed, latencyMs: (random) => 5 + random.next() * 30 });
-    this.cluster = new BackedUpCluster(this.time, this.random.fork(), this.bucket, SETTINGS);
+    this.cluster = new BackedUpCluster(this.time, this.random.fork(), this.bucket, settings);
     // Real recovery points outlive any request in flight. These are too short-lived, so their writes are never late.
     this.bucket.onCall = (operation, key) => {
       const { faults } = this.bucket;
@@ -67,6 +95,12 @@ export class Scenario {
     this.folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
     // At this level recovery points reference no tiered objects, because older brokers would delete them.
     if (seed % 5 === 0) this.cluster.featureLevel = 5;
+    if (migrates) {
+      this.time.after(this.random.next() * 40_000, () => {
+        this.cluster.featureLevel = LEVEL.extentLists;
+        this.cluster.metadataIndex++;
+      });
+    }
     for (const broker of [1, 2, 3]) this.cluster.start(broker);
     this.create(COORDINATOR);
     this.create({ topicId: TOPICS[0]!, partition: 0 });
@@ -98,11 +132,13 @@ export class Scenario {
       const coordinator = cluster.partitions.get(`${COORDINATOR.topicId}-${COORDINATOR.partition}`)!;
       coordinator.apply({ offsets: { ...coordinator.now.offsets, [log.name]: log.now.end } }, nowMs);
     } else if (lot < 0.8 && log.now.end > log.now.start) {
-      log.moveStart(random.between(log.now.start + 1, log.now.end), nowMs);
+      const { start, end } = log.now;
+      log.moveStart(random.between(start + 1, this.#migrates && lot < 0.795 ? Math.min(end, start + 10) : end), nowMs);
     } else if (lot < 0.86) this.#moveLeader(random.pick([...cluster.partitions.values()]));
     else if (lot < 0.88) cluster.backupLeaders = [random.pick(cluster.running), cluster.backupLeaders[0]];
     else if (lot < 0.89) cluster.backupLeaders = [cluster.backupLeaders[0], undefined];
     else if (lot < 0.9) this.#crash(random.pick([1, 2, 3]));
+    else if (this.#migrates && lot < 0.925 && random.chance(0.8)) this.#copy(log);
     else if (lot < 0.91) this.#deleteTopic(log.topicId);
     else if (lot < 0.93) {
       const topicId = random.pick(TOPICS.filter((id) => !this.#deleted.has(id)).slice(0, TOPICS_MAX));
@@ -212,12 +248,30 @@ export class Scenario {
 
   async points(): Promise<Point[]> {
     const numbers = await this.folder.pointNumbers();
-    return Promise.all(numbers.slice(1).map(async (number) => (await this.folder.readPoint(number))!));
+    const points = await Promise.all(numbers.slice(1).map(async (number) => (await this.folder.readPoint(number))!));
+    for (const { key, list, level } of points.at(-1)?.rows.flatMap(({ extents }) => extents) ?? []) {
+      if (list) this.restored.lists.add(isTiered(key) ? 'of a replica' : `height ${list.height}, level ${level}`);
+    }
+    return points.map((point) => expandPoint(point, (key) => this.bucket.contentOf(this.folder.keyOf(key))));
   }
 
   async checkAll(): Promise<void> {
     await this.checkPoints();
     await this.#checkDeleted();
+    for (const key of this.#tieredKeys()) ok(this.bucket.contentOf(this.folder.keyOf(key)), `A partition lacks ${key}`);
+  }
+
+  *#tieredKeys(): Generator<string> {
+    for (const log of this.logs) {
+      for (const entry of log.tier.extents) {
+        const key = tieredKey(log, entry);
+        yield key;
+        if (!entry.isList) continue;
+        yield* decodeList(this.bucket.contentOf(this.folder.keyOf(key))!, entry.checksum)!.extents.map(
+          (each) => each.key,
+        );
+      }
+    }
   }
 
   async checkPoints(): Promise<void> {
@@ -336,7 +390,7 @@ export class Scenario {
       [],
       'No point names these',
     );
-    for (const log of this.logs) for (const extent of log.tier.extents) named.add(tieredKey(log, extent));
+    for (const key of this.#tieredKeys()) named.add(key);
     const dropped: string[] = [];
     for await (const { key } of this.folder.list(TIER)) if (!named.has(key)) dropped.push(key);
     deepEqual(dropped, [], 'Neither a partition nor a point needs these');
@@ -354,14 +408,16 @@ export interface RestoredPoints {
   readonly tiered: number;
   /** Partitions that were compacted before their upload. */
   readonly compacted: number;
+  /** The kinds of lists that recovery points had. */
+  readonly lists: ReadonlySet<string>;
 }
 
 function recordsFrom(start: number, end: number): number[] {
   return Array.from({ length: end - start }, (_, i) => start + i);
 }
 
-export async function runBackupScenario(seed: number): Promise<RestoredPoints> {
-  const scenario = new Scenario(seed);
+export async function runBackupScenario(seed: number, migrates = false): Promise<RestoredPoints> {
+  const scenario = new Scenario(seed, migrates);
   const { time, random } = scenario;
   try {
     for (let step = 0; step < 1_500; step++) {

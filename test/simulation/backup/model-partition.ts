@@ -1,27 +1,13 @@
 /** A model partition. Its records contain their offsets, and it keeps its state for every index. */
 
-import type { DroppedExtent, TieredExtent } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import { type LogRange, TierState } from '../../../src/broker/partition/tier/tier-state.ts';
 import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { type Compaction, compacted, NOT_COMPACTED } from './compacted-records.ts';
 
 export const CLUSTER_ID = 'Zm9yIGEgdGVzdCBvbmx5IQ';
 export const RECORD_BYTES = 10;
 
-/** Immutable. */
-export interface TierOfModel {
-  readonly extents: readonly TieredExtent[];
-  readonly dropped: readonly DroppedExtent[];
-}
-
 const NOTHING = new Uint8Array(0);
-
-export const NO_TIER: TierOfModel = { extents: [], dropped: [] };
-
-/** Without the first `count` extents. */
-export function withoutFirst({ extents, dropped }: TierOfModel, count: number, index: number): TierOfModel {
-  const gone = extents.slice(0, count).map(({ base, term, nonce }) => ({ base, term, nonce, index }));
-  return { extents: extents.slice(count), dropped: [...dropped, ...gone] };
-}
 
 /** A partition's state after one command. */
 export interface Moment {
@@ -49,9 +35,9 @@ export class ModelPartition {
   readonly borders = [0];
   term = 1;
   leader: number | undefined;
-  tier = NO_TIER;
+  tier = TierState.NONE;
   /** The stale view of the previous leader. */
-  deposed: (TierOfModel & { readonly leader: number | undefined; readonly term: number }) | undefined;
+  deposed: { readonly tier: TierState; readonly leader: number | undefined; readonly term: number } | undefined;
   /** Left out of the backup. */
   isExcluded = false;
   wasExcluded = false;
@@ -73,6 +59,10 @@ export class ModelPartition {
     return this.moments.at(-1)!;
   }
 
+  get range(): LogRange {
+    return { startOffset: this.now.start, endOffset: this.now.end };
+  }
+
   get index(): number {
     return this.moments.length - 1;
   }
@@ -82,7 +72,7 @@ export class ModelPartition {
   }
 
   lead(leader: number | undefined, atMs: number): void {
-    this.deposed = { ...this.tier, leader: this.leader, term: this.term };
+    this.deposed = { tier: this.tier, leader: this.leader, term: this.term };
     this.term++;
     this.apply({}, atMs);
     this.leader = leader;
@@ -90,13 +80,13 @@ export class ModelPartition {
 
   moveStart(start: number, atMs: number): void {
     this.apply({ start }, atMs);
-    this.tier = withoutFirst(this.tier, this.tier.extents.filter(({ next }) => next <= start).length, this.index);
+    this.tier = this.tier.moveLogStart(start, this.index);
   }
 
   /** Turns tiering off. */
   untier(atMs: number): void {
-    this.apply({}, atMs);
-    this.tier = withoutFirst(this.tier, this.tier.extents.length, this.index);
+    this.moveStart(Math.max(this.now.start, this.tier.releasedOffset), atMs);
+    this.tier = this.tier.clear(this.range, this.index)!;
   }
 
   /** The last record stays. */

@@ -1,23 +1,27 @@
-/** Tiered storage for model partitions. Uploads are modelled, but deletion uses the production code. */
+/** Tiered storage for model partitions. Uploads are modelled, but lists and deletion use the production code. */
 
+import { TierState } from '../../../src/broker/partition/tier/tier-state.ts';
 import type { TierablePartition } from '../../../src/broker/partition/tier/tierable-partition.ts';
 import { type TieredExtent, tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
 import { TierNeeds } from '../../../src/modules/remote/backup/tier-needs.ts';
 import { BucketProblems } from '../../../src/modules/remote/tier/bucket-problems.ts';
 import { DeletedTopics } from '../../../src/modules/remote/tier/deleted-topics.ts';
+import { ListReader } from '../../../src/modules/remote/tier/list-reader.ts';
+import { ListWriter } from '../../../src/modules/remote/tier/list-writer.ts';
 import { TierRemovals } from '../../../src/modules/remote/tier/tier-removals.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import { toHex } from '../../../src/std/hex.ts';
 import { SILENT_LOG } from '../../../src/std/log.ts';
 import type { ObjectStore } from '../../../src/std/object-store.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedMachineTime } from '../simulated-clock.ts';
 import { LATE_MS } from '../simulated-object-store.ts';
-import { type ModelPartition, NO_TIER, recordsOf, type TierOfModel } from './model-partition.ts';
+import { type ModelPartition, recordsOf } from './model-partition.ts';
 
 const INTERVAL_MS = 700;
-const RULES = { failedUploadsMs: 1.2 * LATE_MS, droppedMs: 2_000, deletedTopicsMs: 2_000 };
+const RULES = { failedUploadsMs: 1.2 * LATE_MS, droppedMs: 2_000, deletedTopicsMs: 2_000, listRows: 4, listEdge: 2 };
 const INDEX = Buffer.from('index');
 
 interface ModelTierOptions {
@@ -27,6 +31,7 @@ interface ModelTierOptions {
   readonly store: ObjectStore;
   readonly random: SeededRandom;
   partitions(): Iterable<ModelPartition>;
+  featureLevel(): number;
   topicIds(): Promise<ReadonlySet<string> | undefined>;
 }
 
@@ -45,14 +50,14 @@ export class ModelTier {
       environment: { clock: machine, timers: machine, random },
       problems: new BucketProblems(SILENT_LOG, machine),
       needs: new TierNeeds(new BackupFolder(store, 'prod/', clusterId)),
-    };
-    new TierRemovals({
-      ...shared,
+      lists: new ListReader({ store, prefix: this.#prefix, clock: machine, log: SILENT_LOG }),
       rules: RULES,
       intervalMs: INTERVAL_MS,
       partitions: () => [...partitions()].map((partition) => this.#viewOf(partition)),
-      takeRemains: () => this.#takeRemains(),
-    }).start();
+    };
+    const leave = (key: string) => this.#failed.push({ key, atMs: machine.monotonicMs(), isNeeded: () => false });
+    new TierRemovals({ ...shared, takeRemains: () => this.#takeRemains() }).start();
+    new ListWriter({ ...shared, log: SILENT_LOG, leave }).start();
     new DeletedTopics({ ...shared, intervalMs: RULES.deletedTopicsMs, topicIds }).start();
   }
 
@@ -81,10 +86,10 @@ export class ModelTier {
     const isNeeded = (): boolean => partition.tier.extents.some(({ nonce }) => nonce === extent.nonce);
     try {
       await store.create(key, [records, INDEX]);
-      const follows = (partition.tier.extents.at(-1)?.next ?? base) === base && to > partition.now.start;
-      if (partition.leader === broker && partition.term === term && follows && !isNeeded()) {
+      const tier = partition.tier.add(extent, partition.range, { term: partition.term, timeMs: -1 });
+      if (partition.leader === broker && tier !== undefined) {
         partition.apply({}, machine.wallMs());
-        partition.tier = { ...partition.tier, extents: [...partition.tier.extents, extent] };
+        partition.tier = partition.partition === 0 ? tier.release(to) : tier;
         return;
       }
     } catch {
@@ -102,13 +107,13 @@ export class ModelTier {
 
   /** This broker's view, which is stale if it was deposed. */
   #viewOf(partition: ModelPartition): TierablePartition {
-    const { broker, machine } = this.#options;
+    const { broker, machine, featureLevel } = this.#options;
     const known = this.#views.get(partition);
     if (known !== undefined) return known;
-    const seen = (): TierOfModel & { readonly term: number | undefined } => {
-      if (partition.leader === broker) return { ...partition.tier, term: partition.term };
+    const seen = (): { readonly tier: TierState; readonly term: number | undefined } => {
+      if (partition.leader === broker) return partition;
       const { deposed } = partition;
-      return deposed?.leader === broker ? deposed : { ...NO_TIER, term: undefined };
+      return deposed?.leader === broker ? deposed : { tier: TierState.NONE, term: undefined };
     };
     const view: TierablePartition = {
       topic: partition.topicId,
@@ -122,11 +127,24 @@ export class ModelTier {
       untiered: () => undefined,
       heldBytes: 0,
       localStartOffset: 0,
+      get logStartOffset() {
+        return partition.now.start;
+      },
+      get listableOffset() {
+        return featureLevel() >= LEVEL.extentLists ? seen().tier.releasedOffset : 0;
+      },
+      async relist(change) {
+        if (partition.leader !== broker) return false;
+        partition.apply({}, machine.wallMs());
+        const tier = partition.tier.relist(change, partition.range, partition);
+        partition.tier = tier ?? partition.tier;
+        return tier !== undefined;
+      },
       get extents() {
-        return seen().extents;
+        return seen().tier.extents;
       },
       get dropped() {
-        return seen().dropped;
+        return seen().tier.dropped;
       },
       readBatches: () => Promise.reject(new Error('The model copies by itself')),
       addExtent: () => Promise.reject(new Error('The model copies by itself')),
@@ -134,8 +152,7 @@ export class ModelTier {
         if (partition.leader !== broker) throw new Error('Another broker leads the partition');
         const nonces = new Set(extents.map(({ nonce }) => nonce));
         partition.apply({}, machine.wallMs());
-        const dropped = partition.tier.dropped.filter(({ nonce }) => !nonces.has(nonce));
-        partition.tier = { ...partition.tier, dropped };
+        partition.tier = partition.tier.forgetThese(nonces);
       },
     };
     this.#views.set(partition, view);

@@ -28,6 +28,7 @@ import {
   restoredExtents,
 } from '../../../src/modules/remote/backup/point.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { FLEET_GROUP } from '../consumers/consumer-fleet.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { AppliedBatches } from './applied-batches.ts';
@@ -52,6 +53,8 @@ export class BackupOracle {
   readonly #offsets = new Map<string, readonly [start: number, end: number]>();
   #known: Image['topics'] | undefined;
   #prefix: string | undefined;
+  /** The numbers of points that have lists. */
+  readonly #listing = new Set<number>();
   #keys = 0;
   #even = 0;
   #removed = 0;
@@ -142,7 +145,7 @@ export class BackupOracle {
     const held = bucket
       .keys()
       .filter((key) => key.includes(`/${HOLDS}`))
-      .map((key) => decodePoint(bucket.contentOf(key)!));
+      .map((key) => this.#expand(bucket.contentOf(key)!));
     const keys = [...this.#points.values(), ...held].flatMap(({ objects }) => [...objects.keys()]);
     return new Set(keys.filter(isTiered).map(nonceOf));
   }
@@ -159,6 +162,7 @@ export class BackupOracle {
       'backup.evenPoints': this.#even,
       'backup.removedPoints': this.#removed,
       'backup.incompleteRows': this.#incomplete,
+      'backup.pointsWithLists': this.#listing.size,
       'backup.faults': this.#backup.faults,
       'backup.tieredObjects': [...(this.#points.get(newest)?.objects.keys() ?? [])].filter(isTiered).length,
       'backup.singleObjects': [...(this.#points.get(newest)?.objects.keys() ?? [])].filter((key) => !isPack(key))
@@ -167,9 +171,15 @@ export class BackupOracle {
   }
 
   #read(number: number): Point {
-    const point = decodePoint(this.#contentOf(pointKey(number))!);
+    const point = this.#expand(this.#contentOf(pointKey(number))!);
     this.#points.set(number, point);
     return point;
+  }
+
+  #expand(bytes: Uint8Array): Point {
+    const point = decodePoint(bytes);
+    if (point.rows.some(({ extents }) => extents.some(({ list }) => list))) this.#listing.add(point.number);
+    return expandPoint(point, (key) => this.#contentOf(key));
   }
 
   #check(point: Point): void {

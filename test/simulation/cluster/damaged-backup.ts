@@ -1,7 +1,9 @@
 /** Bit rot in a bucket: objects vanish, and bits flip. */
+
 import { DATA, HOLDS, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { decodePoint, isPoint } from '../../../src/modules/remote/backup/point.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 
 const DAMAGED_MAX = 3;
 
@@ -14,7 +16,9 @@ export function damagedBackup(
   const held = new Set<string>();
   for (const [key, content] of objects) {
     if (!key.includes(`/${HOLDS}`) || !isPoint(content)) continue;
-    for (const name of decodePoint(content).objects.keys()) held.add(name);
+    const folder = key.slice(0, key.indexOf('/') + 1);
+    const point = expandPoint(decodePoint(content), (name) => objects.get(folder + name));
+    for (const name of point.objects.keys()) held.add(name);
   }
   const candidates = [...objects.keys()].filter(
     (key) => (key.includes(`/${DATA}`) || key.includes(`/${TIER}`)) && !held.has(key.slice(key.indexOf('/') + 1)),

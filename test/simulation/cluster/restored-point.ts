@@ -19,6 +19,7 @@ import {
 import { topicHold } from '../../../src/modules/restore/hold-names.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from '../stories/story-cluster.ts';
@@ -72,8 +73,11 @@ export async function checkRestored(
   const folder = `${restored!.clusterId}/`;
   const number = `${restored!.point}`.padStart(12, '0');
   const point = decodePoint(objects.get(`${folder}points/${number}`)!);
+  // The restore has rebuilt the lists of tiered storage, if their objects were intact.
+  const objectOf = (key: string) =>
+    key.includes('/lists/') ? backups.contentOf(folder + key) : objects.get(folder + key);
   let compared = 0;
-  for (const node of nodes) compared += await compare(cluster, node, point, (key) => objects.get(folder + key));
+  for (const node of nodes) compared += await compare(cluster, node, expandPoint(point, objectOf), objectOf);
   const registry = imageOf(nodes[0]!)!.schemas;
   if (point.featureLevel >= LEVEL.schemas) schemas?.ledger.checkRestored(registry);
   const typed = cluster.groupIdOf(TYPED);
@@ -175,7 +179,7 @@ function rowOfSource(
   if (topic?.isComplete !== false) return undefined;
   // The hold is released when that restore ends, which may be after the point.
   const held = decodePoint(objectOf(HOLDS + topicHold(topicId)) ?? objectOf(pointKey(topic.origin.point))!);
-  return held.rows.find((row) => row.topicId === topic.topicId && row.partition === partition);
+  return expandPoint(held, objectOf).rows.find((row) => row.topicId === topic.topicId && row.partition === partition);
 }
 
 /** Undefined: it is missing or damaged. */

@@ -20,6 +20,9 @@ const RULES = {
   singleBytes: 4 * KIB,
   packBytes: 16 * KIB,
   packPoints: 8,
+  listRows: 4,
+  listEdge: 2,
+  listsPerRound: 6,
 };
 const TIER_RULES = {
   objectBytes: 24 * KIB,
@@ -27,6 +30,9 @@ const TIER_RULES = {
   chunkBytes: 6 * KIB,
   deletedTopicsMs: 1_500,
   auditMs: 10_000,
+  auditTurns: 2,
+  listRows: 4,
+  listEdge: 2,
   droppedMs: 1_500,
   failedUploadsMs: FAILED_UPLOADS_MS,
 };

@@ -7,13 +7,16 @@ import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata/
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { TierState } from '../../../src/broker/partition/tier/tier-state.ts';
 import {
+  type ExtentList,
   parseTieredKey,
   TIER,
+  type TierEntry,
   type TieredExtent,
   tieredFolder,
   tieredKey,
 } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { tieredTopicOf } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodeTieredList } from '../../../src/modules/remote/tier/tiered-list.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { eraOf } from '../../../src/std/term-era.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -32,6 +35,8 @@ export class TierOracle {
   readonly #states = new Map<number, TierState>();
   /** Nonces of the extents already compared. Objects are immutable. */
   readonly #compared = new Set<string>();
+  /** The extents of each list, by its nonce. */
+  readonly #lists = new Map<string, readonly TieredExtent[]>();
   #calls = 0;
   #dropped = 0;
   #released = 0;
@@ -46,6 +51,7 @@ export class TierOracle {
     const before = this.#states.get(groupId) ?? TierState.NONE;
     if (state === before) return;
     this.#states.set(groupId, state);
+    for (const entry of state.extents) if (entry.isList && !this.#lists.has(entry.nonce)) this.#learnList(entry);
     this.#dropped += Math.max(0, state.dropped.length - before.dropped.length);
     if (state.releasedOffset > before.releasedOffset) this.#released++;
   }
@@ -57,13 +63,14 @@ export class TierOracle {
     const names = new Map(this.#bucket.keys().map((key) => [nonceOf(key), key]));
     for (const { name, topicId, partitions } of image.topics.values()) {
       for (const { partition, groupId } of partitions) {
-        for (const extent of this.#states.get(groupId)?.extents ?? []) {
+        for (const extent of this.#withListed(this.#states.get(groupId)?.extents ?? [])) {
           const key = names.get(extent.nonce);
           const who = `${name}-${partition} from ${extent.base} to ${extent.next}`;
           if (key?.endsWith(tieredKey({ topicId, partition }, extent)) !== true) {
             throw new Violation(`${who} is tiered, but its object is missing`);
           }
-          if (!this.#compared.has(extent.nonce)) this.#compare(who, groupId, extent, this.#bucket.contentOf(key)!);
+          if (!extent.isList && !this.#compared.has(extent.nonce))
+            this.#compare(who, groupId, extent, this.#bucket.contentOf(key)!);
         }
       }
     }
@@ -81,12 +88,13 @@ export class TierOracle {
         const row = backup.oldestRowOf({ topicId, partition });
         // A row from before a recovery frees nothing, because its index and term cannot be compared.
         const oldest = row !== undefined && eraOf(row.term) === eraOf(leader?.currentTerm ?? 0) ? row : undefined;
-        for (const { nonce, index } of state.dropped) {
-          const isOver = !needed.has(nonce) && (oldest?.index ?? 0) >= index;
+        for (const { nonce, index, whole } of state.dropped) {
+          const nonces = whole ? this.#withListed([whole]).map((each) => each.nonce) : [nonce];
+          const isOver = !nonces.some((each) => needed.has(each)) && (oldest?.index ?? 0) >= index;
           if (isOver) return `${name}-${partition} has a dropped object that no point needs: ${nonce}`;
-          needed.add(nonce);
+          for (const each of nonces) needed.add(each);
         }
-        for (const { nonce } of state.extents) needed.add(nonce);
+        for (const { nonce } of this.#withListed(state.extents)) needed.add(nonce);
         waiting.set(tieredFolder({ topicId, partition }), { from: oldest?.term ?? 0, to: leader?.currentTerm ?? 0 });
         if (configs.get('remote.storage.enable') !== 'true') continue;
         if (!(leader?.stateMachine instanceof PartitionStateMachine)) return `${name}-${partition} has no leader`;
@@ -104,7 +112,7 @@ export class TierOracle {
       const name = key.slice(key.indexOf(`/${TIER}`) + 1);
       const topicId = tieredTopicOf(name);
       if (topicId === undefined || !topicIds.has(topicId) || needed.has(nonceOf(key))) return false;
-      const terms = waiting.get(name.slice(0, name.lastIndexOf('/') + 1));
+      const terms = waiting.get(name.replace(/(lists\/)?[^/]+$/, ''));
       const term = parseTieredKey(key)?.term;
       return terms === undefined || term === undefined || term < terms.from || term >= terms.to;
     });
@@ -114,9 +122,25 @@ export class TierOracle {
   addCoverage(coverage: Coverage): void {
     Object.assign(coverage, {
       'tier.extents': this.#compared.size,
+      'tier.lists': this.#lists.size,
       'tier.dropped': this.#dropped,
       'tier.released': this.#released,
     });
+  }
+
+  #learnList(list: ExtentList): void {
+    const key = this.#bucket.keys().find((each) => each.endsWith(list.nonce));
+    // `look` reports a missing list, unless its topic is deleted.
+    if (key === undefined) return;
+    const extents = decodeTieredList(this.#bucket.contentOf(key)!, list);
+    if (extents?.[0]?.base !== list.base || extents.at(-1)!.next !== list.next) {
+      throw new Violation(`${key} has other extents than its state says`);
+    }
+    this.#lists.set(list.nonce, extents);
+  }
+
+  #withListed(entries: readonly TierEntry[]): TierEntry[] {
+    return entries.flatMap((entry) => [entry, ...(this.#lists.get(entry.nonce) ?? [])]);
   }
 
   #compare(who: string, groupId: number, extent: TieredExtent, content: Uint8Array): void {

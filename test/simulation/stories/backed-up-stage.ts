@@ -4,6 +4,7 @@ import type { TopicRestoreRequest } from '../../../src/admin-api/restore.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -67,6 +68,7 @@ export async function askRestore<Result extends object>(
 export function newestPoint({ bucket }: SimulatedBackup): { point: Point; row: PointRow; folder: string } {
   const keys = bucket.keys().filter((each) => /points\/0*[1-9]/.test(each));
   const key = keys.sort().at(-1)!;
-  const point = decodePoint(bucket.contentOf(key)!);
-  return { point, row: point.rows.find(({ extents }) => extents.length > 0)!, folder: key.replace(/points\/.*/, '') };
+  const folder = key.replace(/points\/.*/, '');
+  const point = expandPoint(decodePoint(bucket.contentOf(key)!), (name) => bucket.contentOf(folder + name));
+  return { point, row: point.rows.find(({ extents }) => extents.length > 0)!, folder };
 }

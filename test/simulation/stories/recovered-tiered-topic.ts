@@ -2,8 +2,10 @@
  * The only replica of a tiered topic is lost, and a recovery starts it empty. Its new state names none of its objects,
  * but earlier recovery points do. They are the only copy of the lost records, so they have to stay.
  */
+
 import { isTiered } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { recover } from '../cluster/recovery-operator.ts';
 import { FAILED_UPLOADS_MS } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -62,6 +64,6 @@ async function lastPointWithTieredKeys(cluster: StoryCluster, bucket: SimulatedB
 function tieredKeysOf(bucket: SimulatedBucket, key: string): string[] {
   const folder = POINT.exec(key)?.[1];
   if (folder === undefined) return [];
-  const { objects } = decodePoint(bucket.contentOf(key)!);
+  const { objects } = expandPoint(decodePoint(bucket.contentOf(key)!), (name) => bucket.contentOf(folder + name));
   return [...objects.keys()].filter(isTiered).map((name) => folder + name);
 }

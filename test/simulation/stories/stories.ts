@@ -58,6 +58,7 @@ import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
 import { lostForGood } from './lost-for-good.ts';
+import { lostBackupLists, lostListAndObject, lostListsOfDeletedTopic, lostTieredLists } from './lost-lists.ts';
 import { mergedFiles } from './merged-files.ts';
 import { deletedObject, emptiedFolder, expiredObjects } from './missing-objects.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
@@ -147,6 +148,10 @@ export const STORIES = {
   emptiedFolder,
   evictedProducers,
   expiredObjects,
+  lostBackupLists,
+  lostListAndObject,
+  lostListsOfDeletedTopic,
+  lostTieredLists,
   failingHomes,
   followerAhead,
   formerHome,

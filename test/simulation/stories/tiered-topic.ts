@@ -5,6 +5,7 @@ import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-re
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { POINTS } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { expandPoint } from '../../support/expand-point.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
@@ -74,7 +75,9 @@ export async function deleteRecords(cluster: StoryCluster, offset: number): Prom
 export function checkNewestPoint(cluster: StoryCluster, { bucket }: SimulatedBackup): void {
   const folder = `prod/${imageOf(cluster.leaderOf(TOPIC)!)!.clusterId}/`;
   const newest = bucket.keys().findLast((key) => key.startsWith(folder + POINTS));
-  const { number, objects } = decodePoint(bucket.contentOf(newest!)!);
+  const { number, objects } = expandPoint(decodePoint(bucket.contentOf(newest!)!), (key) =>
+    bucket.contentOf(folder + key),
+  );
   const missing = [...objects.keys()].find((key) => bucket.contentOf(folder + key) === undefined);
   if (missing !== undefined) throw new Violation(`Point ${number} names ${missing}, which is not in the bucket`);
 }

@@ -1,11 +1,11 @@
 import type { ColdReader } from './cold-reader.ts';
-import type { TieredExtent, TieredPartition } from './tiered-extent.ts';
+import type { TierEntry, TieredPartition } from './tiered-extent.ts';
 
 /** A restored partition's records in the backup. */
 export interface BackedUpLog {
   readonly reader: ColdReader;
   /** Ordered and contiguous. Their max timestamps are unknown, and set to the largest number. */
-  readonly extents: readonly TieredExtent[];
+  readonly extents: readonly TierEntry[];
 }
 
 /** Where the records of restored partitions are until this broker has copied them. */

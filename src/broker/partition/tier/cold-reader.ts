@@ -2,7 +2,7 @@
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogRead } from '../log/segmented-log.ts';
 import type { TimestampAndOffset } from '../timestamp-lookup.ts';
-import type { TieredExtent, TieredPartition } from './tiered-extent.ts';
+import type { ExtentList, TierEntry, TieredExtent, TieredPartition } from './tiered-extent.ts';
 
 export interface ColdLog extends TieredPartition {
   /** Used to verify each batch's leader epoch. */
@@ -10,10 +10,12 @@ export interface ColdLog extends TieredPartition {
   /** Compaction may have left gaps below this offset. A read is empty if no batch remains in the extent. */
   readonly gapsTo: number;
   /** Used to prefetch for sequential readers. */
-  readonly extents: readonly TieredExtent[];
+  readonly extents: readonly TierEntry[];
 }
 
 export interface ColdReader {
+  /** Rejects with an ObjectStoreError, or a PartitionDamageError if the list is missing or corrupt. */
+  open(log: TieredPartition, list: ExtentList): Promise<readonly TierEntry[]>;
   /** Prefetches the data for a {@link read} at this offset. */
   prepare(log: ColdLog, extent: TieredExtent, offset: number): void;
   /**

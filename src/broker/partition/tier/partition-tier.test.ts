@@ -19,6 +19,7 @@ import { Partition } from '../partition.ts';
 import { restoredPieces } from '../restored-partition.ts';
 import { RetentionHold } from '../retention-hold.ts';
 import type { BackedUpLog, BackupRecords } from './backup-records.ts';
+import type { HeldExtent } from './tiered-extent.ts';
 import { type TieredExtent, tieredKey } from './tiered-extent.ts';
 import { TieredLog } from './tiered-log.ts';
 
@@ -129,6 +130,28 @@ async function offsets(): Promise<number[]> {
 const from = (first: number): number[] => Array.from({ length: BATCHES - first }, (_, i) => first + i);
 
 describe('PartitionTier', () => {
+  it('keeps a list that has partly expired, and deletes just the expired extents once it is opened', async () => {
+    const { tier, retention } = partition;
+    configs['local.retention.bytes'] = '0';
+    await upload();
+    await maintain();
+    expect(tier.listableOffset).toBe(0);
+    featureLevel = 16;
+    expect(tier.listableOffset).toBe(36);
+    const extents = tier.extents.slice(1, 4) as HeldExtent[];
+    await Promise.all([tier.relist(bucket.putList(extents, 1), 1), commit()]);
+
+    configs['retention.ms'] = '1000';
+    expect(retention.startAt(1e-12, 20_001)).toBe(20);
+    await maintain(21_000);
+    expect(partition.logStartOffset).toBe(8);
+    await Promise.all([
+      tier.relist({ replaced: [tier.extents[0]!.nonce], entries: extents }, 1),
+      commit().then(commit),
+    ]);
+    expect(await offsets()).toEqual(from(16));
+  });
+
   it('offers closed segments for upload only on the leader of a tiered topic, at the required feature level', () => {
     const { tier } = partition;
     expect(tier.untiered()).toMatchObject({ from: 0, to: 36, segments: 9 });

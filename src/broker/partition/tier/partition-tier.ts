@@ -12,12 +12,12 @@ import { type BatchRun, readBatchRun } from '../batch-run.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
 import { encodeMoveLogStart, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { PartitionRetention } from '../partition-retention.ts';
 import { retentionLogStart, writtenByMs } from '../retention.ts';
 import type { TieredReplica } from './stored-parts.ts';
 import { bytesFrom } from './stored-parts.ts';
-import type { HeldExtent } from './tier-state.ts';
 import type { ConfirmExtents, TierablePartition, UntieredRecords } from './tierable-partition.ts';
-import type { DroppedExtent, TieredExtent } from './tiered-extent.ts';
+import type { DroppedExtent, HeldEntry, Relisting, TieredExtent } from './tiered-extent.ts';
 import type { TieredLog } from './tiered-log.ts';
 
 /** Retrying an overloaded proposal is cheaper than uploading again. */
@@ -31,6 +31,7 @@ export interface PartitionTierOptions {
   readonly group: Pick<RaftGroup, 'currentTerm' | 'propose'>;
   readonly replica: TieredReplica & { readonly timeMs: number };
   readonly records: Pick<TieredLog, 'untieredParts' | 'isBackupNeeded'>;
+  readonly retention: Pick<PartitionRetention, 'repeat'>;
   readonly timers: Timers;
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly confirmSettings: ConfirmSettings;
@@ -80,7 +81,17 @@ export class PartitionTier implements TierablePartition {
     return Math.max(localStartOffset, startOffset);
   }
 
-  get extents(): readonly HeldExtent[] {
+  get logStartOffset(): number {
+    return this.#options.replica.log.startOffset;
+  }
+
+  /** An extent with local copies stays in the state, so that it can be uploaded again even if all objects are lost. */
+  get listableOffset(): number {
+    const { replica, featureLevel } = this.#options;
+    return featureLevel() >= LEVEL.extentLists ? replica.tier.releasedOffset : 0;
+  }
+
+  get extents(): readonly HeldEntry[] {
     return this.#options.replica.tier.extents;
   }
 
@@ -111,9 +122,20 @@ export class PartitionTier implements TierablePartition {
     return readBatchRun(this.#options.log, from, to);
   }
 
-  async addExtent(extent: TieredExtent): Promise<boolean> {
-    for (let attempt = 1; extent.term === this.ledTerm; attempt++) {
-      const outcome = await this.#propose({ kind: 'tiered', timeMs: this.#options.nextTimeMs(), extent });
+  addExtent(extent: TieredExtent): Promise<boolean> {
+    return this.#commit(extent.term, (timeMs) => ({ kind: 'tiered', timeMs, extent }));
+  }
+
+  async relist(change: Relisting, term: number): Promise<boolean> {
+    const isApplied = await this.#commit(term, (timeMs) => ({ kind: 'relisted', timeMs, ...change }));
+    // Retention stops at a list that has only partly expired, and can now go on.
+    if (isApplied && !change.entries[0]!.isList) await this.#options.retention.repeat();
+    return isApplied;
+  }
+
+  async #commit(term: number, commandAt: (timeMs: number) => TierCommand): Promise<boolean> {
+    for (let attempt = 1; term === this.ledTerm; attempt++) {
+      const outcome = await this.#propose(commandAt(this.#options.nextTimeMs()));
       if (outcome.kind === 'applied') {
         this.makeRoom();
         return outcome.result === true;
@@ -237,7 +259,9 @@ export class PartitionTier implements TierablePartition {
     const { replica, confirm, confirmSettings, settings, nextTimeMs } = this.#options;
     const { ledTerm } = this;
     const { extents, releasedOffset } = replica.tier;
-    const covered = extents.filter(({ base, next }) => next > releasedOffset && base < wanted);
+    const covered = extents.flatMap((each) =>
+      !each.isList && each.next > releasedOffset && each.base < wanted ? each : [],
+    );
     const to = Math.min(wanted, (await confirm?.(this, covered)) ?? 0);
     if (to <= releasedOffset || this.ledTerm !== ledTerm) return false;
     // If tiering was turned off meanwhile, released records would be lost.

@@ -2,7 +2,7 @@
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import type { TierState } from './tier-state.ts';
-import type { TieredExtent } from './tiered-extent.ts';
+import { agedFromMs, type TierEntry } from './tiered-extent.ts';
 
 export interface StoredPart
   extends Pick<
@@ -10,6 +10,8 @@ export interface StoredPart
     'baseOffset' | 'nextOffset' | 'sizeBytes' | 'maxTimestampMs' | 'createdTimeMs' | 'isSealed'
   > {
   readonly isTiered: boolean;
+  /** It stands for many extents, whose own times and sizes are unknown. */
+  readonly isList?: true | undefined;
   /** When a tiered extent was uploaded. */
   readonly addedMs?: number;
   /** The last offset of the batch with the largest timestamp. Only local segments know it. */
@@ -22,11 +24,10 @@ export interface TieredReplica {
 }
 
 /** Oldest first: extents, then {@link untieredParts}. */
-export function storedParts(replica: TieredReplica, backedUp: readonly TieredExtent[] = []): readonly StoredPart[] {
-  // Records without timestamps age from their upload.
-  const tiered = replica.tier.extents.map((extent) => ({
-    ...partOf(extent, extent.maxTimestampMs >= 0 ? extent.maxTimestampMs : extent.addedMs),
-    addedMs: extent.addedMs,
+export function storedParts(replica: TieredReplica, backedUp: readonly TierEntry[] = []): readonly StoredPart[] {
+  const tiered = replica.tier.extents.map((entry) => ({
+    ...partOf(entry, agedFromMs(entry)),
+    addedMs: entry.isList ? -1 : entry.addedMs,
   }));
   return [...tiered, ...untieredParts(replica, backedUp)];
 }
@@ -34,7 +35,7 @@ export function storedParts(replica: TieredReplica, backedUp: readonly TieredExt
 /** The ranges after the tiered ones: first those that exist only in the backup (`backedUp`), then local segments. */
 export function untieredParts(
   { log, tier }: TieredReplica,
-  backedUp: readonly TieredExtent[] = [],
+  backedUp: readonly TierEntry[] = [],
 ): readonly StoredPart[] {
   const tieredEnd = tier.endOffset ?? 0;
   const missing = backedUp.filter(({ base, next }) => next > tieredEnd && base < log.localStartOffset);
@@ -61,7 +62,7 @@ export function untieredParts(
   return [...inBackup, ...local];
 }
 
-function partOf({ base, next, sizeBytes }: TieredExtent, maxTimestampMs: number): StoredPart {
+function partOf({ base, next, sizeBytes, isList }: TierEntry, maxTimestampMs: number): StoredPart {
   return {
     baseOffset: base,
     nextOffset: next,
@@ -70,7 +71,27 @@ function partOf({ base, next, sizeBytes }: TieredExtent, maxTimestampMs: number)
     createdTimeMs: -1,
     isSealed: true,
     isTiered: true,
+    isList,
   };
+}
+
+const LIST_PIECES = 32;
+
+/** Splits the list at `offset`, if there is one, as if it had been written evenly. Never delete by this estimate. */
+export function withEvenPieces(parts: readonly StoredPart[], offset: number): readonly StoredPart[] {
+  const at = parts.findIndex(({ nextOffset }) => nextOffset > offset);
+  const [previous, list] = [parts[at - 1], parts[at]];
+  if (previous === undefined || !list?.isList) return parts;
+  const between = (from: number, to: number, piece: number): number =>
+    Math.ceil(from + ((to - from) * piece) / LIST_PIECES);
+  const pieces = Array.from({ length: LIST_PIECES }, (_, piece) => ({
+    ...list,
+    baseOffset: between(list.baseOffset, list.nextOffset, piece),
+    nextOffset: between(list.baseOffset, list.nextOffset, piece + 1),
+    sizeBytes: list.sizeBytes / LIST_PIECES,
+    maxTimestampMs: between(previous.maxTimestampMs, list.maxTimestampMs, piece + 1),
+  }));
+  return parts.toSpliced(at, 1, ...pieces);
 }
 
 /** Estimates a segment's bytes at or after `offset`. */

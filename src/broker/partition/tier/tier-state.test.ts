@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { encodeTieredList } from '../../../modules/remote/tier/tiered-list.ts';
 import { decodePartitionCommand, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import { TierState } from './tier-state.ts';
-import type { TieredExtent } from './tiered-extent.ts';
+import type { HeldExtent, TieredExtent } from './tiered-extent.ts';
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const offset = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -91,10 +92,10 @@ describe('TierState', () => {
           for (const [at, { base, next }] of extents.entries()) {
             expect(next).toBeGreaterThan(base);
             if (at > 0) expect(base).toBe(extents[at - 1]!.next);
-            expect(state.indexOf(base)).toBe(at);
+            expect(state.extentAt(base)).toBe(extents[at]);
             expect(state.extentAt(next - 1)).toBe(extents[at]);
           }
-          if (extents.length > 0) expect(state.indexOf(log.startOffset)).toBe(0);
+          if (extents.length > 0) expect(state.extentAt(log.startOffset)).toBe(extents[0]);
           expect(releasedOffset).toBeLessThanOrEqual(state.endOffset ?? 0);
           expect(state.endOffset ?? 0).toBeLessThanOrEqual(log.endOffset);
           // Every object is tracked until it is deleted.
@@ -136,6 +137,28 @@ describe('TierState', () => {
     expect(released.release(14)).toBe(released);
     expect(released.clear({ startOffset: 14, endOffset: 20 }, 1)).toBeUndefined();
     expect(released.clear({ startOffset: 15, endOffset: 20 }, 1)).toMatchObject({ extents: [], releasedOffset: 0 });
+  });
+
+  it('takes a list only for its own released extents and in its own term, and drops it with or without them', () => {
+    const log = { startOffset: 0, endOffset: 4 };
+    const entry = { term: TERM, index: 9 };
+    const state = tiered(0, 1, 2, 3, 4).release(3);
+    const extents = state.extents.slice(1, 3) as HeldExtent[];
+    const { list } = encodeTieredList({ topicId: 't', partition: 0 }, { term: TERM, nonce: 'f'.repeat(16) }, extents);
+    const change = { replaced: extents.map(({ nonce }) => nonce), entries: [list] };
+    expect(state.relist(change, log, { ...entry, term: TERM + 1 })).toBeUndefined();
+    expect(state.relist({ ...change, replaced: change.replaced.slice(1) }, log, entry)).toBeUndefined();
+    expect(state.moveLogStart(2, 8).relist(change, log, entry)).toBeUndefined();
+    expect(tiered(0, 1, 2, 3, 4).release(2).relist(change, log, entry)).toBeUndefined();
+
+    const listed = state.relist(change, log, entry)!;
+    expect(listed.relist({ replaced: [list.nonce], entries: extents.slice(1) }, log, entry)).toBeUndefined();
+    const opened = listed.relist({ replaced: [list.nonce], entries: extents }, log, entry)!;
+    const passed = listed.moveLogStart(3, 10);
+    expect(opened.extents).toEqual(state.extents);
+    expect([...opened.dropped, ...passed.dropped].map(({ whole }) => whole)).toEqual([undefined, undefined, list]);
+    for (const each of [listed, opened, passed]) expect(TierState.decode(each.encode())).toEqual(each);
+    expect([state.encode()[0], listed.encode()[0]]).toEqual([0, 5]);
   });
 
   it('has a small row for each of many extents', () => {

@@ -3,30 +3,11 @@
  * undefined if it is rejected.
  *
  * Extents are contiguous, and the first contains the log start. Replicas have all records from `releasedOffset` on.
- *
- *     state   = version int8 (0) | released int64 | base of the first extent int64
- *               | count int32 × (extent, see extent-row.ts | added int64) | count int32 × dropped
- *     dropped = base int64 | term int32 | nonce 8 bytes | index int64
- *
- * A checkpoint may have thousands of rows, so their encoding is cached. That includes dropped extents, which the backup
- * may need for a week.
+ * Lists take the place of released extents, so that the state does not grow with the bucket. Apply never reads a list.
  */
-import { assert } from '../../../std/assert.ts';
-import { readInt32, readInt64, writeInt32, writeInt64 } from '../log/stored-batch.ts';
-import { EXTENT_ROW_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './extent-row.ts';
-import type { DroppedExtent, TieredExtent } from './tiered-extent.ts';
-
-const VERSION = 0;
-const HEADER_BYTES = 1 + 8 + 8;
-const EXTENT_BYTES = EXTENT_ROW_BYTES + 8;
-const DROPPED_BYTES = 28;
-const encodedDropped = new WeakMap<readonly DroppedExtent[], Buffer>();
-
-/** A committed extent. */
-export interface HeldExtent extends TieredExtent {
-  /** The time of the command that added it, or -1. */
-  readonly addedMs: number;
-}
+import { rangeAt } from '../../../std/offset-range.ts';
+import { decodeTierState, encodeTierState } from './tier-state-codec.ts';
+import type { DroppedExtent, HeldEntry, Relisting, TieredExtent } from './tiered-extent.ts';
 
 export interface LogRange {
   readonly startOffset: number;
@@ -35,24 +16,19 @@ export interface LogRange {
 }
 
 export class TierState {
-  static readonly NONE = new TierState([], 0, [], Buffer.alloc(0));
-  readonly extents: readonly HeldExtent[];
+  static readonly NONE = new TierState([], 0, []);
+  /** The last one is never a list. */
+  readonly extents: readonly HeldEntry[];
   readonly releasedOffset: number;
   /** In the order in which they were dropped. */
   readonly dropped: readonly DroppedExtent[];
-  /** The cached encoding of a prefix of `extents`. */
-  #rows: Buffer;
+  /** Most checkpoints find the state unchanged. */
+  #encoded: Uint8Array | undefined;
 
-  private constructor(
-    extents: readonly HeldExtent[],
-    releasedOffset: number,
-    dropped: readonly DroppedExtent[],
-    rows: Buffer,
-  ) {
+  private constructor(extents: readonly HeldEntry[], releasedOffset: number, dropped: readonly DroppedExtent[]) {
     this.extents = extents;
     this.releasedOffset = releasedOffset;
     this.dropped = dropped;
-    this.#rows = rows;
   }
 
   get isNone(): boolean {
@@ -64,20 +40,8 @@ export class TierState {
     return this.extents.at(-1)?.next;
   }
 
-  /** Position of the extent that holds `offset`; -1 if none does. */
-  indexOf(offset: number): number {
-    let low = 0;
-    let high = this.extents.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.extents[middle]!.next <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low < this.extents.length && this.extents[low]!.base <= offset ? low : -1;
-  }
-
-  extentAt(offset: number): HeldExtent | undefined {
-    return this.extents[this.indexOf(offset)];
+  extentAt(offset: number): HeldEntry | undefined {
+    return rangeAt(this.extents, offset);
   }
 
   /**
@@ -94,14 +58,35 @@ export class TierState {
       this.endOffset === undefined ? base <= log.startOffset && log.startOffset < next : base === this.endOffset;
     if (!fits || next <= base || next > log.endOffset || term !== entry.term) return undefined;
     const extents = [...this.extents, { ...extent, addedMs: entry.timeMs }];
-    return new TierState(extents, this.releasedOffset, this.dropped, this.#rows);
+    return new TierState(extents, this.releasedOffset, this.dropped);
+  }
+
+  /** Rejected if a replaced entry is gone, or if a list is from an earlier term, like an extent in {@link add}. */
+  relist(
+    { replaced, entries }: Relisting,
+    log: LogRange,
+    { term, index }: { readonly term: number; readonly index: number },
+  ): TierState | undefined {
+    const from = this.extents.findIndex(({ nonce }) => nonce === replaced[0]);
+    const to = from + replaced.length;
+    if (from < 0 || to >= this.extents.length) return undefined;
+    const old = this.extents.slice(from, to);
+    if (old.some(({ nonce }, at) => nonce !== replaced[at]) || !covers(entries, old, log)) return undefined;
+    if (entries.some((entry) => entry.isList && (entry.term !== term || entry.next > this.releasedOffset)))
+      return undefined;
+    const extents = [...this.extents.slice(0, from), ...entries, ...this.extents.slice(to)];
+    const lists = old.flatMap(({ base, term, nonce, isList }) => (isList ? { base, term, nonce, isList, index } : []));
+    return new TierState(extents, this.releasedOffset, [...this.dropped, ...lists]).moveLogStart(
+      log.startOffset,
+      index,
+    );
   }
 
   /** Allows replicas to delete their local copies of tiered records below `to`. */
   release(to: number): TierState {
     const releasedOffset = Math.min(to, this.endOffset ?? 0);
     if (releasedOffset <= this.releasedOffset) return this;
-    return new TierState(this.extents, releasedOffset, this.dropped, this.#rows);
+    return new TierState(this.extents, releasedOffset, this.dropped);
   }
 
   moveLogStart(startOffset: number, index: number): TierState {
@@ -128,89 +113,32 @@ export class TierState {
   #keepDropped(isKept: (extent: DroppedExtent) => boolean): TierState {
     const kept = this.dropped.filter(isKept);
     if (kept.length === this.dropped.length) return this;
-    return new TierState(this.extents, this.releasedOffset, kept, this.#rows);
+    return new TierState(this.extents, this.releasedOffset, kept);
   }
 
   #drop(count: number, index: number): TierState {
     if (count === 0) return this;
     const extents = this.extents.slice(count);
-    const dropped = this.extents.slice(0, count).map(({ base, term, nonce }) => ({ base, term, nonce, index }));
-    const releasedOffset = extents.length === 0 ? 0 : this.releasedOffset;
-    const rows = this.#rows.subarray(Math.min(this.#rows.length, count * EXTENT_BYTES));
-    return new TierState(extents, releasedOffset, [...this.dropped, ...dropped], rows);
+    const dropped = this.extents.slice(0, count).map((entry) => {
+      const { base, term, nonce } = entry;
+      return { base, term, nonce, index, ...(entry.isList && { isList: entry.isList, whole: entry }) };
+    });
+    return new TierState(extents, extents.length === 0 ? 0 : this.releasedOffset, [...this.dropped, ...dropped]);
   }
 
   encode(): Uint8Array {
-    const { extents, dropped, releasedOffset } = this;
-    const rows = this.#allRows();
-    const droppedRows = encodeDropped(dropped);
-    const bytes = Buffer.alloc(HEADER_BYTES + 8 + rows.length + droppedRows.length);
-    bytes[0] = VERSION;
-    writeInt64(bytes, 1, releasedOffset);
-    writeInt64(bytes, 9, extents[0]?.base ?? 0);
-    writeInt32(bytes, HEADER_BYTES, extents.length);
-    bytes.set(rows, HEADER_BYTES + 4);
-    writeInt32(bytes, HEADER_BYTES + 4 + rows.length, dropped.length);
-    bytes.set(droppedRows, HEADER_BYTES + 8 + rows.length);
-    return bytes;
-  }
-
-  #allRows(): Buffer {
-    const { extents } = this;
-    if (this.#rows.length === extents.length * EXTENT_BYTES) return this.#rows;
-    const rows = Buffer.alloc(extents.length * EXTENT_BYTES);
-    rows.set(this.#rows);
-    for (let at = this.#rows.length; at < rows.length; at += EXTENT_BYTES) {
-      const extent = extents[at / EXTENT_BYTES]!;
-      writeExtent(rows, at, extent);
-      writeInt64(rows, at + EXTENT_ROW_BYTES, extent.addedMs);
-    }
-    this.#rows = rows;
-    return rows;
+    this.#encoded ??= encodeTierState(this);
+    return this.#encoded;
   }
 
   static decode(encoded: Uint8Array): TierState {
-    const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
-    assert(bytes.length >= HEADER_BYTES + 8, 'The tier state is too short');
-    assert(bytes[0] === VERSION, `The tier state has unknown version ${bytes[0]}`);
-    const extents: HeldExtent[] = [];
-    let base = readInt64(bytes, 9);
-    let at = HEADER_BYTES + 4;
-    for (let left = readInt32(bytes, HEADER_BYTES); left > 0; left--) {
-      const extent = readExtent(bytes, at, base);
-      extents.push({ ...extent, addedMs: readInt64(bytes, at + EXTENT_ROW_BYTES) });
-      base = extent.next;
-      at += EXTENT_BYTES;
-    }
-    const dropped: DroppedExtent[] = [];
-    const count = readInt32(bytes, at);
-    at += 4;
-    assert(bytes.length === at + count * DROPPED_BYTES, 'The tier state has the wrong length');
-    for (; at < bytes.length; at += DROPPED_BYTES) {
-      dropped.push({
-        base: readInt64(bytes, at),
-        term: readInt32(bytes, at + 8),
-        nonce: readNonce(bytes, at + 12),
-        index: readInt64(bytes, at + 20),
-      });
-    }
-    // Copy, because the caller may reuse its buffer.
-    const rows = Buffer.from(bytes.subarray(HEADER_BYTES + 4, HEADER_BYTES + 4 + extents.length * EXTENT_BYTES));
-    return new TierState(extents, readInt64(bytes, 1), dropped, rows);
+    const { extents, releasedOffset, dropped } = decodeTierState(encoded);
+    return new TierState(extents, releasedOffset, dropped);
   }
 }
 
-function encodeDropped(dropped: readonly DroppedExtent[]): Buffer {
-  const known = encodedDropped.get(dropped);
-  if (known !== undefined) return known;
-  const bytes = Buffer.alloc(dropped.length * DROPPED_BYTES);
-  for (const [i, { base, term, nonce, index }] of dropped.entries()) {
-    const at = i * DROPPED_BYTES;
-    writeInt64(bytes, at, base);
-    writeInt32(bytes, at + 8, term);
-    writeNonce(bytes, at + 12, nonce);
-    writeInt64(bytes, at + 20, index);
-  }
-  encodedDropped.set(dropped, bytes);
-  return bytes;
+/** Only records below the log start may be left out. */
+function covers(entries: readonly HeldEntry[], old: readonly HeldEntry[], { startOffset }: LogRange): boolean {
+  if (entries.length === 0 || entries.at(-1)!.next !== old.at(-1)!.next) return false;
+  return Math.max(entries[0]!.base, startOffset) === Math.max(old[0]!.base, startOffset);
 }

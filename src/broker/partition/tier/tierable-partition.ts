@@ -1,5 +1,5 @@
 /** The interface to a replica for the code that uploads and deletes tiered objects. */
-import type { DroppedExtent, TieredExtent, TieredPartition } from './tiered-extent.ts';
+import type { DroppedExtent, HeldEntry, Relisting, TieredExtent, TieredPartition } from './tiered-extent.ts';
 
 export interface UntieredRecords {
   readonly from: number;
@@ -28,12 +28,17 @@ export interface TierablePartition extends TieredPartition {
   /** Local bytes that are past local retention but not uploaded yet. */
   readonly heldBytes: number;
   readonly localStartOffset: number;
-  readonly extents: readonly TieredExtent[];
+  readonly logStartOffset: number;
+  /** Extents below this offset may go into lists. It is 0 if the feature level does not allow lists. */
+  readonly listableOffset: number;
+  readonly extents: readonly HeldEntry[];
   readonly dropped: readonly DroppedExtent[];
   /** See `readBatchRun`. */
   readBatches(from: number, to: number): Promise<{ base: number; next: number; bytes: Uint8Array } | undefined>;
   /** True once the extent is committed. False if it never will be, so delete the object. Rejects if unknown. */
   addExtent(extent: TieredExtent): Promise<boolean>;
+  /** Has the same results as {@link addExtent}. `term` is the one in which the new list was uploaded. */
+  relist(change: Relisting, term: number): Promise<boolean>;
   /** Call after deleting the extents' objects. */
   forgetDropped(extents: readonly DroppedExtent[]): Promise<void>;
 }

@@ -15,6 +15,7 @@ import { ObjectStoreError } from '../../../std/object-store.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import { encodeTierCommand } from '../partition-command.ts';
+import type { HeldExtent } from './tiered-extent.ts';
 import { TieredLog } from './tiered-log.ts';
 
 const released = (to: number): Uint8Array => encodeTierCommand({ kind: 'released', timeMs: -1, to });
@@ -67,6 +68,23 @@ async function catchUp(leader: PartitionFixture, follower: PartitionFixture): Pr
 }
 
 describe('TieredLog', () => {
+  it('finds offsets and times in a list, also after a snapshot transfer, and never skips a missing one', async () => {
+    const { fixture, bucket, written, whole } = await tieredFixture(40, 40);
+    const change = bucket.putList(fixture.stateMachine.tier.extents.slice(0, -1) as HeldExtent[], 1);
+    expect(fixture.apply(encodeTierCommand({ kind: 'relisted', timeMs: -1, ...change }), 1)).toBe(true);
+    fixture.apply(moveLogStartCommand(10));
+    const follower = new PartitionFixture({ time: fixture.time });
+    await follower.start();
+    await catchUp(fixture, follower);
+    expectWhole(await readAll(follower, bucket), written, 10);
+    for (let at = 0; at < 40; at++) {
+      expect((await fixture.time.settle(whole.findByTimestamp(1_000 + at)))?.offset).toBe(Math.max(at, 10));
+    }
+    bucket.lists.clear();
+    await expect(whole.findByTimestamp(0)).rejects.toThrow(PartitionDamageError);
+    await expect(readAll(fixture, bucket)).rejects.toThrow('/lists/');
+  });
+
   it('returns every local or tiered record once and in order, across crashes and snapshot transfers', async () => {
     for (let seed = 0; seed < 25; seed++) {
       const random = new SeededRandom(seed);
@@ -97,7 +115,7 @@ describe('TieredLog', () => {
           await tierUp(fixture, bucket, start + 1 + random.below(9), term);
           // Record the command for later replay.
           if (fixture.stateMachine.appliedIndex > before) {
-            const extent = fixture.stateMachine.tier.extents.at(-1)!;
+            const extent = fixture.stateMachine.tier.extents.at(-1) as HeldExtent;
             entries.push({ payload: encodeTierCommand({ kind: 'tiered', timeMs: -1, extent }), term });
           }
         } else if (choice === 6) apply(released(random.between(0, log.endOffset)), term);

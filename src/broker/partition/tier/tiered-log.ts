@@ -4,6 +4,7 @@
  */
 
 import { ObjectStoreError } from '../../../std/object-store.ts';
+import { rangeAt } from '../../../std/offset-range.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
@@ -11,27 +12,16 @@ import type { LogRead, SegmentedLog } from '../log/segmented-log.ts';
 import type { TimestampAndOffset } from '../timestamp-lookup.ts';
 import { findByTimestamp, findMaxTimestamp } from '../timestamp-lookup.ts';
 import type { BackupRecords } from './backup-records.ts';
+import { type ColdPart, type ColdPlace, extentParts, ListWindows, withExtents } from './cold-places.ts';
 import type { ColdLog, ColdReader } from './cold-reader.ts';
 import type { TieredReplica } from './stored-parts.ts';
 import { type StoredPart, storedParts, untieredParts } from './stored-parts.ts';
-import type { HeldExtent } from './tier-state.ts';
-import { type TieredExtent, type TieredPartition, tieredKey } from './tiered-extent.ts';
+import { type TierEntry, type TieredPartition, tieredKey } from './tiered-extent.ts';
 
 export interface TieredLogOptions extends TieredPartition {
   /** Undefined if this broker has no object store. */
   readonly cold?: ColdReader | undefined;
   readonly backups?: BackupRecords | undefined;
-}
-
-interface ColdPlace {
-  readonly reader: ColdReader;
-  readonly log: ColdLog;
-  readonly extent: TieredExtent;
-}
-
-interface ColdPart extends ColdPlace {
-  /** Earlier records are deleted or in another part. */
-  readonly from: number;
 }
 
 export class TieredLog implements ColdLog {
@@ -40,6 +30,7 @@ export class TieredLog implements ColdLog {
   readonly #replica: TieredReplica;
   readonly #cold: ColdReader | undefined;
   readonly #backups: BackupRecords | undefined;
+  readonly #windows = new ListWindows();
 
   constructor(replica: TieredReplica, { topicId, partition, cold, backups }: TieredLogOptions) {
     this.#replica = replica;
@@ -57,7 +48,7 @@ export class TieredLog implements ColdLog {
     return this.#replica.log.gapsTo;
   }
 
-  get extents(): readonly HeldExtent[] {
+  get extents(): readonly TierEntry[] {
     return this.#replica.tier.extents;
   }
 
@@ -79,7 +70,8 @@ export class TieredLog implements ColdLog {
     const extent = this.#replica.tier.extentAt(offset);
     if (extent === undefined || this.#cold === undefined) return undefined;
     try {
-      const read = await this.#cold.read(this, extent, offset, { maxBytes, atLeastOne: true });
+      const place = await this.#windows.find({ reader: this.#cold, log: this, extent }, offset);
+      const read = await this.#cold.read(place.log, place.extent, offset, { maxBytes, atLeastOne: true });
       return read && Buffer.concat(read.pieces);
     } catch (error) {
       if (error instanceof ObjectStoreError || error instanceof PartitionDamageError) return undefined;
@@ -101,7 +93,7 @@ export class TieredLog implements ColdLog {
     return this.#backedUp.length > 0;
   }
 
-  get #backedUp(): readonly TieredExtent[] {
+  get #backedUp(): readonly TierEntry[] {
     const backup = this.#backups?.of(this);
     return backup === undefined || backup === 'unknown' ? [] : backup.extents;
   }
@@ -112,7 +104,13 @@ export class TieredLog implements ColdLog {
     if (offset < log.startOffset || offset >= log.localStartOffset) return false;
     try {
       const place = this.#placeOf(offset);
-      place?.reader.prepare(place.log, place.extent, offset);
+      if (place === undefined) return true;
+      if (place.extent.isList) {
+        this.#windows.find(place, offset).then(
+          ({ reader, log, extent }) => reader.prepare(log, extent, offset),
+          () => undefined,
+        );
+      } else place.reader.prepare(place.log, place.extent, offset);
     } catch (error) {
       // The read itself will report the error.
       if (!(error instanceof ObjectStoreError)) throw error;
@@ -152,15 +150,20 @@ export class TieredLog implements ColdLog {
         throw new ObjectStoreError('unavailable', "The partition's records are still being copied from its backup");
       }
       // The log start may have passed the record that gave the first extent its maximum.
-      highestMs = from > extent.base ? await this.#highestIn(place, highestMs) : extent.maxTimestampMs;
+      if (from === extent.base) highestMs = extent.maxTimestampMs;
+      for await (const part of extentParts([place], ({ maxTimestampMs }) => maxTimestampMs > highestMs)) {
+        highestMs = part.from > part.extent.base ? await this.#highestIn(part, highestMs) : part.extent.maxTimestampMs;
+      }
     }
     return highestMs < 0 ? undefined : this.findByTimestamp(highestMs);
   }
 
   async #findCold(timestampMs: number): Promise<TimestampAndOffset | undefined> {
     await this.#lookIntoBackup();
-    for (const { reader, log, extent, from } of this.#coldPlaces()) {
-      if (extent.maxTimestampMs < timestampMs || extent.next <= this.#replica.log.startOffset) continue;
+    const { localStartOffset } = this.#replica.log;
+    const mayMatch = ({ maxTimestampMs, base, next }: TierEntry): boolean =>
+      maxTimestampMs >= timestampMs && next > this.#replica.log.startOffset && base < localStartOffset;
+    for await (const { reader, log, extent, from } of extentParts(this.#coldPlaces(), mayMatch)) {
       const found = await reader.findByTimestamp(log, extent, from, timestampMs);
       if (found !== undefined) return found;
       // A missing object also finds nothing. This read throws in that case, so that no later record is returned.
@@ -206,8 +209,8 @@ export class TieredLog implements ColdLog {
     if (place === undefined) {
       throw new PartitionDamageError(log.directory, `offset ${offset} is neither on disk nor in the bucket`);
     }
-    const { reader, extent } = place;
-    const read = await reader.read(place.log, extent, offset, { maxBytes, atLeastOne });
+    const { reader, log: neighbors, extent } = await this.#windows.find(place, offset);
+    const read = await reader.read(neighbors, extent, offset, { maxBytes, atLeastOne });
     const isGap = read !== undefined && read.sizeBytes === 0 && read.nextOffset > offset;
     if (isGap && read.nextOffset < log.endOffset) return this.read(read.nextOffset, maxBytes, atLeastOne);
     if (read !== undefined || offset < log.startOffset) return read;
@@ -218,20 +221,20 @@ export class TieredLog implements ColdLog {
   }
 
   /** Throws an ObjectStoreError if no reader is available. */
-  #placeOf(offset: number): ColdPlace | undefined {
+  #placeOf(offset: number): ColdPlace<TierEntry> | undefined {
     const tiered = this.#replica.tier.extentAt(offset);
     if (tiered !== undefined) return { reader: this.#reader(), log: this, extent: tiered };
     const backup = this.#backup();
-    const extent = backup?.log.extents.find(({ base, next }) => base <= offset && offset < next);
+    const extent = backup && rangeAt(backup.log.extents, offset);
     return backup && extent && { ...backup, extent };
   }
 
   /** All extents with records that are not local. Throws like {@link #placeOf}. */
-  #coldPlaces(): readonly ColdPart[] {
+  #coldPlaces(): readonly ColdPart<TierEntry>[] {
     const { log, tier } = this.#replica;
     const { startOffset, localStartOffset } = log;
     if (localStartOffset === startOffset) return [];
-    const places: ColdPart[] = [];
+    const places: ColdPart<TierEntry>[] = [];
     let from = startOffset;
     const add = (place: Omit<ColdPlace, 'extent'>): void => {
       for (const extent of place.log.extents) {
@@ -265,7 +268,6 @@ export class TieredLog implements ColdLog {
     if (backup === 'unknown') {
       throw new ObjectStoreError('unavailable', 'This broker has not yet located the records in the backup');
     }
-    const { topicId, partition, epochs, gapsTo } = this;
-    return backup && { reader: backup.reader, log: { topicId, partition, epochs, gapsTo, extents: backup.extents } };
+    return backup && { reader: backup.reader, log: withExtents(this, backup.extents) };
   }
 }

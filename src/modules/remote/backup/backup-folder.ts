@@ -4,12 +4,19 @@ import { crc32c } from '../../../std/crc32c.ts';
 import { foldersIn } from '../../../std/folders-in.ts';
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../../../std/object-store.ts';
-import { POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
+import { copiesOfList, POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
+import { decodeList, type ListedExtent } from './extent-list.ts';
 import { decodePoint, type ObjectRange, type Point } from './point.ts';
 
 /** An object of the backup is missing or corrupt. */
 export class BackupDamageError extends Error {
   override name = 'BackupDamageError';
+}
+
+/** For `catch`: turns a {@link BackupDamageError} into a result, and throws any other error again. */
+export function asDamage(error: unknown): BackupDamageError {
+  if (error instanceof BackupDamageError) return error;
+  throw error;
 }
 
 export class BackupFolder {
@@ -65,6 +72,18 @@ export class BackupFolder {
         cause: error,
       });
     }
+  }
+
+  /** Rejects with a {@link BackupDamageError} unless one of the copies is intact. */
+  async readList({ key, checksum }: ObjectRange, copies = copiesOfList(key)): Promise<readonly ListedExtent[]> {
+    let problem: string | undefined;
+    for (const copy of copies) {
+      const bytes = await this.store.read(this.keyOf(copy));
+      const list = bytes && decodeList(bytes, checksum);
+      if (list !== undefined) return list.extents;
+      problem ??= `The list ${this.addressOf(copy)} is ${bytes === undefined ? 'missing' : 'corrupt'}`;
+    }
+    throw new BackupDamageError(problem);
   }
 
   /** Describes an object that has the wrong size, or is missing if `sizeBytes` is undefined. */

@@ -5,11 +5,13 @@
  *     CLUSTER/data/000000004711/pack-BROKER-RANDOM          states and small extents from one broker
  *     CLUSTER/data/000000004711/log-TOPIC-PARTITION-RANDOM  one large extent
  *     CLUSTER/data/000000004711/schemas-RANDOM              the schema registry's state
+ *     CLUSTER/data/000000004711/list-TOPIC-PARTITION-RANDOM old extents of a row (`extent-list.ts`), also as NAME.copy
  *     CLUSTER/deleted/NAME/000000004711-TOPIC               the last point with a deleted topic (`deleted-topics.ts`)
  *     CLUSTER/superseded/000000004711                       the last point with records lost in a recovery or rollback
  *     CLUSTER/holds/NAME                                    keeps a point or its data from expiring (`holds.ts`)
  *     CLUSTER/owners/00000001                               the cluster that took over (`ownership.ts`)
  *     CLUSTER/tier/TOPIC/PARTITION/NAME                     tiered records, owned by their partition
+ *     CLUSTER/tier/TOPIC/PARTITION/lists/NAME               a list of tiered objects, also owned by the partition
  *
  * CLUSTER and TOPIC are ids. The number in a data key is that of the first point that can refer to the object.
  */
@@ -53,6 +55,20 @@ export function logKey(number: number, { topicId, partition }: PartitionId, nonc
 
 export function schemasKey(number: number, nonce: Uint8Array): string {
   return `${dataFolder(number)}/schemas-${toHex(nonce)}`;
+}
+
+export function listKey(number: number, { topicId, partition }: PartitionId, nonce: Uint8Array): string {
+  return `${dataFolder(number)}/list-${topicId}-${partition}-${toHex(nonce)}`;
+}
+
+/** The backup stores its lists twice, because their extents cannot be found without them, as tiered objects can. */
+export function copiesOfList(key: string): readonly string[] {
+  return isTiered(key) ? [key] : [key, `${key}.copy`];
+}
+
+/** The {@link nameOf} of the partition that a large extent or a list belongs to; undefined for other keys. */
+export function dataPartitionOf(key: string): string | undefined {
+  return /^data\/\d+\/(?:log|list)-(.+)-[^-]+$/.exec(key)?.[1];
 }
 
 export function isPack(key: string): boolean {

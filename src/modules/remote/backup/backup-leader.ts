@@ -7,12 +7,10 @@
  */
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
-import type { Log } from '../../../std/log.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { probeObjectStore } from '../../../std/probe-object-store.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
-import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
 import {
   type BackfilledRecords,
@@ -25,6 +23,7 @@ import { type BackupCounters, newCounters } from './backup-status.ts';
 import { nextBackfill, oldPacks, withBackfilled } from './choose-extent.ts';
 import type { ClusterSource } from './cluster-source.ts';
 import { createPoint } from './create-point.ts';
+import { DamagedObjects, type DamagedObjectsOptions } from './damaged-objects.ts';
 import { noteDeletedTopics } from './deleted-topics.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { OldBackups } from './old-backups.ts';
@@ -33,14 +32,12 @@ import { TakenOverError } from './ownership.ts';
 import { type Extent, encodePoint, type Gap, isConsistent, isIncomplete, type Point, type PointRow } from './point.ts';
 import type { ListedPoint, RetentionRules } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
-import { missingObjects } from './verify-point.ts';
+import { type Flaw, verifyNames } from './verify-point.ts';
 
-export interface BackupLeaderOptions {
+export interface BackupLeaderOptions extends DamagedObjectsOptions {
   readonly cluster: ClusterSource;
-  readonly folder: BackupFolder;
   readonly ownership: OwnerWatch;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
-  readonly log: Log;
   /** backup.interval.ms */
   readonly intervalMs: number;
   readonly rules: ExtentRules;
@@ -95,13 +92,13 @@ export class BackupLeader {
   #pointAtMs = Number.NEGATIVE_INFINITY;
   #sweptAtMs: number | undefined;
   #oldest: ListedPoint | undefined;
-  /** Missing or corrupt objects of the newest point. */
-  #damaged: ReadonlySet<string> = new Set();
+  readonly #damaged: DamagedObjects;
   #completeUntilMs: number | undefined;
   #problem: { readonly message: string; readonly sinceMs: number; saidAtMs: number } | undefined;
 
   constructor(options: BackupLeaderOptions) {
     this.#options = options;
+    this.#damaged = new DamagedObjects(options);
     const { cluster, retention } = options;
     const { clusterId } = cluster;
     this.oldBackups = new OldBackups({
@@ -143,22 +140,13 @@ export class BackupLeader {
   }
 
   get damagedObjects(): number {
-    return this.#damaged.size;
+    return this.#damaged.keys.size;
   }
 
   /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
-  replace(keys: Iterable<string>): void {
-    const { cluster, folder, log } = this.#options;
-    const state = cluster.isBackupLeader() ? this.#state : undefined;
-    if (state === undefined) return;
-    const found = [...keys].filter((key) => state.last.objects.has(key) && !this.#damaged.has(key));
-    if (found.length === 0) return;
-    this.#damaged = new Set([...this.#damaged, ...found]);
-    log.warn(
-      { objects: found.length, one: folder.addressOf(found[0]!) },
-      'Backup objects are missing or corrupt. Brokers are uploading the data that they still have. Find out what modifies the bucket, and check older recovery points with flotilla backup verify --point',
-    );
-    state.toBackfill = this.#toBackfillIn(state.last);
+  replace(flaws: readonly Pick<Flaw, 'key' | 'lists'>[]): void {
+    const state = this.#options.cluster.isBackupLeader() ? this.#state : undefined;
+    if (state !== undefined && this.#damaged.add(flaws, state.last)) state.toBackfill = this.#toBackfillIn(state.last);
   }
 
   /** Why the backup is failing or incomplete, and since when. */
@@ -273,7 +261,7 @@ export class BackupLeader {
     this.#sweptAtMs = nowMs;
     await this.#sweep();
     await this.#sweepOldBackups(state);
-    this.replace((await missingObjects(this.#options.folder, state.last)).keys());
+    this.replace(await verifyNames(this.#options.folder, state.last, 'own'));
   }
 
   /** Loads the newest point, or an empty one if this cluster has created none since it became the owner. */
@@ -324,7 +312,7 @@ export class BackupLeader {
   }
 
   async #round(state: LeaderState): Promise<void> {
-    const { cluster, folder, environment, rules, retention, log } = this.#options;
+    const { cluster, folder, environment, rules, retention } = this.#options;
     const { clock } = environment;
     const wanted = this.#wanted;
     const beganAtMs = clock.monotonicMs();
@@ -341,7 +329,7 @@ export class BackupLeader {
       backfilled,
       backfilledObjects,
       isWanted,
-      damaged: this.#damaged,
+      damaged: this.#damaged.keys,
     };
     const result = await new BackupRound(options).run();
     if (result.point !== undefined) {
@@ -355,11 +343,11 @@ export class BackupLeader {
       this.counters[isConsistent(result.point) ? 'evenPoints' : 'unevenPoints']++;
     }
     const { startedMs: completeUntilMs, gaps, fingerprint, point = state.last } = result;
-    if (this.#damaged.size > 0) {
-      this.#damaged = new Set([...this.#damaged].filter((key) => point.objects.has(key)));
-      if (this.#damaged.size === 0)
-        log.info({}, 'The newest recovery point no longer refers to missing or corrupt objects');
-    }
+    this.#damaged.forgetReplaced(options.damaged, point);
+    this.#damaged.add(
+      result.unreadableLists.map((list) => ({ key: list.key, lists: [list] })),
+      point,
+    );
     const known = { completeUntilMs, gaps, lost: result.lost, fingerprint };
     if (result.point === undefined) Object.assign(state, known, { toBackfill: this.#toBackfillIn(state.last) });
     else this.#state = this.#stateAt(result.point, known);
@@ -379,7 +367,7 @@ export class BackupLeader {
 
   /** Objects whose records must be uploaded again. */
   #outdated(point: Point): ReadonlySet<string> {
-    const damaged = [...this.#damaged].filter((key) => !isTiered(key));
+    const damaged = [...this.#damaged.keys].filter((key) => !isTiered(key));
     return new Set([...oldPacks(point, this.#options.rules), ...damaged]);
   }
 

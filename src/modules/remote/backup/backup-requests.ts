@@ -91,6 +91,8 @@ export interface TieredObjects {
     checksum: number,
     objectBytes: number,
   ])[];
+  /** The objects that are lists, by name, each with its number of extents. */
+  readonly lists?: Readonly<Record<string, number>> | undefined;
 }
 
 /** Asks a broker to upload old records as large objects: those that predate the backup or are in old packs. */

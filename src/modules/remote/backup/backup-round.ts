@@ -21,7 +21,8 @@ import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-
 import { nextExtent, oldPacks, withBackfilled, withUploaded } from './choose-extent.ts';
 import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
-import type { Extent, Gap, ObjectRange, Point, PointRow } from './point.ts';
+import { type Extent, type Gap, type ObjectRange, objectsOf, type Point, type PointRow } from './point.ts';
+import { RowLists } from './row-lists.ts';
 import { extentsOf, newestTiered } from './tiered-extents.ts';
 import { uploadSchemas } from './upload-schemas.ts';
 
@@ -75,6 +76,7 @@ export interface RoundResult {
   readonly deletedTopicIds: readonly string[];
   /** The last point has records that a recovery or a rollback has replaced, and this one does not. */
   readonly supersedesLast: boolean;
+  readonly unreadableLists: readonly Extent[];
   /** Undefined if nothing changed. */
   readonly point: Point | undefined;
   /** One uploaded key for each broker that uploaded anything. */
@@ -94,7 +96,8 @@ export class BackupLeaderChangedError extends Error {
 export class BackupRound {
   readonly #options: RoundOptions;
   readonly #id: string;
-  readonly #rows: ReadonlyMap<string, PointRow>;
+  readonly #rows: Map<string, PointRow>;
+  readonly #lists: RowLists;
   readonly #captured = new Map<string, Captured>();
   readonly #gaps = new Map<string, Gap>();
   readonly #lost = new Map<string, PartitionId>();
@@ -112,12 +115,17 @@ export class BackupRound {
     this.#rows = new Map(options.last.rows.map((row) => [nameOf(row), row]));
     this.#objects = new Map([...options.last.objects, ...options.backfilledObjects]);
     this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
+    this.#lists = new RowLists({ ...options, number: options.last.number + 1, objects: this.#objects });
   }
 
   /** Rejects with a {@link BackupLeaderChangedError} if this broker is no longer the controller. */
   async run(): Promise<RoundResult> {
     const { cluster, last, fingerprint: previous, backfilled, isWanted } = this.#options;
     const startedMs = cluster.nowMs();
+    for (const [name, row] of this.#rows) {
+      if (this.#isDamaged(row.extents))
+        this.#rows.set(name, { ...row, extents: await this.#lists.openDamaged(row.extents) });
+    }
     const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
     const existing = new Set(metadata.partitions.map(nameOf));
@@ -135,16 +143,19 @@ export class BackupRound {
       samples: this.#samples,
       deletedTopicIds,
       supersedesLast,
+      unreadableLists: this.#lists.unreadable,
     };
     const schemas = await uploadSchemas(this.#options, metadata.schemas);
-    const isUnchanged =
-      uploaded.size === 0 && backfilled.size === 0 && fingerprint === previous && schemas === last.schemas;
-    if (isUnchanged && !isWanted) {
-      return { ...result, point: undefined };
-    }
-    const rows = [...new Map([...this.#rows, ...uploaded])]
+    const current = [...new Map([...this.#rows, ...uploaded])]
       .filter(([name]) => existing.has(name))
       .map(([, row]) => this.#withBackfilled(row));
+    const rows = metadata.featureLevel >= LEVEL.extentLists ? await this.#lists.shorten(current) : current;
+    const areRowsSame = uploaded.size === 0 && backfilled.size === 0 && !this.#lists.hasChanged;
+    if (areRowsSame && fingerprint === previous && schemas === last.schemas && !isWanted) {
+      return { ...result, point: undefined };
+    }
+    const objects = objectsOf(rows, this.#objects);
+    if (schemas !== undefined) objects.set(schemas.key, schemas.sizeBytes);
     const point = {
       number: last.number + 1,
       clusterId: cluster.clusterId,
@@ -153,7 +164,7 @@ export class BackupRound {
       metadata: metadata.encode(),
       gaps: [...this.#gaps.values()],
       ...(schemas && { schemas }),
-      objects: this.#named(rows, schemas),
+      objects,
       rows,
     };
     return { ...result, point };
@@ -302,7 +313,6 @@ export class BackupRound {
     try {
       const answer = await cluster.ask(broker, 'upload', { round: this.#id, partitions }, UPLOAD_TIMEOUT_MS);
       for (const [key, sizeBytes] of answer.objects) this.#objects.set(key, sizeBytes);
-      for (const partition of answer.partitions) this.#learnTiered(partition);
       const sample = answer.objects[0]?.[0];
       if (sample !== undefined) this.#samples.set(broker, sample);
       return captures.flatMap((captured, i) => this.#rowOf(captured, answer.partitions[i]!) ?? []);
@@ -333,6 +343,8 @@ export class BackupRound {
   #continues(row: PointRow, log: CapturedLog): boolean {
     const end = row.extents.at(-1)?.next;
     if (end === undefined) return true;
+    // A list that has lost both of its copies is rebuilt by uploading the partition again.
+    if (this.#lists.unreadable.some((list) => row.extents.includes(list))) return false;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
     if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
     // Start over if compaction removed tombstones that the backup lacks, because their keys would reappear, or if a
@@ -345,12 +357,6 @@ export class BackupRound {
     return (
       (log.knownTermEnd ?? log.logEndOffset) < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)))
     );
-  }
-
-  #learnTiered(answer: UploadedPartition | string): void {
-    if (typeof answer === 'string' || answer.tiered === undefined) return;
-    const { folder, objects } = answer.tiered;
-    for (const [name, , , , objectBytes] of objects) this.#objects.set(folder + name, objectBytes);
   }
 
   #rowOf(captured: Captured, answer: UploadedPartition | string): PointRow | undefined {
@@ -425,14 +431,6 @@ export class BackupRound {
       completeUntilMs: untilMs,
       reason: saysRolledBack(previous) ? previous!.reason : reason,
     });
-  }
-
-  #named(rows: readonly PointRow[], schemas: ObjectRange | undefined): Map<string, number> {
-    const named = new Map<string, number>(schemas && [[schemas.key, schemas.sizeBytes]]);
-    for (const { state, extents } of rows) {
-      for (const { key } of [state, ...extents]) named.set(key, this.#objects.get(key)!);
-    }
-    return named;
   }
 }
 

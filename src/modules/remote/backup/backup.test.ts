@@ -32,9 +32,17 @@ it('every retained recovery point is intact under random cluster faults', async 
   expect(totals.compacted).toBeGreaterThan(totals.points / 20);
 });
 
+it('they stay intact while their extents move into lists', async () => {
+  const kinds = new Set<string>();
+  for (const seed of [1, 2, 3]) for (const kind of (await runBackupScenario(seed, true)).lists) kinds.add(kind);
+  expect(kinds.size).toBeGreaterThanOrEqual(4);
+});
+
 it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const scenario = new Scenario(seed);
+    const hasLists = seed % 2 === 0;
+    const scenario = new Scenario(seed, hasLists);
+    if (hasLists) scenario.cluster.featureLevel = 16;
     scenario.isTiered = false;
     const { time, random, logs, bucket, folder } = scenario;
     scenario.create({ topicId: logs[0]!.topicId, partition: 1 });
@@ -48,7 +56,7 @@ it('data deleted from the bucket is uploaded again, including that of compacted 
     const { objects } = (await scenario.points()).at(-1)!;
     const lost = random.pick([...objects.keys()]);
     bucket.change(folder.keyOf(lost), undefined);
-    await time.runFor(15_000);
+    await time.runFor(hasLists ? 40_000 : 15_000);
     const newest = (await scenario.points()).at(-1)!;
     expect([...newest.objects.keys()]).not.toContain(lost);
     await scenario.checkNewest();

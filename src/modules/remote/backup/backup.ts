@@ -26,6 +26,7 @@ import { BackupLeader } from './backup-leader.ts';
 import type { BackupRequestKind, BackupRequests, CoverRequest, CoverResponse } from './backup-requests.ts';
 import type { BackupCounters } from './backup-status.ts';
 import type { ClusterSource } from './cluster-source.ts';
+import type { DamagedObjectsOptions } from './damaged-objects.ts';
 import { lastNotes, readDeletedTopic } from './deleted-topics.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { OwnedStore } from './owned-store.ts';
@@ -35,7 +36,7 @@ import { firstOffset, isConsistent, isIncomplete, type Point, sizeOfRecords } fr
 import type { RetentionRules } from './retained-points.ts';
 import { type Flaw, verifyContent, verifyNames } from './verify-point.ts';
 
-export interface BackupOptions {
+export interface BackupOptions extends Pick<DamagedObjectsOptions, 'rebuildList'> {
   readonly cluster: ClusterSource;
   readonly store: ObjectStore;
   readonly ownership: OwnerWatch;
@@ -256,15 +257,21 @@ export class Backup {
     const { clock } = this.#options.environment;
     const point = await this.#pointOf(number);
     const endMs = clock.monotonicMs() + ANSWER_MS;
-    const describeFlaw = ({ topicId, ...flaw }: Flaw) => ({ topic: this.#options.cluster.topicOf(topicId), ...flaw });
-    if (next === undefined) {
-      const flaws = await verifyNames(this.#folder, point);
-      this.#leader.replace(flaws.map(({ key }) => key));
-      return { ...describe(point), flaws: flaws.map(describeFlaw) };
-    }
-    const part = await verifyContent(this.#folder, point, next, () => clock.monotonicMs() < endMs);
-    this.#leader.replace(part.flaws.map(({ key }) => key));
-    return { ...describe(point), readBytes: part.bytes, next: part.next, flaws: part.flaws.map(describeFlaw) };
+    const isTime = (): boolean => clock.monotonicMs() < endMs;
+    const part = next === undefined ? undefined : await verifyContent(this.#folder, point, next, isTime);
+    const flaws = part?.flaws ?? (await verifyNames(this.#folder, point));
+    this.#leader.replace(flaws);
+    const named = ({ topicId, lists: _, hasCopy: __, ...flaw }: Flaw) => ({
+      topic: this.#options.cluster.topicOf(topicId),
+      ...flaw,
+    });
+    const lostCopies = flaws.filter(({ hasCopy }) => hasCopy).map(named);
+    return {
+      ...describe(point),
+      ...(part && { readBytes: part.bytes, next: part.next }),
+      flaws: flaws.filter(({ hasCopy }) => !hasCopy).map(named),
+      ...(lostCopies.length > 0 && { lostCopies }),
+    };
   }
 
   #topics({ number, startedMs, metadata, rows }: Point): TopicsOfPoint {
@@ -310,7 +317,9 @@ export class Backup {
 function describe(point: Point): PointFacts {
   const { number, startedMs, objects, rows } = point;
   const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
-  return { number, startedMs, isEven: isConsistent(point), partitions: rows.length, objects: objects.size, bytes };
+  let count = objects.size;
+  for (const { extents } of rows) for (const { list } of extents) count += list?.count ?? 0;
+  return { number, startedMs, isEven: isConsistent(point), partitions: rows.length, objects: count, bytes };
 }
 
 /** Partitions whose first records are not uploaded yet. */

@@ -30,10 +30,11 @@ export function nextBackfill(
 ): Pick<BackfillRequest, 'from' | 'to' | 'level'> | undefined {
   const { extents } = row;
   if (extents.length > 0 && isIncomplete(row)) return { to: extents[0]!.base, level: 0 };
-  const first = old.size === 0 ? -1 : extents.findIndex(({ key }) => old.has(key));
+  const isOld = ({ key, list }: Extent): boolean => list === undefined && old.has(key);
+  const first = old.size === 0 ? -1 : extents.findIndex(isOld);
   if (first === -1) return undefined;
   let end = first + 1;
-  while (end < extents.length && old.has(extents[end]!.key)) end++;
+  while (end < extents.length && isOld(extents[end]!)) end++;
   const some = extents.slice(first, end);
   return { from: some[0]!.base, to: some.at(-1)!.next, level: Math.max(...some.map(({ level }) => level)) };
 }

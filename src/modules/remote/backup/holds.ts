@@ -14,20 +14,20 @@ import { decodePoint, encodePoint, isPoint, type Point } from './point.ts';
 
 export interface Holds {
   readonly points: ReadonlySet<number>;
-  /** Kept even if no point refers to them. */
-  readonly objects: ReadonlySet<string>;
+  /** The copies of points that are being restored. */
+  readonly copies: readonly Point[];
 }
 
 export async function readHolds(folder: BackupFolder): Promise<Holds> {
   const points = new Set<number>();
-  const objects = new Set<string>();
+  const copies: Point[] = [];
   for await (const { key } of folder.list(HOLDS)) {
     const content = await folder.store.read(folder.keyOf(key));
     if (content === undefined) continue;
-    if (isPoint(content)) for (const object of decodePoint(content).objects.keys()) objects.add(object);
+    if (isPoint(content)) copies.push(decodePoint(content));
     else points.add(numberIn(folder, key, content));
   }
-  return { points, objects };
+  return { points, copies };
 }
 
 function numberIn(folder: BackupFolder, key: string, content: Uint8Array): number {

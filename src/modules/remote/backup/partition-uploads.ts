@@ -282,7 +282,8 @@ export class PartitionUploads {
       at = next;
       const last = extents.at(-1);
       if (sizeBytes > 0) {
-        const isLarge = isSingle || sizeBytes >= rules.singleBytes;
+        // In a pack, the rest of a large upload would keep its neighbors out of lists.
+        const isLarge = isSingle || last !== undefined || sizeBytes >= rules.singleBytes;
         const place = isLarge ? await uploads.addSingle(source, content) : await uploads.addSmall(content);
         extents.push({ ...place, base: emptyFrom ?? base, next, level });
         emptyFrom = undefined;

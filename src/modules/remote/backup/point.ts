@@ -13,7 +13,11 @@
  *     place  = object uvarint | position uint32 | size uint32 | CRC-32C uint32
  *     extent = base int64 | place | level int8
  *
- * Lists are prefixed with their length. Strings are the compact strings of Kafka's protocol.
+ * Arrays are prefixed with their length. Strings are the compact strings of Kafka's protocol.
+ *
+ * In version 3 an extent can stand for a list (`extent-list.ts`), and ends with its facts. Keys leave out what they share
+ * with their predecessors (both in `extent-codec.ts`). Sizes and positions are uvarints, an object's size one for each of its
+ * halves. The schemas are optional.
  *
  * A row has the contents of a snapshot transfer to an empty follower (`partition/catch-up-source.ts`): the batches and
  * the state. A restore must set the state's log start to {@link firstOffset}.
@@ -22,10 +26,11 @@ import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
 import { crc32c } from '../../../std/crc32c.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import { type ListFacts, readFacts, readKey, writeFacts, writeKey } from './extent-codec.ts';
 
 const MAGIC = 0x464c_5654;
-/** A point without schemas has version 1. */
-const VERSION = 2;
+const VERSION = 3;
 const CHECKSUM_BYTES = 4;
 
 /** A byte range of an object. */
@@ -43,6 +48,10 @@ export interface Extent extends ObjectRange {
   readonly next: number;
   /** How many times small extents were merged to produce this one. */
   readonly level: number;
+  /** Set if the object is a list. `sizeBytes` is then that of all its records, and `checksum` that of its rows. */
+  readonly list?: ListFacts | undefined;
+  /** The size of the object. Set if the extent may be missing from {@link Point.objects}. */
+  readonly objectBytes?: number | undefined;
 }
 
 /** One partition: its committed log up to a Raft index, and its state at that index. */
@@ -57,8 +66,8 @@ export interface PointRow {
   /** Encoded by `partition/catch-up-codec.ts`. */
   readonly state: ObjectRange;
   /**
-   * Ordered and contiguous. One ends at the log end, and any after it were uploaded for a later point. Empty for a
-   * coordinator, whose data is all in its state.
+   * Ordered and contiguous. One that is not a list ends at the log end, and any after it were uploaded for a later
+   * point. Empty for a coordinator, whose data is all in its state.
    */
   readonly extents: readonly Extent[];
 }
@@ -84,7 +93,7 @@ export interface Point {
   readonly schemas?: ObjectRange | undefined;
   /** If there are none, no committed offset is beyond the end of its log. */
   readonly gaps: readonly Gap[];
-  /** The size of every object that the point refers to, by key. */
+  /** The size of every object that the point refers to, by key, except for those in lists. */
   readonly objects: ReadonlyMap<string, number>;
   readonly rows: readonly PointRow[];
 }
@@ -112,6 +121,35 @@ export function sizeOfRecords({ extents }: PointRow): number {
   return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
+export function countOf({ list }: Extent): number {
+  return list?.count ?? 1;
+}
+
+/** The {@link Point.objects} of these rows. */
+export function objectsOf(rows: readonly PointRow[], known: ReadonlyMap<string, number>): Map<string, number> {
+  const objects = new Map<string, number>();
+  const add = ({ key, objectBytes = known.get(key) }: Pick<Extent, 'key' | 'objectBytes'>): void => {
+    assert(objectBytes !== undefined, 'The size of every object in a recovery point is known');
+    objects.set(key, objectBytes);
+  };
+  for (const { state, extents } of rows) {
+    add(state);
+    extents.forEach(add);
+  }
+  return objects;
+}
+
+function versionOf({ featureLevel, rows, schemas }: Point): number {
+  if (featureLevel >= LEVEL.extentLists || rows.some(({ extents }) => extents.some(({ list }) => list))) return VERSION;
+  return schemas === undefined ? 1 : 2;
+}
+
+/** The objects by which places refer to their keys. */
+interface ObjectTable<Keys> {
+  readonly keys: Keys;
+  readonly isCompact: boolean;
+}
+
 /** Checks only the magic number. */
 export function isPoint(content: Uint8Array): boolean {
   return content.length > CHECKSUM_BYTES && new ByteReader(content).uint32() === MAGIC;
@@ -120,7 +158,8 @@ export function isPoint(content: Uint8Array): boolean {
 export function encodePoint(point: Point): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
   writer.uint32(MAGIC);
-  writer.int16(point.schemas === undefined ? 1 : VERSION);
+  const version = versionOf(point);
+  writer.int16(version);
   writer.int64(point.number);
   writer.compactString(point.clusterId);
   writer.int8(point.featureLevel);
@@ -134,16 +173,24 @@ export function encodePoint(point: Point): Uint8Array {
     writer.int64(completeUntilMs);
     writer.compactString(reason);
   }
-  const positions = new Map<string, number>();
+  const table = { keys: new Map<string, number>(), isCompact: version >= 3 };
   writer.uvarint(point.objects.size);
+  let previous = '';
   for (const [key, sizeBytes] of point.objects) {
-    positions.set(key, positions.size);
-    writer.compactString(key);
-    writer.int64(sizeBytes);
+    table.keys.set(key, table.keys.size);
+    if (table.isCompact) {
+      writeKey(writer, key, previous);
+      writer.uvarint(Math.floor(sizeBytes / 2 ** 32));
+      writer.uvarint(sizeBytes >>> 0);
+    } else {
+      writer.compactString(key);
+      writer.int64(sizeBytes);
+    }
+    previous = key;
   }
   writer.uvarint(point.rows.length);
-  for (const row of point.rows) writeRow(writer, row, positions);
-  if (point.schemas !== undefined) writePlace(writer, point.schemas, positions);
+  for (const row of point.rows) writeRow(writer, row, table);
+  if (point.schemas !== undefined) writePlace(writer, point.schemas, table);
   const body = Buffer.concat(writer.finish());
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
   checksum.writeUInt32BE(crc32c(body));
@@ -168,16 +215,21 @@ export function decodePoint(bytes: Uint8Array): Point {
   const featureLevel = reader.int8();
   const startedMs = reader.int64();
   const metadata = reader.view(reader.int32());
-  const gaps = list(reader, () => ({
+  const gaps = array(reader, () => ({
     topicId: reader.uuid(),
     partition: reader.int32(),
     completeUntilMs: reader.int64(),
     reason: reader.compactString(),
   }));
-  const objects = list(reader, (): [string, number] => [reader.compactString(), reader.int64()]);
-  const keys = objects.map(([key]) => key);
-  const rows = list(reader, () => readRow(reader, keys));
-  const schemas = version === 1 ? {} : { schemas: readPlace(reader, keys) };
+  const isCompact = version >= 3;
+  let key = '';
+  const objects = array(reader, (): [string, number] => {
+    key = isCompact ? readKey(reader, key) : reader.compactString();
+    return [key, isCompact ? reader.uvarint() * 2 ** 32 + reader.uvarint() : reader.int64()];
+  });
+  const table = { keys: objects.map(([each]) => each), isCompact };
+  const rows = array(reader, () => readRow(reader, table));
+  const schemas = version > 1 && reader.remaining > 0 && { schemas: readPlace(reader, table) };
   assert(reader.remaining === 0, 'The recovery point has trailing bytes');
   return { number, clusterId, featureLevel, startedMs, metadata, gaps, objects: new Map(objects), rows, ...schemas };
 }
@@ -185,32 +237,34 @@ export function decodePoint(bytes: Uint8Array): Point {
 function writePlace(
   writer: ByteWriter,
   { key, position, sizeBytes, checksum }: ObjectRange,
-  positions: ReadonlyMap<string, number>,
+  { keys, isCompact }: ObjectTable<ReadonlyMap<string, number>>,
 ): void {
-  const object = positions.get(key);
+  const object = keys.get(key);
   assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
   writer.uvarint(object);
-  writer.uint32(position);
-  writer.uint32(sizeBytes);
+  const number = isCompact ? 'uvarint' : 'uint32';
+  writer[number](position);
+  writer[number](sizeBytes);
   writer.uint32(checksum);
 }
 
-function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<string, number>): void {
+function writeRow(writer: ByteWriter, row: PointRow, table: ObjectTable<ReadonlyMap<string, number>>): void {
   writer.uuid(row.topicId);
   writer.int32(row.partition);
   writer.int64(row.index);
   writer.int64(row.term);
   writer.int64(row.logStartOffset);
   writer.int64(row.logEndOffset);
-  writePlace(writer, row.state, positions);
+  writePlace(writer, row.state, table);
   const { extents } = row;
   writer.uvarint(extents.length);
   extents.forEach((extent, i) => {
     const end = extents[i + 1]?.base ?? extent.next;
     assert(extent.next === end && extent.base < end, `The extents of a row have a hole or overlap at ${extent.next}`);
     writer.int64(extent.base);
-    writePlace(writer, extent, positions);
+    writePlace(writer, extent.list ? { ...extent, sizeBytes: 0 } : extent, table);
     writer.int8(extent.level);
+    if (table.isCompact) writeFacts(writer, extent);
   });
   if (extents.length === 0) return;
   assert(
@@ -220,27 +274,33 @@ function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<stri
   writer.int64(extents.at(-1)!.next);
 }
 
-function readPlace(reader: ByteReader, keys: readonly string[]): ObjectRange {
+function readPlace(reader: ByteReader, { keys, isCompact }: ObjectTable<readonly string[]>): ObjectRange {
   const key = keys[reader.uvarint()];
   assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
-  return { key, position: reader.uint32(), sizeBytes: reader.uint32(), checksum: reader.uint32() };
+  const number = isCompact ? 'uvarint' : 'uint32';
+  return { key, position: reader[number](), sizeBytes: reader[number](), checksum: reader.uint32() };
 }
 
-function readRow(reader: ByteReader, keys: readonly string[]): PointRow {
+function readRow(reader: ByteReader, table: ObjectTable<readonly string[]>): PointRow {
   const topicId = reader.uuid();
   const partition = reader.int32();
   const index = reader.int64();
   const term = reader.int64();
   const logStartOffset = reader.int64();
   const logEndOffset = reader.int64();
-  const state = readPlace(reader, keys);
-  const parts = list(reader, () => ({ base: reader.int64(), ...readPlace(reader, keys), level: reader.int8() }));
+  const state = readPlace(reader, table);
+  const parts = array(reader, () => ({
+    base: reader.int64(),
+    ...readPlace(reader, table),
+    level: reader.int8(),
+    ...(table.isCompact && readFacts(reader)),
+  }));
   const end = parts.length === 0 ? 0 : reader.int64();
   const extents = parts.map((part, i): Extent => ({ ...part, next: parts[i + 1]?.base ?? end }));
   return { topicId, partition, index, term, logStartOffset, logEndOffset, state, extents };
 }
 
-function list<T>(reader: ByteReader, read: () => T): T[] {
+function array<T>(reader: ByteReader, read: () => T): T[] {
   const items: T[] = [];
   for (let left = reader.uvarint(); left > 0; left--) items.push(read());
   return items;

@@ -6,6 +6,7 @@ import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts'
 import { nameOf } from './backup-keys.ts';
 import { findDeletedTopic } from './deleted-topics.ts';
 import { firstOffset, isConsistent, isIncomplete, type ObjectRange, type Point, type PointRow } from './point.ts';
+import { verifyNames } from './verify-point.ts';
 
 export interface PointSelector {
   /** Optional if only one cluster has a backup at the location. */
@@ -156,11 +157,7 @@ export async function checkPoint(
   { folder, point }: FoundPoint,
   see: (row: PointRow, state: Uint8Array) => void,
 ): Promise<void> {
-  const problems: string[] = [];
-  await forEach([...point.objects], async ([key, expected]) => {
-    const sizeBytes = await folder.store.sizeOf(folder.keyOf(key));
-    if (sizeBytes !== expected) problems.push(folder.sizeProblem(key, sizeBytes, expected));
-  });
+  const problems = (await verifyNames(folder, point)).flatMap(({ problem, hasCopy }) => (hasCopy ? [] : problem));
   if (problems.length > 0) throw damage(point, problems);
   await forEach(runsOf(point.rows), async (rows) => {
     const { key, position } = rows[0]!.state;
@@ -199,8 +196,9 @@ function follows(run: readonly PointRow[], { key, position, sizeBytes }: ObjectR
 }
 
 function damage({ number, startedMs }: Point, problems: readonly string[]): BackupDamageError {
-  const some = [...new Set(problems)].slice(0, PROBLEMS_NAMED_MAX);
-  const more = problems.length > some.length ? ` and ${problems.length - some.length} more` : '';
+  const all = [...new Set(problems)];
+  const some = all.slice(0, PROBLEMS_NAMED_MAX);
+  const more = all.length > some.length ? ` and ${all.length - some.length} more` : '';
   const before = new Date(startedMs - 1).toISOString();
   return new BackupDamageError(
     `Recovery point ${number} cannot be restored: ${some.join('; ')}${more}. Choose an older one with --as-of ${before}, or restore the intact data with --skip-damaged`,

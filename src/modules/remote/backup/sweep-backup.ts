@@ -4,12 +4,14 @@
  * Each point builds on its predecessor, so the points that refer to an object are consecutive, starting at the number
  * in its key. The first remaining point at or after that number therefore decides whether it is needed.
  */
-import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
+import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import {
+  copiesOfList,
   DATA,
   DELETED,
   dataFolder,
   dataNumberOf,
+  dataPartitionOf,
   deletedTopicOf,
   POINTS,
   pointKey,
@@ -18,8 +20,9 @@ import {
   supersededPointOf,
 } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
-import type { Point } from './point.ts';
+import type { Extent, Point } from './point.ts';
 import { type ListedPoint, pointsToRemove, type RetentionRules } from './retained-points.ts';
+import { hasTiered } from './tiered-extents.ts';
 
 const REMOVED_AT_ONCE = 1_000;
 
@@ -42,7 +45,7 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
   const going = pointsToRemove(points, new Set([...held.points, ...noted]), rules);
   // Points first, so that every existing point is complete. Leftover data is deleted when a neighbor expires.
   await remove(folder, [...going].map(pointKey));
-  const kept = going.size === 0 ? held.objects : (await readHolds(folder)).objects;
+  const kept = going.size === 0 ? held.copies : (await readHolds(folder)).copies;
   let objects = 0;
   let previous = 0;
   for (const [at, { number }] of points.entries()) {
@@ -83,21 +86,23 @@ interface Range {
   readonly judge: number;
   /** The next remaining point, unless `judge` is the newest. */
   readonly next: number | undefined;
-  /** Held objects. */
-  readonly kept: ReadonlySet<string>;
+  /** Held copies of points. */
+  readonly kept: readonly Point[];
 }
 
 /** Deletes the unreferenced data objects of a range of points. */
 async function removeUnnamed(folder: BackupFolder, { first, judge, next, kept }: Range): Promise<number> {
-  const named = await namedBy(folder, judge);
+  const points = [...kept, await readPoint(folder, judge)];
   // Matters only if `judge` was written late: later points do not build on it then, and must not lose objects.
-  const namedNext = next === undefined ? named : await namedBy(folder, next);
+  if (next !== undefined) points.push(await readPoint(folder, next));
+  const isNeeded = await neededBy(folder, points, first);
   let removed = 0;
   let keys: string[] = [];
   for await (const { key } of folder.list(DATA, dataFolder(first))) {
     const number = dataNumberOf(key);
-    if (number === undefined || named.has(key) || namedNext.has(key) || kept.has(key)) continue;
+    if (number === undefined) continue;
     if (number > judge) break;
+    if (isNeeded(key)) continue;
     keys.push(key);
     removed++;
     if (keys.length < REMOVED_AT_ONCE) continue;
@@ -108,10 +113,34 @@ async function removeUnnamed(folder: BackupFolder, { first, judge, next, kept }:
   return removed;
 }
 
-async function namedBy(folder: BackupFolder, number: number): Promise<Point['objects']> {
+/** Tells about the data objects from point `first` on. A list that cannot be read may name any object of its partition. */
+async function neededBy(
+  folder: BackupFolder,
+  points: readonly Point[],
+  first: number,
+): Promise<(key: string) => boolean> {
+  const keys = new Set<string>();
+  const unknown = new Set<string | undefined>();
+  async function add(entries: readonly Extent[]): Promise<void> {
+    for (const entry of entries) {
+      const { key, list } = entry;
+      // A list is never older than what it names.
+      if ((dataNumberOf(key) ?? -1) < first || keys.has(key)) continue;
+      for (const copy of list ? copiesOfList(key) : [key]) keys.add(copy);
+      if (list === undefined || (list.height === 1 && hasTiered(entry))) continue;
+      const listed = await folder.readList(entry).catch(asDamage);
+      if (listed instanceof BackupDamageError) unknown.add(dataPartitionOf(key));
+      else await add(listed);
+    }
+  }
+  for (const { rows } of points) for (const { extents } of rows) await add(extents.filter(({ list }) => list));
+  return (key) => keys.has(key) || points.some(({ objects }) => objects.has(key)) || unknown.has(dataPartitionOf(key));
+}
+
+async function readPoint(folder: BackupFolder, number: number): Promise<Point> {
   const point = await folder.readPoint(number);
   if (point === undefined) throw new BackupDamageError(`${folder.addressOf(pointKey(number))} is missing`);
-  return point.objects;
+  return point;
 }
 
 async function remove(folder: BackupFolder, keys: readonly string[]): Promise<void> {

@@ -12,7 +12,7 @@ const PARTITION = { topicId: TOPIC, partition: 0, term: 1 };
 const STATE = 'data/000000000001/pack-1-00';
 
 /** An object that was dropped at this Raft index. */
-const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, index, term: 1 });
+const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, base: index, index, term: 1 });
 
 /** A recovery point with the partition at `index`. */
 function pointAt(number: number, index: number, named: readonly number[], term = 1): Uint8Array {

@@ -19,12 +19,18 @@
  *
  * Points are listed before the holds are read; `holds.ts` explains why.
  */
+
+import { entryOf } from '../../../std/entry-of.ts';
+import { groupBy } from '../../../std/group-by.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
+import { rangeAt } from '../../../std/offset-range.ts';
 import { eraOf } from '../../../std/term-era.ts';
-import type { BackupFolder } from './backup-folder.ts';
+import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId, tieredTopicOf } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
-import type { Point, PointRow } from './point.ts';
+import { ListCache } from './list-cache.ts';
+import type { Extent, Point, PointRow } from './point.ts';
+import { hasTiered } from './tiered-extents.ts';
 
 /** `term` is that of the calling leader. */
 type LedPartition = PartitionId & { readonly term: number };
@@ -32,6 +38,8 @@ type LedPartition = PartitionId & { readonly term: number };
 interface DroppedObject {
   /** Relative to the cluster's folder. */
   readonly key: string;
+  /** Its first offset. */
+  readonly base: number;
   /** The index of the entry that dropped it, or 0 if the partition does not know the object. */
   readonly index: number;
   /** The term in which it was uploaded. */
@@ -50,7 +58,13 @@ interface Look {
   readonly numbers: readonly number[];
   readonly oldest: Point | undefined;
   readonly rows: ReadonlyMap<string, PointRow>;
+  /** The objects that held points name outside of lists. A row's last tiered object is always among them. */
   readonly held: ReadonlySet<string>;
+  /** By partition. */
+  readonly heldRows: ReadonlyMap<string, readonly PointRow[]>;
+  /** The results of `#unnamedThrough`, by partition. A leader asks again for the extents of each dropped list. */
+  readonly unnamed: Map<string, Promise<number>>;
+  readonly lists: ListCache<readonly Extent[] | BackupDamageError>;
 }
 
 export class TierNeeds {
@@ -81,17 +95,23 @@ export class TierNeeds {
     const folder = this.#folder;
     const numbers = (await folder.pointNumbers()).filter((number) => number > 0);
     const holds = await readHolds(folder);
-    const held = new Set(holds.objects);
+    const points = [...holds.copies];
     for (const number of holds.points) {
-      for (const key of (await folder.readPoint(number))?.objects.keys() ?? []) held.add(key);
+      const point = await folder.readPoint(number);
+      if (point !== undefined) points.push(point);
     }
+    const held = new Set(points.flatMap(({ objects }) => [...objects.keys()]));
+    const heldRows = groupBy(
+      points.flatMap(({ rows }) => rows),
+      nameOf,
+    );
     const first = numbers.find((number) => !holds.points.has(number)) ?? numbers.at(-1);
     const oldest = first === undefined ? undefined : await folder.readPoint(first);
     // The point has just expired, and a restore may hold its objects.
     if (first !== undefined && oldest === undefined)
       throw new ObjectStoreError('unavailable', `Recovery point ${first} has expired`);
     const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row]));
-    return { numbers, oldest, rows, held };
+    return { numbers, oldest, rows, held, heldRows, lists: new ListCache(), unnamed: new Map() };
   }
 
   async #unneeded<T extends DroppedObject>(
@@ -99,13 +119,30 @@ export class TierNeeds {
     partition: LedPartition,
     dropped: readonly T[],
   ): Promise<readonly T[]> {
-    const { oldest, rows, held } = look;
+    const { oldest, rows, held, heldRows } = look;
     const row = rows.get(nameOf(partition));
     if (row !== undefined && eraOf(row.term) !== eraOf(partition.term)) return [];
-    const throughIndex = row?.index ?? (await this.#unnamedThrough(look, partition, dropped.at(-1)?.index ?? -1));
+    const unnamedThrough = (): Promise<number> => this.#unnamedThrough(look, partition, dropped.at(-1)?.index ?? -1);
+    const throughIndex = row?.index ?? (await entryOf(look.unnamed, nameOf(partition), unnamedThrough));
     const isPassed = ({ index, term }: T): boolean =>
       index === 0 && row !== undefined ? term < row.term : index <= throughIndex;
-    return dropped.filter((each) => isPassed(each) && !held.has(each.key) && oldest?.objects.has(each.key) !== true);
+    const judges = [...(heldRows.get(nameOf(partition)) ?? []), ...(row === undefined ? [] : [row])];
+    const unneeded: T[] = [];
+    const unnamed = dropped.filter((each) => isPassed(each) && !held.has(each.key) && !oldest?.objects.has(each.key));
+    for (const object of unnamed) {
+      const verdicts = await Promise.all(judges.map(({ extents }) => this.#mayReferTo(look, extents, object)));
+      if (!verdicts.includes(true)) unneeded.push(object);
+    }
+    return unneeded;
+  }
+
+  /** A list that cannot be read may name any object at its offsets. */
+  async #mayReferTo(look: Look, entries: readonly Extent[], object: DroppedObject): Promise<boolean> {
+    const entry = rangeAt(entries, object.base);
+    if (entry?.key === object.key) return true;
+    if (entry?.list === undefined || !hasTiered(entry)) return false;
+    const listed = await look.lists.get(entry.key, () => this.#folder.readList(entry).catch(asDamage));
+    return listed instanceof BackupDamageError || this.#mayReferTo(look, listed, object);
   }
 
   /** No current or future point refers to objects dropped up to the returned index. -1 if that is uncertain. */

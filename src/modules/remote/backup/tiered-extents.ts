@@ -4,15 +4,20 @@ import type { TieredObjects } from './backup-requests.ts';
 import type { Extent } from './point.ts';
 
 /** The highest level, so that they are never merged. */
-const LEVEL = 127;
+export const TIERED_LEVEL = 127;
 
-export function extentsOf({ folder, base, objects }: TieredObjects): Extent[] {
-  let from = base;
-  return objects.map(([name, next, sizeBytes, checksum]) => {
-    const extent = { key: folder + name, position: 0, sizeBytes, checksum, base: from, next, level: LEVEL };
-    from = next;
-    return extent;
+export function extentsOf({ folder, base, objects, lists = {} }: TieredObjects): Extent[] {
+  return objects.map(([name, next, sizeBytes, checksum, objectBytes], at) => {
+    const count = lists[name];
+    const place = { key: folder + name, position: 0, sizeBytes, checksum, objectBytes };
+    const extent = { ...place, base: objects[at - 1]?.[1] ?? base, next, level: TIERED_LEVEL };
+    return count === undefined ? extent : { ...extent, list: { height: 1, rows: count, count } };
   });
+}
+
+/** Whether it is a tiered object, or a list of them. */
+export function hasTiered({ level }: Extent): boolean {
+  return level === TIERED_LEVEL;
 }
 
 export function newestTiered(extents: readonly Extent[]): string {

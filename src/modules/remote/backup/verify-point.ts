@@ -1,7 +1,10 @@
 /** Verifies the objects of a recovery point, either by size or by reading them. */
-import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
-import { DATA, TIER } from './backup-keys.ts';
-import type { Extent, ObjectRange, Point, PointRow } from './point.ts';
+import pMap from 'p-map';
+import { ListedSizes } from '../../../std/listed-sizes.ts';
+import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';
+import { copiesOfList, DATA, isTiered } from './backup-keys.ts';
+import { countOf, type Extent, type ObjectRange, type Point, type PointRow } from './point.ts';
+import { hasTiered } from './tiered-extents.ts';
 
 export interface Flaw {
   readonly topicId: string;
@@ -11,6 +14,10 @@ export interface Flaw {
   readonly to?: number;
   readonly key: string;
   readonly problem: string;
+  /** The lists that lead to the object, the outermost first. They include the object if it is a list. */
+  readonly lists: readonly Extent[];
+  /** The object is a list that has another intact copy, so a restore would lack nothing. */
+  readonly hasCopy?: true;
 }
 
 /** Stands for the schema registry's state among the partitions. */
@@ -18,29 +25,67 @@ export const SCHEMAS_PART = { topicId: 'schema registry', partition: -1 } as con
 
 type Part = Pick<PointRow, 'topicId' | 'partition' | 'state' | 'extents'>;
 
-/** Returns problems by key. Lists the backup once, then checks each object that the listing lacks. */
-export async function missingObjects(folder: BackupFolder, point: Point): Promise<ReadonlyMap<string, string>> {
-  const sizes = new Map<string, number>();
-  for (const part of [DATA, TIER]) {
-    for await (const { key, sizeBytes } of folder.list(part)) if (point.objects.has(key)) sizes.set(key, sizeBytes);
+const PARTS_AT_ONCE = 8;
+/** A bucket that was emptied could otherwise fill the heap. */
+const FLAWS_MAX = 10_000;
+
+/**
+ * Compares sizes, and reads the lists. The scope `own` leaves out the tiered objects of rows with lists. There can be
+ * millions, and the leaders of their partitions check them.
+ */
+export async function verifyNames(folder: BackupFolder, point: Point, scope: 'all' | 'own' = 'all'): Promise<Flaw[]> {
+  const dataSizes = new Map<string, number>();
+  for await (const { key, sizeBytes } of folder.list(DATA)) dataSizes.set(key, sizeBytes);
+  let flawsLeft = FLAWS_MAX;
+
+  async function verifyPart(part: Part): Promise<Flaw[]> {
+    const flaws: Flaw[] = [];
+    const tieredSizes = new ListedSizes(folder.store);
+    const skipsTiered = scope === 'own' && part.extents.some(({ list }) => list);
+
+    async function verifySize(place: ObjectRange, expected: number, lists: readonly Extent[]): Promise<void> {
+      const { key } = place;
+      const listed = isTiered(key) ? await tieredSizes.sizeOf(folder.keyOf(key)) : dataSizes.get(key);
+      const sizeBytes = listed ?? (await folder.store.sizeOf(folder.keyOf(key)));
+      if (sizeBytes === expected) return;
+      flaws.push(flawOf(part, place, folder.sizeProblem(key, sizeBytes, expected), lists));
+      flawsLeft--;
+    }
+
+    async function verifyEntries(entries: readonly Extent[], lists: readonly Extent[]): Promise<void> {
+      for (const entry of entries) {
+        if (flawsLeft <= 0) return;
+        const { key, list, objectBytes = point.objects.get(key)! } = entry;
+        if (skipsTiered && hasTiered(entry) && list?.height !== 2) {
+          if (isTiered(key) || copiesOfList(key).every((copy) => dataSizes.get(copy) === objectBytes)) continue;
+        }
+        if (list === undefined) await verifySize(entry, objectBytes, lists);
+        else await verifyEntries(await readCopies(folder, part, [...lists, entry], flaws), [...lists, entry]);
+      }
+    }
+
+    await verifySize(part.state, point.objects.get(part.state.key)!, []);
+    await verifyEntries(part.extents, []);
+    return flaws;
   }
-  const problems = new Map<string, string>();
-  for (const [key, expected] of point.objects) {
-    const sizeBytes = sizes.get(key) ?? (await folder.store.sizeOf(folder.keyOf(key)));
-    if (sizeBytes !== expected) problems.set(key, folder.sizeProblem(key, sizeBytes, expected));
-  }
-  return problems;
+
+  return (await pMap(partsOf(point), verifyPart, { concurrency: PARTS_AT_ONCE })).flat();
 }
 
-export async function verifyNames(folder: BackupFolder, point: Point): Promise<Flaw[]> {
-  const problems = await missingObjects(folder, point);
-  if (problems.size === 0) return [];
-  return partsOf(point).flatMap((row) =>
-    placesOf(row).flatMap((place) => {
-      const problem = problems.get(place.key);
-      return problem === undefined ? [] : [flawOf(row, place, problem)];
-    }),
-  );
+/** Reads all copies of the last of `lists`, and adds to `flaws`. Returns no extents if no copy is intact. */
+async function readCopies(
+  folder: BackupFolder,
+  part: Part,
+  lists: readonly Extent[],
+  flaws: Flaw[],
+): Promise<readonly Extent[]> {
+  const list = lists.at(-1)!;
+  const copies = await Promise.all(copiesOfList(list.key).map((copy) => folder.readList(list, [copy]).catch(asDamage)));
+  const [intact] = copies.flatMap((copy) => (copy instanceof BackupDamageError ? [] : [copy]));
+  const damage = copies.find((copy) => copy instanceof BackupDamageError);
+  if (damage !== undefined)
+    flaws.push({ ...flawOf(part, list, damage.message, lists), ...(intact && { hasCopy: true }) });
+  return intact ?? [];
 }
 
 export interface ReadPart {
@@ -60,21 +105,28 @@ export async function verifyContent(
   const flaws: Flaw[] = [];
   let bytes = 0;
   let at = 0;
-  for (const row of partsOf(point)) {
-    const places = placesOf(row);
-    if (at + places.length <= first) {
-      at += places.length;
-      continue;
-    }
-    for (const place of places) {
-      if (at++ < first) continue;
-      if (at - 1 > first && !isTime()) return { flaws, bytes, next: at - 1 };
+
+  /** Returns false when the time is up. */
+  async function read(part: Part, place: ObjectRange | Extent, lists: readonly Extent[]): Promise<boolean> {
+    const end = at + ('base' in place ? countOf(place) : 1);
+    if (end > first) {
+      if (at > first && !isTime()) return false;
       try {
-        bytes += (await folder.readPlace(place)).length;
+        if ('base' in place && place.list) {
+          lists = [...lists, place];
+          for (const entry of await folder.readList(place)) if (!(await read(part, entry, lists))) return false;
+        } else bytes += (await folder.readPlace(place)).length;
       } catch (error) {
-        if (!(error instanceof BackupDamageError)) throw error;
-        flaws.push(flawOf(row, place, error.message));
+        flaws.push(flawOf(part, place, asDamage(error).message, lists));
       }
+    }
+    at = end;
+    return true;
+  }
+
+  for (const part of partsOf(point)) {
+    for (const place of [part.state, ...part.extents]) {
+      if (!(await read(part, place, []))) return { flaws, bytes, next: at };
     }
   }
   return { flaws, bytes, next: undefined };
@@ -84,11 +136,12 @@ function partsOf({ rows, schemas }: Point): readonly Part[] {
   return schemas === undefined ? rows : [...rows, { ...SCHEMAS_PART, state: schemas, extents: [] }];
 }
 
-function placesOf(row: Part): readonly (ObjectRange | Extent)[] {
-  return [row.state, ...row.extents];
-}
-
-function flawOf({ topicId, partition }: Part, place: ObjectRange | Extent, problem: string): Flaw {
+function flawOf(
+  { topicId, partition }: Part,
+  place: ObjectRange | Extent,
+  problem: string,
+  lists: readonly Extent[],
+): Flaw {
   const offsets = 'base' in place ? { from: place.base, to: place.next } : {};
-  return { topicId, partition, ...offsets, key: place.key, problem };
+  return { topicId, partition, ...offsets, key: place.key, problem, lists };
 }

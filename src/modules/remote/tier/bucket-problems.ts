@@ -1,12 +1,13 @@
 /** Logs a bucket problem when it starts, periodically, and when it ends, once for all affected partitions. */
 
 import type { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
+import { parseTieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import type { ObjectStoreError, ObjectStoreErrorKind } from '../../../std/object-store.ts';
 import { storeAdvice } from '../../../std/store-advice.ts';
 
-export type BucketTask = 'copy' | 'check' | 'share' | 'fetch' | 'delete';
+export type BucketTask = 'copy' | 'check' | 'share' | 'fetch' | 'list' | 'delete';
 
 interface Problem {
   readonly kind: ObjectStoreErrorKind | 'full';
@@ -22,6 +23,7 @@ const TROUBLE: Readonly<Record<BucketTask, string>> = {
   share:
     "Other brokers cannot find this broker's tiered objects, so the records stay on disk. All brokers need the same remote.storage.url, and a folder must be shared",
   fetch: 'Cannot read tiered records from the bucket. Their consumers are waiting',
+  list: "Cannot write lists of tiered objects to the bucket. Until then, the objects take more of the brokers' memory",
   delete: 'Cannot delete unused tiered objects from the bucket. This only wastes space',
 };
 const END: Readonly<Record<BucketTask, string>> = {
@@ -29,6 +31,7 @@ const END: Readonly<Record<BucketTask, string>> = {
   check: 'Checks of tiered objects have resumed',
   share: "Other brokers can find this broker's tiered objects again",
   fetch: 'Reads of tiered records have resumed',
+  list: 'Writing lists of tiered objects has resumed',
   delete: 'Deletion of unused tiered objects has resumed',
 };
 
@@ -59,7 +62,7 @@ export class BucketProblems {
   failed(task: BucketTask, error: ObjectStoreError): void {
     const kind = error.isFull ? 'full' : error.kind;
     // These are retried and need no operator action.
-    if ((task === 'delete' || task === 'check') && kind === 'unavailable') return;
+    if ((task === 'delete' || task === 'check' || task === 'list') && kind === 'unavailable') return;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#problems.get(task);
     if (known?.kind === kind && nowMs < known.saidAtMs + REMINDER_MS) return;
@@ -71,6 +74,8 @@ export class BucketProblems {
   /** Reports that a consumer reached a missing or corrupt object. */
   foundDamage(partition: string, { path, message }: PartitionDamageError): void {
     this.damagedReads++;
+    // A list is rebuilt, which has its own messages.
+    if (parseTieredKey(path)?.isList) return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < (this.#damaged.get(path) ?? Number.NEGATIVE_INFINITY) + REMINDER_MS) return;
     if (this.#damaged.size >= DAMAGED_MAX) this.#damaged.clear();

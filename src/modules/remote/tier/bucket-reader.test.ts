@@ -51,6 +51,7 @@ class Fixture {
       onFetched: () => undefined,
     });
     this.reader = new BucketReader({
+      open: async () => [],
       chunks: this.chunks,
       keyOf: (log, extent) => PREFIX + tieredKey(log, extent),
       chunkBytes,

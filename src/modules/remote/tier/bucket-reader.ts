@@ -23,11 +23,12 @@ import type { TimestampAndOffset } from '../../../broker/partition/timestamp-loo
 import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { Histogram } from '../../../std/histogram.ts';
+import { positionAt } from '../../../std/offset-range.ts';
 import type { ChunkCache } from './chunk-cache.ts';
 import { ExtentIndex } from './extent-index.ts';
 import { ExtentWindow, ObjectGoneError, type TieredObject } from './extent-window.ts';
 
-export interface BucketReaderOptions {
+export interface BucketReaderOptions extends Pick<ColdReader, 'open'> {
   readonly chunks: ChunkCache;
   keyOf(log: TieredPartition, extent: TieredExtent): string;
   readonly chunkBytes: number;
@@ -59,6 +60,7 @@ const LOOKUP_CHUNK_BYTES = 256 * 1024;
 const POSITIONS_MAX = 10_000;
 
 export class BucketReader implements ColdReader {
+  readonly open: ColdReader['open'];
   /** A hit is a read whose first chunk was cached. */
   hits = 0;
   misses = 0;
@@ -71,6 +73,7 @@ export class BucketReader implements ColdReader {
 
   constructor(options: BucketReaderOptions) {
     this.#options = options;
+    this.open = options.open;
   }
 
   prepare(log: ColdLog, extent: TieredExtent, offset: number): void {
@@ -208,8 +211,8 @@ export class BucketReader implements ColdReader {
   /** Remembers where the consumer's next read will probably start. */
   #noteReader(log: ColdLog, { key, extent }: TieredObject, next: Position): void {
     if (next.position < extent.sizeBytes) return this.#remember(`${key} ${next.baseOffset}`, next);
-    const following = log.extents[positionOf(log.extents, extent) + 1];
-    if (following === undefined) return;
+    const following = log.extents[positionAt(log.extents, extent.next)];
+    if (following === undefined || following.isList) return;
     const object = this.#objectOf(log, following);
     this.#remember(`${object.key} ${following.base}`, { position: 0, baseOffset: following.base, run: next.run });
   }
@@ -226,9 +229,11 @@ export class BucketReader implements ColdReader {
     const { chunks, chunkBytes } = this.#options;
     let leftBytes = Math.min(run, CHUNKS_AHEAD_MAX) * chunkBytes;
     if (leftBytes === 0) return;
-    const first = positionOf(log.extents, extent);
+    const first = positionAt(log.extents, extent.base);
     for (let at = first; at < Math.min(log.extents.length, first + OBJECTS_AHEAD_MAX); at++) {
-      const window = this.#windowOf(this.#objectOf(log, log.extents[at]!));
+      const ahead = at === first ? extent : log.extents[at]!;
+      if (ahead.isList) return;
+      const window = this.#windowOf(this.#objectOf(log, ahead));
       let from = at === first ? window.placeOf(position).to : 0;
       while (from < window.endPosition) {
         if (leftBytes <= 0) return;
@@ -313,16 +318,4 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;
-}
-
-/** `extents` must be sorted by offset. */
-function positionOf(extents: readonly TieredExtent[], { base }: TieredExtent): number {
-  let low = 0;
-  let high = extents.length;
-  while (high - low > 1) {
-    const middle = (low + high) >> 1;
-    if (extents[middle]!.base <= base) low = middle;
-    else high = middle;
-  }
-  return low;
 }

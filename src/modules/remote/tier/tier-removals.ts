@@ -8,17 +8,13 @@
  */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
-import {
-  type DroppedExtent,
-  parseTieredKey,
-  tieredFolder,
-  tieredKey,
-} from '../../../broker/partition/tier/tiered-extent.ts';
+import { type DroppedExtent, type TieredPartition, tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { Environment } from '../../../std/environment.ts';
-import { listPages } from '../../../std/list-pages.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
-import type { BackupNeeds, DroppedObject } from './backup-needs.ts';
+import type { BackupNeeds, DroppedObject, NeedsNow } from './backup-needs.ts';
 import type { BucketProblems } from './bucket-problems.ts';
+import { findOrphans } from './find-orphans.ts';
+import type { ListReader } from './list-reader.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import type { TierRules } from './tier-rules.ts';
 
@@ -28,6 +24,7 @@ export interface TierRemovalsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
   readonly rules: Pick<TierRules, 'failedUploadsMs' | 'droppedMs'>;
   readonly needs: BackupNeeds;
+  readonly lists: ListReader;
   readonly problems: BucketProblems;
   /** remote.log.manager.task.interval.ms */
   readonly intervalMs: number;
@@ -39,7 +36,7 @@ export interface TierRemovalsOptions {
 /** The search for orphans from earlier leaders, once per term. */
 interface Sweep {
   readonly term: number;
-  readonly atMs: number;
+  atMs: number;
   isDone: boolean;
   /** Orphans that are not deleted yet. */
   lost: readonly DroppedExtent[];
@@ -94,17 +91,37 @@ export class TierRemovals {
     const candidates = partitions.map((partition) => ({
       partition,
       led: { topicId: partition.topicId, partition: partition.partition, term: partition.ledTerm! },
-      dropped: [...this.#lostOf(partition), ...partition.dropped].map((extent) => ({
-        ...extent,
-        key: tieredKey(partition, extent),
-      })),
+      dropped: [...this.#lostOf(partition), ...partition.dropped],
     }));
     const now = await needs.look();
     for (const { partition, led, dropped } of candidates) {
       if (this.#task.isStopped) return;
-      await this.#removeUnneeded(partition, await now.unneeded(led, dropped));
+      const unneeded = await now.unneeded(led, withKeys(partition, dropped));
+      await this.#removeUnneeded(
+        partition,
+        unneeded.filter(({ whole }) => whole === undefined),
+      );
+      for (const list of unneeded.filter(({ whole }) => whole !== undefined)) {
+        if (await this.#removeListed(led, list, now)) await this.#removeUnneeded(partition, [list]);
+      }
     }
     this.#lookedAtMs = nowMs;
+  }
+
+  /** Returns whether the list itself can go. If it cannot be read, its extents are left to the search for orphans. */
+  async #removeListed(
+    led: Parameters<NeedsNow['unneeded']>[0],
+    { whole, index }: DroppedObject,
+    now: NeedsNow,
+  ): Promise<boolean> {
+    const { lists, prefix } = this.#options;
+    const listed = withKeys(
+      led,
+      ((await lists.read(led, whole!)) ?? []).map((extent) => ({ ...extent, index })),
+    );
+    const unneeded = await now.unneeded(led, listed);
+    await this.#remove(unneeded.map(({ key }) => prefix + key));
+    return unneeded.length === listed.length;
   }
 
   #lostOf(partition: TierablePartition): readonly DroppedExtent[] {
@@ -134,7 +151,7 @@ export class TierRemovals {
   async #sweep(partition: TierablePartition): Promise<void> {
     const { ledTerm } = partition;
     if (ledTerm === undefined) return;
-    const { store, prefix, environment, rules } = this.#options;
+    const { environment, rules } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     let sweep = this.#sweeps.get(partition);
     if (sweep?.term !== ledTerm) {
@@ -142,19 +159,10 @@ export class TierRemovals {
       this.#sweeps.set(partition, sweep);
     }
     if (sweep.isDone || nowMs < sweep.atMs || !partition.mayHaveObjects) return;
-    const lost: DroppedExtent[] = [];
-    for await (const objects of listPages(store, prefix + tieredFolder(partition))) {
-      // Read the state again for each page, to include extents added meanwhile.
-      if (partition.ledTerm !== ledTerm) return;
-      const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
-      for (const { key } of objects) {
-        const extent = parseTieredKey(key);
-        if (extent !== undefined && extent.term < ledTerm && !needed.has(extent.nonce))
-          lost.push({ ...extent, index: 0 });
-      }
-    }
-    sweep.lost = lost;
-    sweep.isDone = true;
+    const { orphans, isComplete } = await findOrphans(this.#options, partition, ledTerm);
+    sweep.lost = orphans.map((orphan) => ({ ...orphan, index: 0 }));
+    sweep.isDone = isComplete;
+    sweep.atMs = nowMs + rules.droppedMs;
   }
 
   async #remove(keys: readonly string[]): Promise<void> {
@@ -162,4 +170,8 @@ export class TierRemovals {
     await this.#options.store.remove(keys);
     this.#options.problems.succeeded('delete');
   }
+}
+
+function withKeys(partition: TieredPartition, dropped: readonly DroppedExtent[]): DroppedObject[] {
+  return dropped.map((extent) => ({ ...extent, key: tieredKey(partition, extent) }));
 }

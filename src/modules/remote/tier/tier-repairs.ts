@@ -1,21 +1,26 @@
 /**
  * Checks that the bucket still has each partition's tiered objects: before their local copies are deleted, at the start
  * of a term, and hourly. A missing object is uploaded again, under the same key, if this broker has its records.
+ * Objects in lists have no local copies, and take turns, so that the work of a year's objects is spread over a day.
  */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
 import {
+  objectBytes,
   parseTieredKey,
+  type TierEntry,
   type TieredExtent,
   tieredFolder,
   tieredKey,
 } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { Environment } from '../../../std/environment.ts';
-import { listPages } from '../../../std/list-pages.ts';
+import { ListedSizes } from '../../../std/listed-sizes.ts';
 import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
+import { rangeAt } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import type { BucketProblems } from './bucket-problems.ts';
+import type { ListReader } from './list-reader.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { readExtent } from './read-extent.ts';
 import type { TierRules } from './tier-rules.ts';
@@ -24,8 +29,9 @@ export interface TierRepairsOptions {
   readonly store: ObjectStore;
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
-  readonly rules: Pick<TierRules, 'auditMs' | 'indexIntervalBytes'>;
+  readonly rules: Pick<TierRules, 'auditMs' | 'auditTurns' | 'indexIntervalBytes'>;
   readonly pace: Pace;
+  readonly lists: ListReader;
   readonly problems: BucketProblems;
   readonly log: Log;
   /** remote.log.manager.task.interval.ms */
@@ -42,20 +48,25 @@ export interface MissingObject {
   readonly topic: string;
   readonly partition: number;
   readonly address: string;
-  /** The offset after its last record. */
+  /** The offset after the last record that is lost with it. */
   readonly next: number;
+  /** It is a list that could not be rebuilt. */
+  readonly isList?: true | undefined;
 }
 
 interface Audit {
   readonly term: number;
   readonly atMs: number;
-  readonly missing: TieredExtent | undefined;
+  readonly missing: TierEntry | undefined;
 }
 
 export class TierRepairs {
   readonly #options: TierRepairsOptions;
   readonly #task: PeriodicTask;
   readonly #audits = new WeakMap<TierablePartition, Audit>();
+  /** An offset at which a consumer met a missing or corrupt object. */
+  readonly #suspects = new WeakMap<TierablePartition, number>();
+  readonly #turns = new WeakMap<TierablePartition, number>();
   /** One check runs at a time, which also bounds the memory of uploads. */
   #tail: Promise<unknown> = Promise.resolve();
   #isShared = false;
@@ -81,9 +92,17 @@ export class TierRepairs {
         topic: each.topic,
         partition: each.partition,
         address: this.#addressOf(each, missing),
-        next: missing.next,
+        next: (missing.isList && this.#options.lists.survivorsOf(each, missing)[0]?.base) ?? missing.next,
+        isList: missing.isList,
       };
     });
+  }
+
+  /** Has the next check include an object that a read has failed on. */
+  suspect(key: string): void {
+    const partition = [...this.#options.partitions()].find((each) => key.includes(tieredFolder(each)));
+    const base = parseTieredKey(key)?.base;
+    if (partition !== undefined && base !== undefined) this.#suspects.set(partition, base);
   }
 
   /** Returns the offset up to which the bucket has these consecutive extents, or 0 if unknown. */
@@ -114,11 +133,14 @@ export class TierRepairs {
   }
 
   async #auditAll(): Promise<void> {
-    const { environment, rules, partitions } = this.#options;
+    const { environment, rules, partitions, lists } = this.#options;
     for (const partition of [...partitions()].filter(({ extents }) => extents.length > 0)) {
       const last = this.#audits.get(partition);
       const isSound = last !== undefined && last.term === partition.ledTerm && last.missing === undefined;
-      if (isSound && environment.clock.monotonicMs() < last.atMs + rules.auditMs) continue;
+      const isSuspect =
+        this.#suspects.has(partition) ||
+        partition.extents.some((each) => each.isList && lists.hasFailed(partition, each));
+      if (isSound && !isSuspect && environment.clock.monotonicMs() < last.atMs + rules.auditMs) continue;
       await this.#inTurn(partition, () => this.#audit(partition));
     }
   }
@@ -136,20 +158,28 @@ export class TierRepairs {
   }
 
   async #audit(partition: TierablePartition): Promise<void> {
-    const { environment, problems, log } = this.#options;
-    const { extents, ledTerm: term, topic } = partition;
-    const [first] = extents;
-    if (term === undefined || first === undefined) return;
-    const found = await this.#listFrom(partition, first);
-    problems.succeeded('check');
-    const absent = extents.filter((extent) => found.get(extent.nonce)?.sizeBytes !== objectBytes(extent));
+    const { store, prefix, environment, problems, log, lists } = this.#options;
+    const { ledTerm: term, topic } = partition;
+    if (term === undefined) return;
+    const sizes = new ListedSizes(store);
+    const absent: { readonly entry: TierEntry; readonly exists: boolean }[] = [];
     // A broker with the wrong remote.storage.url finds nothing, and must not start a second copy of the log there.
-    const isKnownPlace = found.has(first.nonce) || [...found.values()].some(({ base }) => base > first.base);
+    let isKnownPlace = false;
+    for (const entry of this.#dueEntries(partition)) {
+      const extents = entry.isList ? await lists.check(partition, entry) : [entry];
+      if (entry.isList && lists.hasFailed(partition, entry)) absent.push({ entry, exists: false });
+      for (const extent of extents ?? []) {
+        const sizeBytes = await sizes.sizeOf(prefix + tieredKey(partition, extent));
+        isKnownPlace ||= sizeBytes !== undefined;
+        if (sizeBytes !== objectBytes(extent)) absent.push({ entry: extent, exists: sizeBytes !== undefined });
+      }
+    }
+    problems.succeeded('check');
     const mayUpload = absent.length > 0 && (isKnownPlace || (await this.#options.wasTakenOver()));
-    let missing: TieredExtent | undefined;
-    for (const extent of absent) {
-      const isUploaded = mayUpload && !found.has(extent.nonce) && (await this.#uploadAgain(partition, extent));
-      if (!isUploaded && isNamed(partition, extent)) missing = extent;
+    let missing: TierEntry | undefined;
+    for (const { entry, exists } of absent) {
+      const isUploaded = mayUpload && !exists && !entry.isList && (await this.#uploadAgain(partition, entry));
+      if (!isUploaded && isNamed(partition, entry)) missing = entry;
     }
     const before = this.#audits.get(partition)?.missing;
     this.#audits.set(partition, { term, atMs: environment.clock.monotonicMs(), missing });
@@ -160,21 +190,24 @@ export class TierRepairs {
     );
   }
 
-  /** The objects that begin at or after an extent, by nonce. */
-  async #listFrom(
-    partition: TierablePartition,
-    { base }: TieredExtent,
-  ): Promise<ReadonlyMap<string, { readonly base: number; readonly sizeBytes: number }>> {
-    const { store, prefix } = this.#options;
-    const found = new Map<string, { base: number; sizeBytes: number }>();
-    const after = prefix + tieredKey(partition, { base, term: 0, nonce: '' });
-    for await (const objects of listPages(store, prefix + tieredFolder(partition), after)) {
-      for (const { key, sizeBytes } of objects) {
-        const extent = parseTieredKey(key);
-        if (extent !== undefined) found.set(extent.nonce, { base: extent.base, sizeBytes });
-      }
-    }
-    return found;
+  /** The turn follows from the date, so restarts and elections skip no list. Extents before a list share its turn. */
+  #dueEntries(partition: TierablePartition): readonly TierEntry[] {
+    const { environment, rules, lists } = this.#options;
+    const { extents } = partition;
+    const offsets = [this.#suspects.get(partition), this.#audits.get(partition)?.missing?.base];
+    this.#suspects.delete(partition);
+    const suspects = offsets.map((offset) => rangeAt(extents, offset ?? -1));
+    const lastList = extents.findLastIndex(({ isList }) => isList);
+    // While something is missing, checks follow each other closely, and must not repeat the whole turn.
+    const hour = Math.floor(environment.clock.wallMs() / rules.auditMs);
+    const isNewTurn = this.#turns.get(partition) !== hour;
+    this.#turns.set(partition, hour);
+    let turn = hour + partition.partition;
+    return extents.filter((entry, at) => {
+      const isTurn = isNewTurn && turn % rules.auditTurns === 0;
+      if (entry.isList) turn++;
+      return at > lastList || isTurn || suspects.includes(entry) || (entry.isList && lists.hasFailed(partition, entry));
+    });
   }
 
   async #uploadAgain(partition: TierablePartition, extent: TieredExtent): Promise<boolean> {
@@ -194,16 +227,13 @@ export class TierRepairs {
     return true;
   }
 
-  #addressOf(partition: TierablePartition, extent: TieredExtent): string {
+  #addressOf(partition: TierablePartition, extent: TierEntry): string {
     const { store, prefix } = this.#options;
     return `${store.location}/${prefix}${tieredKey(partition, extent)}`;
   }
 }
 
-function objectBytes({ sizeBytes, indexBytes }: TieredExtent): number {
-  return sizeBytes + indexBytes;
-}
-
-function isNamed({ extents }: TierablePartition, { nonce }: TieredExtent): boolean {
-  return extents.some((extent) => extent.nonce === nonce);
+function isNamed({ extents, logStartOffset }: TierablePartition, { base, next, nonce, isList }: TierEntry): boolean {
+  const entry = rangeAt(extents, base);
+  return entry?.isList && !isList ? next > logStartOffset : entry?.nonce === nonce;
 }

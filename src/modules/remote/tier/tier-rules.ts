@@ -1,5 +1,7 @@
+import type { ListRules } from '../backup/plan-lists.ts';
+
 /** Sizes and intervals of tiered storage. */
-export interface TierRules {
+export interface TierRules extends ListRules {
   /** The target size of an object's batches. The last read, or one large batch, may exceed it. */
   readonly objectBytes: number;
   readonly indexIntervalBytes: number;
@@ -9,6 +11,8 @@ export interface TierRules {
   readonly deletedTopicsMs: number;
   /** How often to check that the bucket has all objects of a partition. */
   readonly auditMs: number;
+  /** The objects in lists are spread over this many checks. */
+  readonly auditTurns: number;
   /** How often to check which dropped objects the backup still needs. */
   readonly droppedMs: number;
   /** After this time a failed upload is no longer in flight, and its object can be deleted. */
@@ -24,6 +28,9 @@ export const TIER_RULES: TierRules = {
   chunkBytes: 4 * MIB,
   deletedTopicsMs: 3_600_000,
   auditMs: 3_600_000,
+  auditTurns: 24,
+  listRows: 1_024,
+  listEdge: 16,
   droppedMs: 3_600_000,
   failedUploadsMs: 600_000,
 };

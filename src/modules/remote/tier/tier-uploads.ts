@@ -149,21 +149,21 @@ export class TierUploads {
       await store.create(key, records.content);
       await this.#confirm(key, records.sizeBytes);
     } catch (error) {
-      this.#leave(key, isNamed);
+      this.leave(key, isNamed);
       throw error;
     }
     this.#pauseMs = 0;
     problems.succeeded('copy');
     // If this rejects, the outcome is unknown and the object must stay. A later leader's orphan search decides.
     const isNeeded = await partition.addExtent(extent);
-    if (!isNeeded) this.#leave(key, isNamed);
+    if (!isNeeded) this.leave(key, isNamed);
     return isNeeded;
   }
 
   /** A success is cached. After a failure, the next upload probes again. */
   #probeStore(): Promise<void> {
     const { store, prefix, environment } = this.#options;
-    const onLeft = (key: string): void => this.#leave(key, () => false);
+    const onLeft = (key: string): void => this.leave(key);
     this.#probe ??= probeObjectStore(store, { prefix, random: environment.random, onLeft }).catch((error: unknown) => {
       this.#probe = undefined;
       throw error;
@@ -201,7 +201,8 @@ export class TierUploads {
     return isThere;
   }
 
-  #leave(key: string, isNamed: () => boolean): void {
+  /** Notes an object for {@link takeRemains}. */
+  leave(key: string, isNamed = (): boolean => false): void {
     if (this.#failed.length >= FAILED_MAX) return;
     this.#failed.push({ key, isNamed, atMs: this.#options.environment.clock.monotonicMs() });
   }

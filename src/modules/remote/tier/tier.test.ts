@@ -10,11 +10,13 @@ import { Pace } from '../../../std/pace.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { firstTermOf } from '../../../std/term-era.ts';
 import { Tier } from './tier.ts';
+import { TIER_RULES } from './tier-rules.ts';
 
 const PREFIX = 'prod/cluster/';
 const HOUR_MS = 3_600_000;
 const OBJECT_BYTES = 3_000;
 const RULES = {
+  ...TIER_RULES,
   objectBytes: OBJECT_BYTES,
   indexIntervalBytes: 500,
   chunkBytes: 1_000,

@@ -14,6 +14,8 @@ import { BucketProblems } from './bucket-problems.ts';
 import { BucketReader } from './bucket-reader.ts';
 import { ChunkCache } from './chunk-cache.ts';
 import { DeletedTopics, type DeletedTopicsOptions } from './deleted-topics.ts';
+import { ListReader } from './list-reader.ts';
+import { ListWriter } from './list-writer.ts';
 import { TierRemovals } from './tier-removals.ts';
 import { type MissingObject, TierRepairs, type TierRepairsOptions } from './tier-repairs.ts';
 import type { TierRules } from './tier-rules.ts';
@@ -46,6 +48,7 @@ export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'>, P
 
 export class Tier {
   readonly cold: BucketReader;
+  readonly lists: ListReader;
   readonly store: CountedStore;
   readonly confirm: ConfirmExtents = async (partition, extents) => this.#repairs?.confirm(partition, extents) ?? 0;
   readonly #options: TierOptions;
@@ -53,8 +56,7 @@ export class Tier {
   readonly #chunks: ChunkCache;
   #uploads: TierUploads | undefined;
   #repairs: TierRepairs | undefined;
-  #removals: TierRemovals | undefined;
-  #deletedTopics: DeletedTopics | undefined;
+  #tasks: readonly { start(): void; stop(): void }[] = [];
   #partitions: TieredCluster['partitions'] = () => [];
 
   constructor(options: TierOptions) {
@@ -62,10 +64,12 @@ export class Tier {
     const { environment, log, prefix, rules } = options;
     this.store = new CountedStore(options.store);
     this.#problems = new BucketProblems(log, environment.clock);
+    const pace = new Pace(environment, options.fetchBytesPerSecond);
+    this.lists = new ListReader({ store: this.store, prefix, pace, log, clock: environment.clock });
     this.#chunks = new ChunkCache({
       store: this.store,
       environment,
-      pace: new Pace(environment, options.fetchBytesPerSecond),
+      pace,
       limitBytes: options.cacheBytes,
       chunkBytes: rules.chunkBytes,
       onFetched: (error) => {
@@ -75,6 +79,11 @@ export class Tier {
     });
     this.cold = new BucketReader({
       chunks: this.#chunks,
+      open: (log, list) =>
+        this.lists.open(log, list).catch((error: unknown) => {
+          if (error instanceof ObjectStoreError) this.#problems.failed('fetch', error);
+          throw error;
+        }),
       keyOf: (log, extent) => prefix + tieredKey(log, extent),
       chunkBytes: rules.chunkBytes,
       clock: environment.clock,
@@ -95,6 +104,7 @@ export class Tier {
   }
 
   foundDamage(partition: string, damage: PartitionDamageError): void {
+    this.#repairs?.suspect(damage.path);
     this.#problems.foundDamage(partition, damage);
   }
 
@@ -121,16 +131,30 @@ export class Tier {
   start({ partitions, topicIds, othersFind }: TieredCluster): void {
     const { environment, rules, copyPace, log, prefix, intervalMs, needs, wasTakenOver } = this.#options;
     this.#partitions = partitions;
-    const shared = { store: this.store, prefix, environment, rules, problems: this.#problems, intervalMs, partitions };
+    const shared = {
+      store: this.store,
+      lists: this.lists,
+      prefix,
+      environment,
+      rules,
+      problems: this.#problems,
+      intervalMs,
+      partitions,
+    };
     const uploads = new TierUploads({ ...shared, pace: copyPace, log });
     this.#uploads = uploads;
     this.#repairs = new TierRepairs({ ...shared, pace: copyPace, log, wasTakenOver, othersFind });
-    this.#removals = new TierRemovals({ ...shared, needs, takeRemains: () => uploads.takeRemains() });
-    this.#deletedTopics = new DeletedTopics({ ...shared, needs, intervalMs: rules.deletedTopicsMs, topicIds });
-    for (const part of [uploads, this.#repairs, this.#removals, this.#deletedTopics]) part.start();
+    this.#tasks = [
+      uploads,
+      this.#repairs,
+      new TierRemovals({ ...shared, needs, takeRemains: () => uploads.takeRemains() }),
+      new DeletedTopics({ ...shared, needs, intervalMs: rules.deletedTopicsMs, topicIds }),
+      new ListWriter({ ...shared, log, leave: (key) => uploads.leave(key) }),
+    ];
+    for (const task of this.#tasks) task.start();
   }
 
   stop(): void {
-    for (const part of [this.#uploads, this.#repairs, this.#removals, this.#deletedTopics]) part?.stop();
+    for (const task of this.#tasks) task.stop();
   }
 }

@@ -1,43 +1,34 @@
-/** Describes a partition's tiered objects for the backup. See backup/partition-source.ts. */
+/** Describes a partition's tiered objects for the backup. */
 import {
-  type TieredExtent,
+  objectBytes,
+  type TierEntry,
   type TieredPartition,
   tieredFolder,
   tieredKey,
 } from '../../../broker/partition/tier/tiered-extent.ts';
+import type { TieredRecords } from '../backup/partition-source.ts';
 
-export interface TieredRecords {
-  /** Exclusive. */
-  readonly end: number;
-  /** The objects after the one with this key, or all of them if the key is unknown. */
-  after(key: string): {
-    readonly folder: string;
-    readonly base: number;
-    readonly objects: readonly (readonly [
-      name: string,
-      next: number,
-      recordBytes: number,
-      checksum: number,
-      objectBytes: number,
-    ])[];
-  };
-}
-
-export function tieredRecords(partition: TieredPartition, extents: readonly TieredExtent[]): TieredRecords | undefined {
-  const end = extents.at(-1)?.next;
+export function tieredRecords(partition: TieredPartition, entries: readonly TierEntry[]): TieredRecords | undefined {
+  const end = entries.at(-1)?.next;
   if (end === undefined) return undefined;
   const folder = tieredFolder(partition);
+  const nameOf = (entry: TierEntry): string => tieredKey(partition, entry).slice(folder.length);
   return {
     end,
     after(key) {
-      const following = extents.slice(extents.findIndex((extent) => tieredKey(partition, extent) === key) + 1);
+      const following = entries.slice(entries.findLastIndex((entry) => tieredKey(partition, entry) === key) + 1);
+      const lists = following.flatMap((entry) => (entry.isList ? [[nameOf(entry), entry.count] as const] : []));
       return {
         folder,
         base: following[0]?.base ?? end,
-        objects: following.map((extent) => {
-          const { next, sizeBytes, checksum, indexBytes } = extent;
-          return [tieredKey(partition, extent).slice(folder.length), next, sizeBytes, checksum, sizeBytes + indexBytes];
-        }),
+        objects: following.map((entry) => [
+          nameOf(entry),
+          entry.next,
+          entry.sizeBytes,
+          entry.checksum,
+          objectBytes(entry),
+        ]),
+        lists: lists.length === 0 ? undefined : Object.fromEntries(lists),
       };
     },
   };
