@@ -41,6 +41,13 @@ interface Reply {
   readonly body?: string | Buffer;
 }
 
+/** Objects that are too many to store. */
+export interface MadeUpObjects {
+  contentOf(key: string): Buffer | undefined;
+  /** Includes the first `count` keys with this prefix that follow `after`. */
+  keysAfter(prefix: string, after: string, count: number): readonly string[];
+}
+
 export const FAKE_BUCKET = 'lake';
 export const FAKE_KEYS = { accessKeyId: 'TESTKEY', secretAccessKey: 'test-secret-of-the-fake' };
 const KEYS_PER_PAGE = 1000;
@@ -54,6 +61,7 @@ export class FakeS3 {
   readonly requests: FakeS3Request[] = [];
   /** Called for each request before it takes place. */
   onRequest: (request: FakeS3Request) => FakeS3Fault | undefined = () => undefined;
+  madeUp: MadeUpObjects | undefined;
   refusesChecksums = false;
   ignoresConditions = false;
   /** A policy without s3:DeleteObject. */
@@ -187,7 +195,7 @@ export class FakeS3 {
   }
 
   #read(key: string, range: string | undefined): Reply {
-    const object = this.objects.get(key);
+    const object = this.#find(key);
     if (object === undefined) return failure(404, 'NoSuchKey');
     const { content, metadata } = object;
     if (range === undefined) return { status: 200, headers: metadata, body: content };
@@ -199,13 +207,19 @@ export class FakeS3 {
     return { status: 206, headers: { ...metadata, 'content-range': contentRange }, body: content.subarray(from, to) };
   }
 
+  #find(key: string): StoredObject | undefined {
+    const content = this.objects.has(key) ? undefined : this.madeUp?.contentOf(key);
+    return content === undefined ? this.objects.get(key) : { content, metadata: {}, modifiedMs: 0 };
+  }
+
   #list(query: URLSearchParams): Reply {
     const after = Buffer.from(query.get('continuation-token') ?? query.get('start-after') ?? '');
-    const keys = [...this.objects.keys()]
-      .filter((key) => key.startsWith(query.get('prefix') ?? '') && Buffer.compare(Buffer.from(key), after) > 0)
+    const prefix = query.get('prefix') ?? '';
+    const keys = [...this.objects.keys(), ...(this.madeUp?.keysAfter(prefix, `${after}`, KEYS_PER_PAGE + 1) ?? [])]
+      .filter((key) => key.startsWith(prefix) && Buffer.compare(Buffer.from(key), after) > 0)
       .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
     const contents = keys.slice(0, KEYS_PER_PAGE).map((key) => {
-      const { content, modifiedMs } = this.objects.get(key)!;
+      const { content, modifiedMs } = this.#find(key)!;
       const modified = `<LastModified>${new Date(modifiedMs).toISOString()}</LastModified>`;
       return `<Contents><Key>${escapeText(key)}</Key>${modified}<Size>${content.length}</Size></Contents>`;
     });

@@ -1,5 +1,6 @@
 /** What versions after the first store: tiered and compacted topics, users, ACLs, quotas and transactions. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Kafka } from 'kafkajs';
 import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
@@ -33,6 +34,7 @@ export const SINCE = {
   futureTimestamps: 16,
   commitVetoes: 16,
   leases: 16,
+  extentLists: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -52,6 +54,7 @@ export async function writeLater(
   if (level >= SINCE.bucket) {
     await fill(kafka, 'tiered', { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' });
   }
+  if (level >= SINCE.extentLists) await writeListed(kafka, part);
   if (level >= SINCE.compaction) await fill(kafka, 'compacted', { ...SMALL_SEGMENTS, 'cleanup.policy': 'compact' });
   if (level >= SINCE.kafkaConfigs) {
     const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100', 'compression.type': 'lz4' };
@@ -85,6 +88,23 @@ export async function fill(
       { key: 'newest', value: `${number}` },
     ];
     await producer.send({ topic, messages, compression });
+  }
+  await Promise.all([admin.disconnect(), producer.disconnect()]);
+}
+
+/** Tiers enough objects for a list. In the last part the log start enters that list, so that it is written again. */
+async function writeListed(kafka: Kafka, part: 'first' | 'last'): Promise<void> {
+  const topic = 'listed';
+  const configs = { 'segment.bytes': '100', 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
+  const [admin, producer] = [kafka.admin(), kafka.producer(PRODUCER)];
+  await Promise.all([admin.connect(), producer.connect()]);
+  const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
+  await admin.createTopics({ topics: [{ topic, configEntries }] });
+  if (part === 'last') await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '3' }] });
+  for (let number = 0; number < 40; number++) {
+    await producer.send({ topic, messages: [{ value: `${part} ${number}`, partition: 0 }] });
+    // Records that arrive within one interval of tiering would share an object.
+    await sleep(150);
   }
   await Promise.all([admin.disconnect(), producer.disconnect()]);
 }

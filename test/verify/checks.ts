@@ -261,10 +261,10 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     programs: { chromium: CHROMIUM },
   },
   restore: {
-    minutes: 2,
+    minutes: 5,
     needs: ['go'],
-    tests: ['restore.verify.ts'],
-    programs: { versitygw: VERSITYGW },
+    tests: ['restore.verify.ts', 'released-bucket.verify.ts'],
+    programs: { versitygw: VERSITYGW, 'release-7f6b73d3': 'test/verify/upgrade/pack-release.sh 7f6b73d3' },
   },
   'lake-alerts': {
     minutes: 20,

@@ -13,13 +13,14 @@ import {
   tieredFolder,
   tieredKey,
 } from '../../../broker/partition/tier/tiered-extent.ts';
+import { crc32c } from '../../../std/crc32c.ts';
 import type { Environment } from '../../../std/environment.ts';
-import { ListedSizes } from '../../../std/listed-sizes.ts';
 import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import { rangeAt } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import type { BucketProblems } from './bucket-problems.ts';
+import { findAbsent } from './find-absent.ts';
 import type { ListReader } from './list-reader.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { readExtent } from './read-extent.ts';
@@ -56,7 +57,7 @@ export interface MissingObject {
 
 interface Audit {
   readonly term: number;
-  readonly atMs: number;
+  readonly turn: number;
   readonly missing: TierEntry | undefined;
 }
 
@@ -66,7 +67,6 @@ export class TierRepairs {
   readonly #audits = new WeakMap<TierablePartition, Audit>();
   /** An offset at which a consumer met a missing or corrupt object. */
   readonly #suspects = new WeakMap<TierablePartition, number>();
-  readonly #turns = new WeakMap<TierablePartition, number>();
   /** One check runs at a time, which also bounds the memory of uploads. */
   #tail: Promise<unknown> = Promise.resolve();
   #isShared = false;
@@ -133,14 +133,14 @@ export class TierRepairs {
   }
 
   async #auditAll(): Promise<void> {
-    const { environment, rules, partitions, lists } = this.#options;
+    const { partitions, lists } = this.#options;
     for (const partition of [...partitions()].filter(({ extents }) => extents.length > 0)) {
       const last = this.#audits.get(partition);
       const isSound = last !== undefined && last.term === partition.ledTerm && last.missing === undefined;
       const isSuspect =
         this.#suspects.has(partition) ||
         partition.extents.some((each) => each.isList && lists.hasFailed(partition, each));
-      if (isSound && !isSuspect && environment.clock.monotonicMs() < last.atMs + rules.auditMs) continue;
+      if (isSound && !isSuspect && last.turn === this.#turnOf(partition)) continue;
       await this.#inTurn(partition, () => this.#audit(partition));
     }
   }
@@ -158,31 +158,26 @@ export class TierRepairs {
   }
 
   async #audit(partition: TierablePartition): Promise<void> {
-    const { store, prefix, environment, problems, log, lists } = this.#options;
+    const { problems, log } = this.#options;
     const { ledTerm: term, topic } = partition;
     if (term === undefined) return;
-    const sizes = new ListedSizes(store);
-    const absent: { readonly entry: TierEntry; readonly exists: boolean }[] = [];
-    // A broker with the wrong remote.storage.url finds nothing, and must not start a second copy of the log there.
-    let isKnownPlace = false;
-    for (const entry of this.#dueEntries(partition)) {
-      const extents = entry.isList ? await lists.check(partition, entry) : [entry];
-      if (entry.isList && lists.hasFailed(partition, entry)) absent.push({ entry, exists: false });
-      for (const extent of extents ?? []) {
-        const sizeBytes = await sizes.sizeOf(prefix + tieredKey(partition, extent));
-        isKnownPlace ||= sizeBytes !== undefined;
-        if (sizeBytes !== objectBytes(extent)) absent.push({ entry: extent, exists: sizeBytes !== undefined });
-      }
-    }
+    const turn = this.#turnOf(partition);
+    const before = this.#audits.get(partition)?.missing;
+    const { absent, hasFoundAny: isKnownPlace } = await findAbsent(
+      this.#options,
+      partition,
+      this.#dueIn(partition, turn),
+      before !== undefined,
+    );
     problems.succeeded('check');
+    // A broker with the wrong remote.storage.url finds nothing, and must not start a second copy of the log there.
     const mayUpload = absent.length > 0 && (isKnownPlace || (await this.#options.wasTakenOver()));
     let missing: TierEntry | undefined;
     for (const { entry, exists } of absent) {
       const isUploaded = mayUpload && !exists && !entry.isList && (await this.#uploadAgain(partition, entry));
       if (!isUploaded && isNamed(partition, entry)) missing = entry;
     }
-    const before = this.#audits.get(partition)?.missing;
-    this.#audits.set(partition, { term, atMs: environment.clock.monotonicMs(), missing });
+    this.#audits.set(partition, { term, turn, missing });
     if (missing === undefined || missing.nonce === before?.nonce) return;
     log.error(
       { topic, partition: partition.partition, object: this.#addressOf(partition, missing) },
@@ -190,24 +185,23 @@ export class TierRepairs {
     );
   }
 
-  /** The turn follows from the date, so restarts and elections skip no list. Extents before a list share its turn. */
-  #dueEntries(partition: TierablePartition): readonly TierEntry[] {
-    const { environment, rules, lists } = this.#options;
-    const { extents } = partition;
-    const offsets = [this.#suspects.get(partition), this.#audits.get(partition)?.missing?.base];
+  /** Follows from the date, so a new leader goes on where the old one was. Partitions take their turns at different times. */
+  #turnOf(partition: TierablePartition): number {
+    const { environment, rules } = this.#options;
+    const phase = crc32c(Buffer.from(tieredFolder(partition))) / 2 ** 32;
+    return Math.floor(environment.clock.wallMs() / rules.auditMs + phase);
+  }
+
+  /** Only a leader that sees a turn begin checks its entries, so an election causes no burst of requests. */
+  #dueIn(partition: TierablePartition, turn: number): (entry: TierEntry) => boolean {
+    const { auditTurns } = this.#options.rules;
+    const last = this.#audits.get(partition);
+    const isNewTurn = last !== undefined && last.term === partition.ledTerm && last.turn !== turn;
+    const suspects = [this.#suspects.get(partition) ?? -1, last?.missing?.base ?? -1];
     this.#suspects.delete(partition);
-    const suspects = offsets.map((offset) => rangeAt(extents, offset ?? -1));
-    const lastList = extents.findLastIndex(({ isList }) => isList);
-    // While something is missing, checks follow each other closely, and must not repeat the whole turn.
-    const hour = Math.floor(environment.clock.wallMs() / rules.auditMs);
-    const isNewTurn = this.#turns.get(partition) !== hour;
-    this.#turns.set(partition, hour);
-    let turn = hour + partition.partition;
-    return extents.filter((entry, at) => {
-      const isTurn = isNewTurn && turn % rules.auditTurns === 0;
-      if (entry.isList) turn++;
-      return at > lastList || isTurn || suspects.includes(entry) || (entry.isList && lists.hasFailed(partition, entry));
-    });
+    return ({ base, next }) =>
+      suspects.some((offset) => base <= offset && offset < next) ||
+      (isNewTurn && (turn + crc32c(Buffer.from(`${base}`))) % auditTurns === 0);
   }
 
   async #uploadAgain(partition: TierablePartition, extent: TieredExtent): Promise<boolean> {
