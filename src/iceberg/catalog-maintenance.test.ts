@@ -293,3 +293,13 @@ it('does not report a merge as outdated if it may have committed in a snapshot t
     'The outcome of a commit to table kafka.events is unknown',
   );
 });
+
+it('plans several merges for a partition whose small files do not fit into one', async () => {
+  const lake = await Lake.open();
+  const files = await Promise.all(upTo(250).map((row) => lake.file([row])));
+  await lake.table.append({ files, watermark: new Map([['next', '250']]) });
+  const plan = await lake.maintenance.planRewrites(REWRITES);
+  expect(plan.map(({ files }) => files.length)).toEqual([100, 100, 50]);
+  for (const rewrite of plan) expect(await lake.maintenance.rewrite([await lake.merge(rewrite)])).toBe('replaced');
+  expect(await lake.rowsOf(snapshotOf((await lake.load()).metadata, 'main')!)).toEqual(upTo(250));
+});

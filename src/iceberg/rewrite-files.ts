@@ -9,7 +9,7 @@ import { limitMetrics } from './limit-metrics.ts';
 import { liveEntries, specOf } from './live-entries.ts';
 import { ADDED, DELETED, EXISTING, type ManifestEntry, toManifestDataFile } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
-import { chooseToMerge } from './merge-choice.ts';
+import { chooseToMerge, type MergeLimits } from './merge-choice.ts';
 import { ENTRIES_MAX } from './merge-manifests.ts';
 import { avroName, type PartitionSpec } from './partition-spec.ts';
 import type { NewManifest, SnapshotContent } from './snapshot-writer.ts';
@@ -50,6 +50,8 @@ export interface Replacement {
 
 /** Files up to this share of the target size always qualify for a merge. */
 const SMALL_SHARE = 1 / 64;
+/** For each partition in a plan. It keeps up with an hour of small files at the default commit interval. */
+const MERGES_MAX = 8;
 
 /**
  * Delete files apply to data files with the same or a lower sequence number. The merge does not apply deletes, so it
@@ -78,10 +80,20 @@ export async function planRewrites(
   }
   const sequenceNumber = snapshotOf(table.metadata, MAIN)?.['sequence-number'] ?? 0;
   const choice = { smallMax: limits.targetBytes * SMALL_SHARE, sumMax: limits.targetBytes, countMin: limits.filesMin };
-  return [...partitions.values()].flatMap(({ files, ...place }) => {
-    const chosen = chooseToMerge(files, ({ sizeBytes }) => sizeBytes, choice);
-    return chosen.length > 0 ? [{ sequenceNumber, ...place, files: chosen }] : [];
-  });
+  return [...partitions.values()].flatMap(({ files, ...place }) =>
+    chooseMerges(files, choice).map((chosen) => ({ sequenceNumber, ...place, files: chosen })),
+  );
+}
+
+function chooseMerges(files: readonly RewrittenFile[], limits: MergeLimits): RewrittenFile[][] {
+  const merges: RewrittenFile[][] = [];
+  for (let left = files; merges.length < MERGES_MAX; ) {
+    const chosen = new Set(chooseToMerge(left, ({ sizeBytes }) => sizeBytes, limits));
+    if (chosen.size === 0) break;
+    merges.push([...chosen]);
+    left = left.filter((file) => !chosen.has(file));
+  }
+  return merges;
 }
 
 /** Whether delete files were added since planning. The merged file would bring their rows back. */
