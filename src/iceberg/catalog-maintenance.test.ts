@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MapObjectStore } from '../../test/fakes/map-object-store.ts';
 import { OtherEngine } from '../../test/support/other-engine.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
@@ -9,7 +9,7 @@ import type { DataFile } from './data-file.ts';
 import { FolderCatalog } from './folder-catalog.ts';
 import { readManifestPaths } from './manifest.ts';
 import type { FileRewrite } from './rewrite-files.ts';
-import { manifestsOfSnapshot } from './snapshot-writer.ts';
+import { mainChange, manifestsOf, manifestsOfSnapshot, writeSnapshot } from './snapshot-writer.ts';
 import type { Update } from './table-change.ts';
 import { refIdOf, type Snapshot, snapshotOf } from './table-metadata.ts';
 
@@ -101,6 +101,23 @@ class Lake {
 
   async change(updates: readonly Update[]): Promise<void> {
     expect(await this.catalog.commit(await this.load(), { requirements: [], updates })).toBeTypeOf('object');
+  }
+
+  /** Makes the manifest list claim that each manifest has this many more files. Returns their addresses. */
+  async inflate(files: number): Promise<string[]> {
+    const table = await this.load();
+    const before = (await manifestsOf(table))!;
+    const kept = before.map((manifest) => ({ ...manifest, existing_files_count: files }));
+    const growth = { records: 0, dataFiles: 0, filesSize: 0 };
+    const content = { id: 1, operation: 'replace', before, kept, added: [], growth, summary: {} } as const;
+    await this.change(mainChange(table, await writeSnapshot(table, content, this.#machine())).updates);
+    return before.map(({ manifest_path }) => manifest_path);
+  }
+
+  /** Returns a function that counts how many of the files have been read since. */
+  watchReads(addresses: readonly string[]): () => number {
+    const { mock } = vi.spyOn(this.store, 'read');
+    return () => addresses.filter((address) => mock.calls.some(([key]) => address.endsWith(key))).length;
   }
 
   async merge(rewrite: FileRewrite) {
@@ -302,4 +319,18 @@ it('plans several merges for a partition whose small files do not fit into one',
   expect(plan.map(({ files }) => files.length)).toEqual([100, 100, 50]);
   for (const rewrite of plan) expect(await lake.maintenance.rewrite([await lake.merge(rewrite)])).toBe('replaced');
   expect(await lake.rowsOf(snapshotOf((await lake.load()).metadata, 'main')!)).toEqual(upTo(250));
+});
+
+it('reads only the newest manifests of a large table to merge files, and keeps the others', async () => {
+  const lake = await Lake.open();
+  for (let day = 1; day <= 20; day++) await lake.append(day);
+  const oldReads = lake.watchReads(await lake.inflate(20_000));
+  for (let i = 0; i < 3; i++) await lake.append();
+  const [rewrite] = await lake.maintenance.planRewrites(REWRITES);
+  const finished = await lake.merge(rewrite!);
+  expect(await lake.maintenance.rewrite([finished])).toBe('replaced');
+  expect(oldReads()).toBe(5);
+  expect(await lake.maintenance.rewrite([finished])).toBe('outdated');
+  expect(oldReads()).toBe(10);
+  expect(await lake.rowsOf(snapshotOf((await lake.load()).metadata, 'main')!)).toEqual(upTo(23));
 });

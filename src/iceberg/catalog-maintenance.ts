@@ -11,10 +11,12 @@ import { newSnapshotId } from './identities.ts';
 import { descends } from './lineage.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { manifestsToMerge, mergeManifests } from './merge-manifests.ts';
+import { newestManifests } from './newest-manifests.ts';
 import {
   type FileRewrite,
   type FinishedRewrite,
   isDeletedFrom,
+  PLANNED_FILES,
   planReplacements,
   planRewrites,
   type RewriteLimits,
@@ -88,8 +90,10 @@ export class CatalogMaintenance implements TableMaintenance {
     const isReplaced = await this.#replace(async (table, manifests, id) => {
       if (finished.some(({ rewrite }) => isDeletedFrom(rewrite, manifests))) return undefined;
       const replacements = finished.map(({ rewrite, file }) => ({ rewrite, files: [file] }));
-      const changed = await replaceFiles(table, { manifests, finished: replacements, id }, this.#machine);
-      return changed && { ...changed, ...counts };
+      // Without a limit, a file that another writer has replaced would be searched for in the whole table.
+      const newest = newestManifests(manifests, 2 * PLANNED_FILES);
+      const changed = await replaceFiles(table, { manifests: newest, finished: replacements, id }, this.#machine);
+      return changed && { ...changed, ...counts, kept: [...changed.kept, ...manifests.slice(newest.length)] };
     });
     return isReplaced ? 'replaced' : 'outdated';
   }

@@ -24,7 +24,7 @@ export function manifestsToMerge(table: LoadedTable, manifests: readonly Manifes
   return choices.find((choice) => choice.length > 0) ?? [];
 }
 
-function entryCount(manifest: ManifestFile): number {
+export function entryCount(manifest: ManifestFile): number {
   return manifest.added_files_count + manifest.existing_files_count;
 }
 

@@ -11,6 +11,7 @@ import { ADDED, DELETED, EXISTING, type ManifestEntry, toManifestDataFile } from
 import type { ManifestFile } from './manifest-list.ts';
 import { chooseToMerge, type MergeLimits } from './merge-choice.ts';
 import { ENTRIES_MAX } from './merge-manifests.ts';
+import { newestManifests } from './newest-manifests.ts';
 import { avroName, type PartitionSpec } from './partition-spec.ts';
 import type { NewManifest, SnapshotContent } from './snapshot-writer.ts';
 import { MAIN, snapshotOf } from './table-metadata.ts';
@@ -52,6 +53,8 @@ export interface Replacement {
 const SMALL_SHARE = 1 / 64;
 /** For each partition in a plan. It keeps up with an hour of small files at the default commit interval. */
 const MERGES_MAX = 8;
+/** A plan considers only this many of the newest files. As merges reduce their number, it reaches older ones. */
+export const PLANNED_FILES = 100_000;
 
 /**
  * Delete files apply to data files with the same or a lower sequence number. The merge does not apply deletes, so it
@@ -64,7 +67,7 @@ export async function planRewrites(
 ): Promise<FileRewrite[]> {
   const lastDeletes = numberOfDeletes(manifests);
   const partitions = new Map<string, { specId: number; partition: DataFile['partition']; files: RewrittenFile[] }>();
-  for (const manifest of manifests) {
+  for (const manifest of newestManifests(manifests, PLANNED_FILES)) {
     const spec = specOf(table, manifest);
     if (spec === undefined) continue;
     for await (const { data_file: file, sequence_number } of liveEntries(table, { manifest, spec }, machine)) {
