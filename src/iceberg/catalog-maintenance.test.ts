@@ -334,3 +334,14 @@ it('reads only the newest manifests of a large table to merge files, and keeps t
   expect(oldReads()).toBe(10);
   expect(await lake.rowsOf(snapshotOf((await lake.load()).metadata, 'main')!)).toEqual(upTo(23));
 });
+
+it('does not move entries into a full manifest when it merges files', async () => {
+  const lake = await Lake.open();
+  await lake.append();
+  await lake.inflate(20_000);
+  for (let i = 0; i < 2; i++) await lake.append();
+  const [rewrite] = await lake.maintenance.planRewrites(REWRITES);
+  await lake.maintenance.rewrite([await lake.merge(rewrite!)]);
+  const manifests = (await manifestsOf(await lake.load()))!;
+  expect(manifests.map((manifest) => manifest.deleted_files_count)).toEqual([2, 1, 0]);
+});

@@ -10,7 +10,7 @@ import { liveEntries, specOf } from './live-entries.ts';
 import { ADDED, DELETED, EXISTING, type ManifestEntry, toManifestDataFile } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { chooseToMerge, type MergeLimits } from './merge-choice.ts';
-import { ENTRIES_MAX } from './merge-manifests.ts';
+import { ENTRIES_MAX, entryCount } from './merge-manifests.ts';
 import { newestManifests } from './newest-manifests.ts';
 import { avroName, type PartitionSpec } from './partition-spec.ts';
 import type { NewManifest, SnapshotContent } from './snapshot-writer.ts';
@@ -197,6 +197,9 @@ export async function replaceFiles(
       kept.push(manifest);
       continue;
     }
+    // A full manifest takes no further entries. Otherwise it would absorb the newer manifests at each merge.
+    const waiting = changed.get(spec!);
+    if (waiting !== undefined && waiting.length + entryCount(manifest) > ENTRIES_MAX) await write(spec!, waiting);
     const all = [...(changed.get(spec!) ?? []), ...entries];
     changed.set(spec!, all);
     if (all.length >= ENTRIES_MAX) await write(spec!, all);
