@@ -345,3 +345,17 @@ it('does not move entries into a full manifest when it merges files', async () =
   const manifests = (await manifestsOf(await lake.load()))!;
   expect(manifests.map((manifest) => manifest.deleted_files_count)).toEqual([2, 1, 0]);
 });
+
+it('expires snapshots as fast as frequent commits add them', async () => {
+  const lake = await Lake.open();
+  await lake.append();
+  const first = snapshotOf((await lake.load()).metadata, 'main')!;
+  const added = upTo(700).map((id): Update => {
+    const own = { 'snapshot-id': id, 'sequence-number': id + 1, 'manifest-list': `${first['manifest-list']}${id}` };
+    return { action: 'add-snapshot', snapshot: { ...first, ...own } };
+  });
+  await lake.change([...added, { action: 'set-properties', updates: { 'history.expire.max-snapshot-age-ms': '1' } }]);
+  lake.nowMs += HOUR_MS;
+  await lake.maintenance.maintain();
+  expect((await lake.load()).metadata.snapshots).toHaveLength(1);
+});

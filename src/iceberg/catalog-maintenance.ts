@@ -47,7 +47,8 @@ type Plan = (
   id: Long,
 ) => Promise<Omit<SnapshotContent, 'id' | 'operation' | 'before'> | undefined>;
 
-const EXPIRED_MAX = 500;
+/** How many snapshots of a backlog expire at once, besides those that make up for recent commits. */
+const BACKLOG_MAX = 500;
 
 export class CatalogMaintenance implements TableMaintenance {
   readonly #catalog: Catalog;
@@ -172,8 +173,11 @@ export class CatalogMaintenance implements TableMaintenance {
     const attempts = new Attempts(this.#machine, this.#options.timeoutMs);
     for (;;) {
       const { metadata } = table;
-      const limits = { ageMaxMs: this.#options.snapshotAgeMaxMs, countMax: EXPIRED_MAX };
-      const expired = expiredSnapshots(metadata, { nowMs: this.#machine.clock.wallMs(), ...limits });
+      const { snapshotAgeMaxMs: ageMaxMs, graceMs } = this.#options;
+      const nowMs = this.#machine.clock.wallMs();
+      // Expiries are a little more than one grace period apart, so a fixed count would fall behind frequent commits.
+      const recent = (metadata.snapshots ?? []).filter((snapshot) => nowMs - snapshot['timestamp-ms'] < 2 * graceMs);
+      const expired = expiredSnapshots(metadata, { nowMs, ageMaxMs, countMax: BACKLOG_MAX + recent.length });
       if (expired.length === 0) return;
       const listUpdate = await this.#expiredFiles.write(table, await filesOfExpired(table, expired));
       // A branch or tag that has moved meanwhile may need these snapshots.
