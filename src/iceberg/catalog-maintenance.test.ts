@@ -34,6 +34,7 @@ class Lake {
   /** Paths of live files, by manifest. */
   readonly #paths = new Map<string, string[]>();
   #rows = 0;
+  readonly soon = vi.fn(queueMicrotask);
 
   private constructor(seed: number) {
     this.random = new SeededRandom(seed);
@@ -69,7 +70,7 @@ class Lake {
         queueMicrotask(callback);
         return { cancel: () => {} };
       },
-      soon: queueMicrotask,
+      soon: this.soon,
     };
     return { clock: { monotonicMs: () => this.nowMs, wallMs: () => this.nowMs }, timers, random: this.random };
   }
@@ -358,4 +359,39 @@ it('expires snapshots as fast as frequent commits add them', async () => {
   lake.nowMs += HOUR_MS;
   await lake.maintenance.maintain();
   expect((await lake.load()).metadata.snapshots).toHaveLength(1);
+});
+
+it("keeps a tag's files at an expiry, and reads only the manifests that have changed since", async () => {
+  const lake = await Lake.open();
+  for (let day = 2; day <= 6; day++) await lake.append(day);
+  const unchanged = (await manifestsOf(await lake.load()))!.map(({ manifest_path }) => manifest_path);
+  for (let i = 0; i < 6; i++) await lake.append(i % 2);
+  const tagged = snapshotOf((await lake.load()).metadata, 'main')!;
+  await lake.change([
+    { action: 'set-snapshot-ref', 'ref-name': 'a', type: 'tag', 'snapshot-id': tagged['snapshot-id'] },
+  ]);
+  for (const rewrite of await lake.maintenance.planRewrites(REWRITES)) {
+    await lake.maintenance.rewrite([await lake.merge(rewrite)]);
+  }
+  await lake.append();
+  const reads = lake.watchReads(unchanged);
+  for (let i = 0; i < 2; i++) {
+    lake.nowMs += 2 * DAY_MS;
+    await lake.maintenance.maintain();
+  }
+  expect((await lake.load()).metadata.snapshots).toHaveLength(2);
+  expect(reads()).toBe(0);
+  expect(await lake.rowsOf(tagged)).toEqual(upTo(11));
+});
+
+it('yields to the event loop while an expiry reads a large manifest', async () => {
+  const lake = await Lake.open();
+  const files = await Promise.all(upTo(500).map((row) => lake.file([row])));
+  await lake.table.append({ files, watermark: new Map([['next', '500']]) });
+  await lake.maintenance.replaceRows(files[0]!.path, []);
+  await lake.append();
+  lake.nowMs += 2 * DAY_MS;
+  lake.soon.mockClear();
+  await lake.maintenance.maintain();
+  expect(lake.soon.mock.calls.length).toBeGreaterThanOrEqual(4);
 });

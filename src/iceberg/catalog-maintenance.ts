@@ -179,7 +179,7 @@ export class CatalogMaintenance implements TableMaintenance {
       const recent = (metadata.snapshots ?? []).filter((snapshot) => nowMs - snapshot['timestamp-ms'] < 2 * graceMs);
       const expired = expiredSnapshots(metadata, { nowMs, ageMaxMs, countMax: BACKLOG_MAX + recent.length });
       if (expired.length === 0) return;
-      const listUpdate = await this.#expiredFiles.write(table, await filesOfExpired(table, expired));
+      const listUpdate = await this.#expiredFiles.write(table, await filesOfExpired(table, expired, this.#machine));
       // A branch or tag that has moved meanwhile may need these snapshots.
       const requirements: Requirement[] = Object.entries(metadata.refs ?? {}).map(([ref, { 'snapshot-id': id }]) => {
         return { type: 'assert-ref-snapshot-id', ref, 'snapshot-id': id };

@@ -1,10 +1,12 @@
 /** Decides which snapshots expire, and which files become unreferenced as a result. */
 
+import type { Environment } from '../std/environment.ts';
 import type { LoadedTable } from './catalog.ts';
 import type { Long } from './exact-json.ts';
+import { inTurns } from './in-turns.ts';
 import { DELETED, readManifestPaths } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
-import { decodeFile, manifestsOfSnapshot } from './snapshot-writer.ts';
+import { manifestsOfSnapshot } from './snapshot-writer.ts';
 import { TableError } from './table-error.ts';
 import { ancestorsOf, MAIN, refIdOf, type Snapshot, type SnapshotRef, type TableMetadata } from './table-metadata.ts';
 
@@ -15,6 +17,8 @@ export interface Retention {
   /** The most snapshots to expire at once. */
   readonly countMax: number;
 }
+
+type Machine = Pick<Environment, 'timers'>;
 
 /** Every commit rewrites the summaries, and every reader parses them. This is about 1,000 small ones. */
 const HISTORY_BYTES_MAX = 512 * 1024;
@@ -69,17 +73,18 @@ function numberOr<T>(text: string | undefined, other: T): number | T {
  * successors of expired snapshots need to be checked. Data files are found through their DELETED entries. Those added
  * outside the main branch are left to orphan file cleanup.
  */
-export async function filesOfExpired(table: LoadedTable, expired: readonly Snapshot[]): Promise<string[]> {
+export async function filesOfExpired(
+  table: LoadedTable,
+  expired: readonly Snapshot[],
+  machine: Machine,
+): Promise<string[]> {
   const { metadata, files } = table;
   const expiredIds = new Set(expired.map((snapshot) => snapshot['snapshot-id']));
   const retained = (metadata.snapshots ?? []).filter((snapshot) => !expiredIds.has(snapshot['snapshot-id']));
   const retainedIds = new Set<Long | undefined>(retained.map((snapshot) => snapshot['snapshot-id']));
 
-  const used = new Set<string>();
-  for (const snapshot of retained) {
-    if (retainedIds.has(snapshot['parent-snapshot-id'])) continue;
-    for (const manifest of await requiredManifests(snapshot, files)) used.add(manifest.manifest_path);
-  }
+  const successors = retained.filter((snapshot) => !retainedIds.has(snapshot['parent-snapshot-id']));
+  const used = await manifestAddresses(successors, files);
 
   const mainIds = new Set(
     [...ancestorsOf(metadata, refIdOf(metadata, MAIN))].map((snapshot) => snapshot['snapshot-id']),
@@ -87,14 +92,20 @@ export async function filesOfExpired(table: LoadedTable, expired: readonly Snaps
   const dead = new Set<string>();
   const deleted = new Set<string>();
   let lastDeletion: Long = -1;
+  /** The manifests that all deleting snapshots inherited. None of the deleted files is live in them. */
+  let untouched: ReadonlySet<string> | undefined;
   for (const snapshot of expired) {
     const id = snapshot['snapshot-id'];
     dead.add(snapshot['manifest-list']);
-    for (const manifest of (await manifestsOfSnapshot(snapshot, files)) ?? []) {
+    const manifests = (await manifestsOfSnapshot(snapshot, files)) ?? [];
+    for (const manifest of manifests) {
       if (!used.has(manifest.manifest_path) && !retainedIds.has(manifest.added_snapshot_id))
         dead.add(manifest.manifest_path);
       if (manifest.added_snapshot_id !== id || manifest.deleted_files_count === 0 || !mainIds.has(id)) continue;
-      for (const path of await pathsOf(manifest, files, 'deleted')) deleted.add(path);
+      for await (const path of pathsOf(manifest.manifest_path, files, 'deleted', machine)) deleted.add(path);
+      // An engine may delete a file and add it again in one snapshot, so only inherited manifests count.
+      const inherited = manifests.filter((each) => each.added_snapshot_id !== id).map((each) => each.manifest_path);
+      untouched = new Set(inherited.filter((address) => untouched?.has(address) ?? true));
       if (snapshot['sequence-number'] > lastDeletion) lastDeletion = snapshot['sequence-number'];
     }
   }
@@ -102,19 +113,20 @@ export async function filesOfExpired(table: LoadedTable, expired: readonly Snaps
     const others = retained.filter(
       (snapshot) => !mainIds.has(snapshot['snapshot-id']) || snapshot['sequence-number'] < lastDeletion,
     );
-    for (const path of await livePaths(others, files)) deleted.delete(path);
+    for (const address of await manifestAddresses(others, files)) {
+      if (untouched?.has(address)) continue;
+      for await (const path of pathsOf(address, files, 'live', machine)) deleted.delete(path);
+    }
   }
   return [...dead, ...deleted];
 }
 
-async function livePaths(snapshots: readonly Snapshot[], files: LoadedTable['files']): Promise<Set<string>> {
-  const manifests = new Map<string, ManifestFile>();
+async function manifestAddresses(snapshots: readonly Snapshot[], files: LoadedTable['files']): Promise<Set<string>> {
+  const addresses = new Set<string>();
   for (const snapshot of snapshots) {
-    for (const manifest of await requiredManifests(snapshot, files)) manifests.set(manifest.manifest_path, manifest);
+    for (const manifest of await requiredManifests(snapshot, files)) addresses.add(manifest.manifest_path);
   }
-  const paths = new Set<string>();
-  for (const manifest of manifests.values()) for (const path of await pathsOf(manifest, files, 'live')) paths.add(path);
-  return paths;
+  return addresses;
 }
 
 /** Rejects if the list is missing, because nothing can be deleted safely without it. */
@@ -124,19 +136,20 @@ async function requiredManifests(snapshot: Snapshot, files: LoadedTable['files']
   throw new TableError('unsupported', `${snapshot['manifest-list']} is missing, but a retained snapshot needs it`);
 }
 
-async function pathsOf(
-  manifest: ManifestFile,
+async function* pathsOf(
+  address: string,
   files: LoadedTable['files'],
   which: 'live' | 'deleted',
-): Promise<string[]> {
-  const address = manifest.manifest_path;
+  machine: Machine,
+): AsyncGenerator<string> {
   const content = await files.read(address);
   if (content === undefined) {
-    if (which === 'deleted') return [];
+    if (which === 'deleted') return;
     throw new TableError('unsupported', `${address} is missing, but a retained snapshot needs it`);
   }
-  const entries = decodeFile(address, () => [...readManifestPaths(content)].flat());
-  return entries
-    .filter(({ status }) => (status === DELETED) === (which === 'deleted'))
-    .map((entry) => entry.data_file.file_path);
+  for await (const entries of inTurns(address, () => readManifestPaths(content), machine)) {
+    for (const { status, data_file } of entries) {
+      if ((status === DELETED) === (which === 'deleted')) yield data_file.file_path;
+    }
+  }
 }
