@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { MapObjectStore } from '../../../../test/fakes/map-object-store.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
@@ -11,10 +11,10 @@ import { liveFiles } from './live-files.ts';
 import { slicesOfRejects } from './replay-rejects.ts';
 import { verifyTable } from './verify-table.ts';
 
-it('liveFiles() reads the files of another engine, one row group at a time', async () => {
+async function emptyTable() {
   const store = new MapObjectStore('s3://bucket');
   const machine = new SimulatedTime().machine();
-  const timers = { soon: queueMicrotask, after: () => ({ cancel() {} }) };
+  const timers = { soon: vi.fn(queueMicrotask), after: () => ({ cancel() {} }) };
   const environment = { clock: machine, timers, random: new SeededRandom(1) };
   const catalog = new FolderCatalog({ store, warehouse: 'lake', environment });
   const identifier = { namespace: ['kafka'], name: 'orders' };
@@ -22,6 +22,11 @@ it('liveFiles() reads the files of another engine, one row group at a time', asy
   const columns = initialColumns('raw');
   const options = { ...identifier, columns, partitioning: undefined, properties: {}, watermark, timeoutMs: 1_000 };
   const table = await openExportTable(catalog, options, environment);
+  return { table, catalog, identifier, environment };
+}
+
+it('liveFiles() reads the files of another engine, one row group at a time', async () => {
+  const { table, catalog, identifier, environment } = await emptyTable();
   // Two partitions with 250 records each, in Snappy and pages of version 2.
   const content = readFileSync(new URL('../../../../test/fixtures/other-engine.parquet', import.meta.url));
   const path = `${table.location}/data/part-00000.snappy.parquet`;
@@ -44,4 +49,17 @@ it('liveFiles() reads the files of another engine, one row group at a time', asy
     expect(slices[251]).toMatchObject({ partition: 1, from: 1, to: 2 });
     expect(Buffer.from(slices[251]!.batches[0]!).includes('{"n":251}')).toBe(true);
   }
+});
+
+it('liveFiles() yields to the event loop within a large manifest', async () => {
+  const { table, catalog, identifier, environment } = await emptyTable();
+  const facts = { sizeBytes: 0, recordCount: 1, partition: [], columns: new Map(), splitOffsets: [] };
+  const files = Array.from({ length: 500 }, (_, i) => ({ ...facts, path: `${table.location}/data/${i}.parquet` }));
+  for (const { path } of files) await table.files.create(path, []);
+  await table.append({ files, watermark: new Map([['topic-id', 'a']]) });
+  environment.timers.soon.mockClear();
+  const paths: string[] = [];
+  for await (const { path } of liveFiles(catalog, identifier, environment)) paths.push(path);
+  expect(paths).toEqual(files.map(({ path }) => path));
+  expect(environment.timers.soon.mock.calls.length).toBeGreaterThanOrEqual(4);
 });

@@ -1,6 +1,7 @@
 /** Iterates over a table's current data files, whose rows are read on demand. A missing table has none. */
 import type { Catalog, LoadedTable, TableIdentifier } from '../../../iceberg/catalog.ts';
 import type { Long } from '../../../iceberg/exact-json.ts';
+import { inTurns } from '../../../iceberg/in-turns.ts';
 import { DELETED, type ScanEntry, scanManifest } from '../../../iceberg/manifest.ts';
 import type { ManifestFile } from '../../../iceberg/manifest-list.ts';
 import { countRows, type RowCount } from '../../../iceberg/row-count.ts';
@@ -47,7 +48,7 @@ export async function* liveFiles(
   const deleted = new DeletedRows(table, machine);
   for (const manifest of manifests) {
     if (manifest.content === 0) continue;
-    for await (const { file, data_file } of scan(table, manifest)) await deleted.add(file, data_file);
+    for await (const { file, data_file } of scan(table, manifest, machine)) await deleted.add(file, data_file);
   }
   // Find renamed columns by their original names.
   const names = [...initialColumns('json'), ...initialColumns('raw'), ...rejectsColumns()];
@@ -57,7 +58,7 @@ export async function* liveFiles(
   const asOf = snapshotOf(table.metadata, MAIN)?.['sequence-number'] ?? 0;
   for (const manifest of manifests) {
     if (manifest.content !== 0) continue;
-    for await (const { file, data_file } of scan(table, manifest)) {
+    for await (const { file, data_file } of scan(table, manifest, machine)) {
       const { path } = file;
       const { lower_bounds, upper_bounds } = data_file;
       yield {
@@ -102,6 +103,7 @@ export async function countTableRows(catalog: Catalog, identifier: TableIdentifi
 async function* scan(
   table: LoadedTable,
   manifest: ManifestFile,
+  machine: Machine,
 ): AsyncGenerator<{ readonly file: ScannedFile; readonly data_file: ScanEntry['data_file'] }> {
   const content = await table.files.read(manifest.manifest_path);
   if (content === undefined) throw replaced(table);
@@ -110,7 +112,7 @@ async function* scan(
     'spec-id': id,
     fields: [],
   };
-  for (const entries of scanManifest(content, spec)) {
+  for await (const entries of inTurns(manifest.manifest_path, () => scanManifest(content, spec), machine)) {
     for (const { status, sequence_number, data_file } of entries) {
       if (status === DELETED) continue;
       const partition =
