@@ -1,7 +1,7 @@
 import fs, { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { replaceOnce } from '../../../test/support/replace-once.ts';
 import { DiskError } from '../../std/disk.ts';
 import { NodeDisk } from './node-disk.ts';
@@ -101,6 +101,19 @@ describe('NodeDisk', () => {
     replaceOnce(fs, 'rm', (_path: string, _options: object, callback: (error: Error) => void) => callback(notEmpty));
     await disk.removeDirectory('d');
     expect(await disk.list('.')).toEqual([]);
+  });
+
+  test('lets the event loop run between thousands of cached lookups', async () => {
+    // A stat that seems slow would send the next ones to the thread pool.
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    onTestFinished(() => now.mockRestore());
+    let done = 0;
+    const inFirstTurn = new Promise<number>((resolve) => setImmediate(() => resolve(done)));
+    const lookUp = async (): Promise<void> => {
+      for (let i = 0; i < 250; i++, done++) await disk.sizeOf('a');
+    };
+    await Promise.all(Array.from({ length: 10 }, lookUp));
+    expect(await inFirstTurn).toBeLessThanOrEqual(1_000);
   });
 
   test('runs many operations through few threads', async () => {

@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../std/assert.ts';
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 import { AlignedMemory } from './aligned-memory.ts';
@@ -25,6 +26,8 @@ const O_DIRECT = fs.constants.O_DIRECT ?? 0;
 /** A slower stat went to the disk. The next ones probably will too, so they run on the thread pool. */
 const QUICK_LOOKUP_MS = 2;
 const SLOW_LOOKUPS = 200;
+/** A restart checks every segment file, and awaiting a synchronous stat does not let the event loop run. */
+const LOOKUPS_PER_TURN = 1_000;
 
 export class NodeDisk implements Disk {
   readonly #root: string;
@@ -38,6 +41,8 @@ export class NodeDisk implements Disk {
   });
   /** How many more stats will run on the thread pool. */
   #slowLookups = 0;
+  #lookupsLeft = LOOKUPS_PER_TURN;
+  #nextTurn: Promise<void> | undefined;
   #running = 0;
   /** Set by {@link close}. */
   #onIdle: (() => void) | undefined;
@@ -155,6 +160,8 @@ export class NodeDisk implements Disk {
   }
 
   async sizeOf(path: string): Promise<number | undefined> {
+    while (this.#lookupsLeft === 0) await this.#renewLookups();
+    this.#lookupsLeft--;
     try {
       const stats = this.#slowLookups > 0 ? await this.#lookUp(path) : this.#lookUpNow(path);
       return stats?.isFile() ? stats.size : undefined;
@@ -162,6 +169,14 @@ export class NodeDisk implements Disk {
       if (codeOf(error) === 'ENOENT') return undefined;
       throw error;
     }
+  }
+
+  #renewLookups(): Promise<void> {
+    this.#nextTurn ??= setImmediate().then(() => {
+      this.#nextTurn = undefined;
+      this.#lookupsLeft = LOOKUPS_PER_TURN;
+    });
+    return this.#nextTurn;
   }
 
   #lookUp(path: string): Promise<fs.Stats> {
