@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   batchesCommand,
   moveLogStartCommand,
@@ -707,3 +707,12 @@ async function whileAlive<T>(
   if (failure !== undefined) throw failure;
   return result;
 }
+
+it('captures an uncompacted partition for the backup without visiting its segments', async () => {
+  const fixture = new PartitionFixture();
+  const { log } = await fixture.start();
+  fixture.apply(batchesCommand([testBatch()]));
+  const described = vi.spyOn(log.segments[0]!, 'describe');
+  fixture.capture();
+  expect(described).not.toHaveBeenCalled();
+});

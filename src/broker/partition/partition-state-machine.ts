@@ -400,9 +400,10 @@ export class PartitionStateMachine implements StateMachine {
 
   /** Captures the state for a backup. A coordinator's log is reported as empty: its records only serve tools. */
   capture(shares = this.#shares.encode()): StateCapture {
-    const cut = this.log.cutNow();
+    const { log } = this;
+    const cut = { startOffset: log.startOffset, endOffset: log.endOffset, epochs: log.epochs.rows.slice() };
     // A restore uses only their sizes, to estimate the partition's size after compaction.
-    const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
+    const segments = this.#compaction.to === 0 ? [] : log.segments.map((segment) => segment.describe());
     const frozen = this.#extension?.freezeState?.();
     const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), shares, segments, tier: TierState.NONE };
     return {
@@ -453,7 +454,7 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   #catchUpState(
-    { startOffset, endOffset, epochs }: LogCut,
+    { startOffset, endOffset, epochs }: Pick<LogCut, 'startOffset' | 'endOffset' | 'epochs'>,
     extension = this.#extension?.encodeState() ?? NO_BYTES,
   ): CatchUpState {
     return {
