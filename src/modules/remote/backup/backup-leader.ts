@@ -262,6 +262,8 @@ export class BackupLeader {
     await this.#sweep();
     await this.#sweepOldBackups(state);
     this.replace(await verifyNames(this.#options.folder, state.last, 'own'));
+    // A sweep that outlasts its interval must leave time for the backfill.
+    this.#sweptAtMs = environment.clock.monotonicMs();
   }
 
   /** Loads the newest point, or an empty one if this cluster has created none since it became the owner. */

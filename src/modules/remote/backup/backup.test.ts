@@ -38,6 +38,13 @@ it('they stay intact while their extents move into lists', async () => {
   expect(kinds.size).toBeGreaterThanOrEqual(4);
 });
 
+it('old records are uploaded even if every sweep takes longer than its interval', async () => {
+  const scenario = new Scenario(1);
+  scenario.bucket.faults.slowness = 40;
+  await scenario.time.runFor(300_000);
+  await scenario.checkNewest();
+});
+
 it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const hasLists = seed % 2 === 0;

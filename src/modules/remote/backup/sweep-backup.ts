@@ -4,6 +4,7 @@
  * Each point builds on its predecessor, so the points that refer to an object are consecutive, starting at the number
  * in its key. The first remaining point at or after that number therefore decides whether it is needed.
  */
+import pMap from 'p-map';
 import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import {
   copiesOfList,
@@ -25,6 +26,7 @@ import { type ListedPoint, pointsToRemove, type RetentionRules } from './retaine
 import { hasTiered } from './tiered-extents.ts';
 
 const REMOVED_AT_ONCE = 1_000;
+const READS_AT_ONCE = 8;
 
 export interface Swept {
   readonly points: number;
@@ -133,7 +135,8 @@ async function neededBy(
       else await add(listed);
     }
   }
-  for (const { rows } of points) for (const { extents } of rows) await add(extents.filter(({ list }) => list));
+  const lists = points.flatMap(({ rows }) => rows.flatMap(({ extents }) => extents.filter(({ list }) => list)));
+  await pMap(lists, (list) => add([list]), { concurrency: READS_AT_ONCE });
   return (key) => keys.has(key) || points.some(({ objects }) => objects.has(key)) || unknown.has(dataPartitionOf(key));
 }
 

@@ -84,7 +84,8 @@ export class TierNeeds {
     isTopicNeeded(topicId: string): Promise<boolean>;
   }> {
     const look = await this.#poll();
-    for (const number of this.#topics.keys()) if (!look.numbers.includes(number)) this.#topics.delete(number);
+    const numbers = new Set(look.numbers);
+    for (const number of this.#topics.keys()) if (!numbers.has(number)) this.#topics.delete(number);
     return {
       unneeded: (partition, dropped) => this.#unneeded(look, partition, dropped),
       isTopicNeeded: (topicId) => this.#isTopicNeeded(look, topicId),
