@@ -25,7 +25,33 @@ export const RECOVERY = {
     options: {},
     result: as<EndedTransactions>(),
   }),
+  /** The topics whose retention a restore or a recovery has paused. */
+  pausedTopics: defineCommand({
+    ...COMMON,
+    at: 'controller',
+    name: 'pausedTopics',
+    needs: 'describe',
+    options: {},
+    result: as<{ readonly topics: readonly PausedTopic[] }>(),
+  }),
+  confirmRetention: defineCommand({
+    ...COMMON,
+    at: 'controller',
+    name: 'confirmRetention',
+    needs: 'alter',
+    options: { topicIds: listOf(text) },
+    result: as<{ readonly isDone: true }>(),
+  }),
 };
+
+/** A topic with its effective configs. -1 means no limit. */
+export interface PausedTopic {
+  readonly name: string;
+  readonly topicId: string;
+  readonly cleanupPolicy: string;
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
 
 export interface RecoveryPlan {
   /** The data directories that are declared lost, and are fenced from then on. */
@@ -36,6 +62,8 @@ export interface RecoveryPlan {
   readonly metadata: GroupRecovery | null;
   /** All that have no leader. */
   readonly partitions: readonly PartitionRecovery[];
+  /** Whether the retention of topics is paused after this recovery. Older brokers do not send it. */
+  readonly isRetentionPaused?: boolean;
 }
 
 export interface GroupRecovery {

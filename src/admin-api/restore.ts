@@ -58,7 +58,11 @@ interface Source {
 }
 
 /** `isRepeat`: an earlier command began this restore. */
-type Found<Details> = Source & { readonly isDone: true } & ({ readonly isRepeat: true } | Details);
+type Found<Details> = Source & {
+  readonly isDone: true;
+  /** Whether retention waits for a confirmation after this restore. Older brokers do not send it. */
+  readonly isRetentionPaused?: boolean;
+} & ({ readonly isRepeat: true } | Details);
 
 interface Content {
   readonly isRepeat?: false;

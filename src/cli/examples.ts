@@ -32,6 +32,8 @@ export const EXAMPLES: readonly string[] = [
   'flotilla topics trim orders --before 7d --dry-run',
   'flotilla topics trim orders --partition 0 --before-offset 1500',
   'flotilla topics trim orders --all',
+  'flotilla topics confirm-retention',
+  'flotilla topics confirm-retention orders',
   'flotilla topics delete orders',
   'echo \'ada:{"id":1}\' | flotilla produce orders --key-separator :',
   'flotilla produce orders orders.jsonl --compression gzip',

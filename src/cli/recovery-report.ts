@@ -8,6 +8,7 @@ import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
 import { groupBy } from '../std/group-by.ts';
 import { sizeText } from '../std/size-text.ts';
+import { retentionNote } from './retention-note.ts';
 import { brokers, type Column, printable, table } from './terminal.ts';
 
 export interface Outcome extends RecoveryOutcome {
@@ -22,7 +23,7 @@ interface Run {
 }
 
 export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups }: Run): string[] {
-  const { clusterId, metadata, partitions, lost, raisesLevelTo } = outcome;
+  const { clusterId, metadata, partitions, lost, raisesLevelTo, isRetentionPaused } = outcome;
   const rows: Row[] = [
     ...(metadata === null
       ? []
@@ -33,7 +34,10 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
     ).map((each) => (isInternalTopic(each.topic) ? { ...each, endOffset: null } : each)),
   ];
   if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
-    return [`Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`];
+    return [
+      `Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`,
+      ...(isRetentionPaused ? [retentionNote(true)] : []),
+    ];
   }
   const waitsFor = [...new Set(rows.flatMap((row) => row.waitsFor))].sort((a, b) => a - b);
   const allLost = [...new Set([...named, ...waitsFor])].sort((a, b) => a - b);
@@ -56,6 +60,7 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
       partitions.some(isLossy) &&
       'The groups that read these partitions cannot be listed now. They are rewound before new records arrive.',
     ...outcome.groups.map(groupNote),
+    (isRetentionPaused === true || metadata?.action === 'continue') && retentionNote(isRetentionPaused),
   ].filter((note) => note !== false);
   return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows, isDryRun)].filter(
     Boolean,

@@ -11,6 +11,7 @@ import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
+import { retentionNote } from './retention-note.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
 export interface RestoreTopicOptions {
@@ -38,6 +39,8 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
+  if (!json && (found.isRetentionPaused || !found.isRepeat))
+    print(style('yellow', retentionNote(found.isRetentionPaused, found.topic)));
   // Read the offsets first, because the recovery point may expire later.
   const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
   const skipped = dryRun ? [] : await untilRestored(client, options, found.topic);

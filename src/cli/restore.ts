@@ -12,6 +12,7 @@ import { pointInTimeOrUtcDate, wholeNumber } from './option-values.ts';
 import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
+import { retentionNote } from './retention-note.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
 interface Options extends ConnectionOptions {
@@ -107,6 +108,8 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found);
+  if (!json && (found.isRetentionPaused || !found.isRepeat))
+    print(style('yellow', retentionNote(found.isRetentionPaused)));
   const skipped = dryRun ? [] : await untilRestored(client, options);
   const holes = [...(found.isRepeat ? [] : found.holes), ...skipped];
   const tookMs = nodeClock.monotonicMs() - beganMs;

@@ -7,6 +7,7 @@ import { createTopic, deleteTopics, setPartitionCount } from '../client/topics.t
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { counted } from '../std/counted.ts';
 import { type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
+import { addConfirmRetentionCommand } from './confirm-retention.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { deleteEach } from './delete-each.ts';
 import { failWith } from './fail-with.ts';
@@ -51,6 +52,7 @@ export function addTopicCommands(program: Command): void {
       withClient(options, (client) => alter(client, name, configs, options.partitions)),
     );
   addTrimCommand(topics);
+  addConfirmRetentionCommand(topics);
   command('delete', 'delete topics and all their records')
     .argument('<TOPIC...>')
     .option(...YES_OPTION)

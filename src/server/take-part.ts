@@ -2,10 +2,14 @@
 
 import { NetworkComparison } from '../broker/bandwidth/network-comparison.ts';
 import { networkFindings } from '../broker/bandwidth/network-findings.ts';
+import { isController } from '../broker/cluster/cluster.ts';
 import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
+import { resolveTopicSettings } from '../broker/config/topic-config.ts';
+import { pausedRetentionFindings } from '../broker/findings/paused-retention-findings.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import { Recovery } from '../broker/recovery/recovery.ts';
+import { retentionCommands } from '../broker/recovery/retention-commands.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { Formation } from '../raft/identity/formation.ts';
 import { METADATA_GROUP_ID, replicaId } from '../std/brands.ts';
@@ -91,6 +95,15 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   const parts = [
     { findings: () => networkFindings(id, networks), stop: () => networks.task.stop() },
     { commands: [...services.mover.commands(), ...recovery.commands()], stop: () => recovery.task.stop() },
+    {
+      commands: retentionCommands({
+        changes: services.controller.changes,
+        resolve: (configs) => resolveTopicSettings(configs, stateMachine.image.brokerConfigs, config),
+        image: () => stateMachine.image,
+        isController: () => isController(driver),
+      }),
+      findings: () => pausedRetentionFindings(stateMachine.image, [...partitions.overdueRetention()]),
+    },
     ...modules.map((module) => module.start()),
   ];
   for (const each of parts) shutdown.first(() => each.stop?.());

@@ -62,6 +62,8 @@ export const LEVEL = {
   leases: 16,
   /** Replicas and recovery points refer to lists of old extents, which are in the bucket. */
   extentLists: 16,
+  /** After a restore or a recovery, a topic's configs delete nothing until an operator confirms them. */
+  retentionPause: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -44,7 +44,7 @@ afterAll(async () => {
 test.each([
   { api: placementApi, commands: ['undrain'] },
   { api: backupApi, commands: ['verify', 'deletedTopics'] },
-  { api: recoveryApi, commands: ['plan', 'step', 'endTransactions'] },
+  { api: recoveryApi, commands: ['plan', 'step', 'endTransactions', 'confirmRetention'] },
   { api: restoreApi, commands: ['start', 'takeOver', 'startTopic', 'topicStatus', 'topicGroups'] },
 ])('$api.name', async ({ api, commands }) => {
   const connection = await openConnection({ host: '127.0.0.1', port: cluster.kafkaPort(1) });

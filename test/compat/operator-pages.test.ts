@@ -57,6 +57,7 @@ test('each command in the pages for operators does what they say', async () => {
     ['topics alter orders max.message.bytes=2000000', /orders/],
     ['topics alter orders min.insync.replicas=2', /orders/],
     ['topics alter orders retention.bytes=2000000', /orders/],
+    ['topics confirm-retention', /nothing to confirm/],
     ['topics describe orders', /max.message.bytes.+2000000.+min.insync.replicas.+2.+retention.bytes.+2000000/s],
     ['acls add --user alice --producer --topic orders', /alice/],
     ['groups reset-offsets billing --topic orders --to latest', /orders/],

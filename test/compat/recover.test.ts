@@ -94,6 +94,7 @@ test('recovers from one of three brokers that lacks the last records, and table,
   await expect(runFlotilla(cluster, 'recover', '--lost', '1')).rejects.toThrow('Broker 1 is running');
   const dryRun = await runFlotilla(cluster, 'recover', '--lost', '2', '--lost', '3');
   expect(dryRun.output).toMatch(/orders-0 +continues from broker 1 +offsets from 2, written after 2\d{3}-/);
+  expect(dryRun.output).toContain('flotilla topics confirm-retention --all');
   expect(await flotillaJson(cluster, 'recover', '--lost', '2,3', '--execute')).toMatchObject({
     isDone: true,
     metadata: { action: 'continue', broker: 1 },

@@ -101,6 +101,13 @@ test('a topic is restored beside the others, byte for byte, and groups resume fr
   const copy = await flotilla('restore', '--topic', 'orders', '--as', 'orders-copy');
   expect(copy).toMatchObject({ topic: 'orders-copy', partitions: PARTITIONS, behind: 0, incomplete: 0 });
   expect(await stored('orders-copy')).toEqual(before.map((partition) => ({ ...partition, producers: 0 })));
+  const paused = [{ name: 'orders-copy', cleanupPolicy: 'delete', retentionMs: 600_000, retentionBytes: -1 }];
+  const confirm = (...names: string[]) => flotilla('topics', 'confirm-retention', ...names);
+  expect(copy.isRetentionPaused).toBe(true);
+  expect(await confirm()).toMatchObject({ topics: paused, isConfirmed: false });
+  await expect(confirm('orders-copy', 'misspelled')).rejects.toThrow('misspelled');
+  expect(await confirm('orders-copy')).toMatchObject({ topics: paused, isConfirmed: true });
+  expect(await confirm('--all')).toMatchObject({ topics: [] });
 
   await expect(flotilla('restore', '--topic', 'orders')).rejects.toThrow(/Topic orders already exists.*--as/);
   await admin.deleteTopics({ topics: ['orders'] });

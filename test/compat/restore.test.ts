@@ -116,6 +116,8 @@ test('everything is restored byte for byte, and groups resume from their committ
   await expect(flotilla('--point', '99')).rejects.toThrow('Restoring point 99 needs a new, empty cluster');
   // A repeated restore does nothing.
   expect(await flotilla()).toMatchObject({ isRepeat: true, isRestored: true });
+  const confirmed = await flotillaJson(cluster, 'topics', 'confirm-retention', '--all');
+  expect(confirmed.topics).toMatchObject([{ name: 'never-written' }, { name: 'orders' }]);
   const { topics } = metadata();
   expect([...topics.keys()].sort()).toEqual(['__consumer_offsets', 'never-written', 'orders']);
   expect(topics.get('orders')!.configs).toEqual(new Map([['retention.ms', '60000']]));

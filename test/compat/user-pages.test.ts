@@ -140,5 +140,8 @@ test('backup.md', async () => {
   await flotilla('backup now');
   expect(await next()).toMatch(/^payments .* flotilla restore --topic payments --as-of/m);
   expect(await next()).toMatch(/Offsets of 1 group.*\nRestored payments/);
+  expect(await next()).toMatch(/^payments +delete +604800000 +-1$/m);
+  await next();
+  expect(await next()).toMatch(/^payments +delete +-1 .*have resumed for 1 topic/ms);
   expect(await flotilla('consume payments')).toContain('paid');
 });

@@ -35,6 +35,7 @@ export const SINCE = {
   commitVetoes: 16,
   leases: 16,
   extentLists: 16,
+  retentionPause: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {

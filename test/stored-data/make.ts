@@ -17,6 +17,7 @@ import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
+import { readPausedTopics } from './paused-topics.ts';
 import { readSchemas } from './schema-data.ts';
 import { readShareGroups } from './share-group-data.ts';
 
@@ -103,6 +104,16 @@ async function keepFutureTimestamps(topic: string): Promise<void> {
   if (level >= SINCE.futureTimestamps) await cluster.cli('topics', 'alter', topic, 'retention.future.timestamps=keep');
 }
 
+/** Restores a topic twice, and confirms the retention of one copy. */
+async function restoreCopies(topic: string): Promise<void> {
+  if (level < SINCE.retentionPause) return;
+  await cluster.cli('backup', 'now');
+  for (const name of [`${topic}-paused`, `${topic}-confirmed`])
+    await cluster.cli('restore', '--topic', topic, '--as', name, '--replication-factor', '1');
+  await cluster.cli('topics', 'confirm-retention', `${topic}-confirmed`);
+  await cluster.cli('backup', 'now');
+}
+
 /** Once for the checkpoint and once for the WAL. */
 const digested: SentBatch[] = [];
 async function sendDigested(): Promise<void> {
@@ -113,6 +124,7 @@ await cluster.start();
 const sent = await writeFirst(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'first' });
 await loseBroker(2);
+await restoreCopies('recovered-2');
 await declareTable('recovered-2');
 await keepFutureTimestamps('recovered-2');
 await sendDigested();
@@ -122,6 +134,7 @@ await cluster.start();
 await writeLast(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'last' });
 await loseBroker(3);
+await restoreCopies('recovered-3');
 await declareTable('recovered-3');
 await keepFutureTimestamps('recovered-3');
 await sendDigested();
@@ -139,6 +152,7 @@ const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
+const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await cluster.broker(1).end('SIGTERM');
 rmSync(join(cluster.dataDirectory(1), 'wal'), { recursive: true });
@@ -146,6 +160,6 @@ if (level >= SINCE.checkpointCopy) writeFileSync(`${name}.without-wal`, packDire
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas, paused }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -18,6 +18,7 @@ import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-dat
 import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
+import { readPausedTopics } from './paused-topics.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
 import { readShareGroups, type ShareGroupData } from './share-group-data.ts';
 
@@ -66,6 +67,7 @@ describe.each(levels)('version %i', (level) => {
     consumers,
     shares,
     schemas,
+    paused = [],
   } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
     digested?: SentBatch[];
@@ -74,6 +76,7 @@ describe.each(levels)('version %i', (level) => {
     consumers?: ConsumerGroupData;
     shares?: ShareGroupData;
     schemas?: unknown[];
+    paused?: string[];
   };
 
   async function start(prepare?: (dataDirectory: string) => unknown, recover?: (cluster: InspectedCluster) => unknown) {
@@ -119,6 +122,7 @@ describe.each(levels)('version %i', (level) => {
     const port = cluster.kafkaPort(1);
     if (consumers) expect(await readConsumerGroups(port)).toEqual(consumers);
     if (shares) expect(await readShareGroups(port)).toEqual(shares);
+    expect(await readPausedTopics(port)).toEqual(paused);
     // A retry, as after a lost acknowledgement.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
     if (level >= SINCE.hosts) expect(await hostsIn(port)).toMatchObject({ 2: 'host-2', 3: 'host-3' });
@@ -153,6 +157,7 @@ describe.each(levels)('version %i', (level) => {
   test('all data is restored from its backup', async () => {
     const { cluster, bucket } = await start();
     await runFlotilla(cluster, 'restore', '--from', bucket, '--replication-factor', '1');
+    await runFlotilla(cluster, 'topics', 'confirm-retention', '--all');
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
     if (consumers === undefined) return;

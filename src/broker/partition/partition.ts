@@ -44,6 +44,7 @@ import { type ArrivedBatch, RecompressionLine } from './recompression/recompress
 import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
+import { RetentionPause } from './retention-pause.ts';
 import { encodeShareCommand, type ShareChange } from './shares/share-command.ts';
 import type { ShareState } from './shares/share-state.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
@@ -90,6 +91,7 @@ export interface PartitionOptions {
   readonly records?: TieredLog;
   /** Without it, the settings count as current. */
   readonly confirmSettings?: ConfirmSettings;
+  readonly isRetentionPaused?: () => boolean;
   /** Without it, local copies of tiered records are never deleted. */
   readonly confirmTiered?: ConfirmExtents | undefined;
   readonly isSpaceShort?: () => boolean;
@@ -121,6 +123,7 @@ export class Partition implements PartitionLog {
     reads: 0,
   };
   readonly retention: PartitionRetention;
+  readonly retentionPause: RetentionPause;
   readonly tier: PartitionTier;
   readonly compaction: PartitionCompaction;
   readonly #records: TieredLog;
@@ -169,11 +172,13 @@ export class Partition implements PartitionLog {
       // Only a leader that has applied everything committed knows that there is no such offset.
       isEndKnown: () => this.isReady && !this.#isInRestoreGracePeriod(),
     });
-    const { confirmSettings = (done) => done(true) } = options;
+    const { confirmSettings = (done) => done(true), isRetentionPaused = () => false } = options;
+    this.retentionPause = new RetentionPause(confirmSettings, isRetentionPaused);
+    const { confirmDeletion } = this.retentionPause;
     this.retention = new PartitionRetention({
       expiresFutureTimestamps: options.expiresFutureTimestamps === true,
       log: this,
-      confirmSettings,
+      confirmSettings: confirmDeletion,
       stateMachine: options.stateMachine,
       settings: options.settings,
       hold: options.hold,
@@ -201,7 +206,8 @@ export class Partition implements PartitionLog {
       timers,
       settings: options.settings,
       featureLevel: this.#featureLevel,
-      confirmSettings,
+      // With tiering on, only local copies are deleted. With it off, the records in the bucket are.
+      confirmSettings: (done) => (options.settings().remoteStorage.isEnabled ? confirmSettings : confirmDeletion)(done),
       confirm: options.confirmTiered,
       isSpaceShort: options.isSpaceShort ?? (() => false),
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
@@ -212,7 +218,7 @@ export class Partition implements PartitionLog {
       clock,
       settings: options.settings,
       featureLevel: this.#featureLevel,
-      confirmSettings,
+      confirmSettings: confirmDeletion,
       isReady: () => this.isReady,
       exportedOffset: () => this.exportedOffset,
       nextTimeMs: () => this.#nextTimeMs() ?? -1,

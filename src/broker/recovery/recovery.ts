@@ -29,6 +29,7 @@ import type { ChangeClient } from '../cluster/controller/change-client.ts';
 import { encodeMetadataCommand } from '../cluster/metadata/metadata-command.ts';
 import { brokersOf, originOf, type PartitionPlacement, type TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata/metadata-state-machine.ts';
+import { canPauseRetention, pausedTopics } from '../cluster/metadata/paused-retention.ts';
 import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
@@ -188,6 +189,7 @@ export class Recovery {
       raisesLevelTo: raisesLevel ? LEVEL.recovery : null,
       metadata: metadata === undefined ? null : describeGroup(metadata),
       partitions: partitions.map(describePartition),
+      isRetentionPaused: metadata?.action === 'continue' ? canPauseRetention(image) : pausedTopics(image).length > 0,
     };
   }
 

@@ -274,6 +274,7 @@ export class Partitions {
       partition,
       settings: () => local.settings,
       confirmSettings: (done) => void this.#confirmSettings(group, local).then(done).catch(this.#options.onFailure),
+      isRetentionPaused: () => this.#options.image().topicById(topic.topicId)?.isRetentionPaused === true,
       producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
       featureLevel: () => this.#options.image().featureLevel,
       ...(this.#hooks.hold === undefined ? {} : { hold: this.#hooks.hold }),
@@ -329,6 +330,13 @@ export class Partitions {
     for (const { topic, partition, retention } of this.#open) {
       const { blockedBy } = retention;
       if (blockedBy !== undefined) yield { topic, partition, part: blockedBy };
+    }
+  }
+
+  /** The names of the partitions led here that have kept records only because their retention is paused. */
+  *overdueRetention(): Generator<string> {
+    for (const { topic, partition, isReady, retentionPause } of this.#open) {
+      if (isReady && retentionPause.isKeepingRecords) yield `${topic}-${partition}`;
     }
   }
 

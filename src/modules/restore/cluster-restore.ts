@@ -11,6 +11,7 @@ import type {
 } from '../../admin-api/restore.ts';
 import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import { canPauseRetention, pausedTopics } from '../../broker/cluster/metadata/paused-retention.ts';
 import { ownUsers } from '../../broker/cluster/metadata/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { assert } from '../../std/assert.ts';
@@ -51,6 +52,7 @@ export class ClusterRestore {
       return {
         isDone: true,
         isRepeat: true,
+        isRetentionPaused: pausedTopics(controller.image).length > 0,
         clusterId: restored.clusterId,
         point: restored.point,
         startedMs: restored.pointMs,
@@ -97,6 +99,7 @@ export class ClusterRestore {
       clusterId: point.clusterId,
       point: point.number,
       startedMs: point.startedMs,
+      isRetentionPaused: canPauseRetention(controller.image),
       isEven: isConsistent(point),
       topics: new Set(rows.map(({ topicId }) => topicId)).size,
       partitions: rows.length,

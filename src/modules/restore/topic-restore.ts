@@ -13,6 +13,7 @@ import type {
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
 import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import { canPauseRetention } from '../../broker/cluster/metadata/paused-retention.ts';
 import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
 import { newTopicId } from '../../broker/cluster/metadata/topic-name.ts';
@@ -123,6 +124,7 @@ export class TopicRestore {
       bytes,
       configsLeftOut,
       configsAdded,
+      isRetentionPaused: canPauseRetention(image),
       holes: describeHoles([...lostSchemas, ...holes], captured),
     };
     const restoreSchemas = (): Promise<RestoredSchemas> => {
@@ -220,7 +222,15 @@ export class TopicRestore {
       throw new Error(`Topic ${name} already exists: choose another name with --as, or delete it first`);
     }
     const { clusterId: source, point, pointMs } = restored.origin;
-    return { isDone: true, isRepeat: true, topic: name, clusterId: source, point, startedMs: pointMs };
+    return {
+      isDone: true,
+      isRepeat: true,
+      topic: name,
+      clusterId: source,
+      point,
+      startedMs: pointMs,
+      isRetentionPaused: existing.isRetentionPaused === true,
+    };
   }
 
   /** `found` is the point reduced to the topic, and `offsets` the point reduced to `__consumer_offsets`. */

@@ -7,6 +7,7 @@ import type { CommandApi } from '../../../src/kafka-protocol/command-api.ts';
 import { doctorApi, recoveryApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { Violation } from '../raft-oracle.ts';
+import { confirmRetention } from './confirm-retention.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { VirtualClient } from './virtual-client.ts';
 
@@ -20,6 +21,7 @@ export function planRecovery(client: VirtualClient, brokers: readonly number[]):
 /** Resolves when everything has a leader, with the number of orphaned transactions. */
 export async function recover(client: VirtualClient, brokers: readonly number[]): Promise<number> {
   await recoverGroups(client, brokers);
+  await confirmRetention(client);
   return endOrphanedTransactions(client);
 }
 

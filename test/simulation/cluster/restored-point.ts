@@ -26,6 +26,7 @@ import { StoryCluster } from '../stories/story-cluster.ts';
 import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
 import type { OffsetRange } from './combined/keyed-history.ts';
+import { confirmRetention } from './confirm-retention.ts';
 import { damagedBackup } from './damaged-backup.ts';
 import { imageOf } from './node-image.ts';
 import { DEAD_LETTERS } from './queues/queue-plan.ts';
@@ -67,6 +68,7 @@ export async function checkRestored(
   const checked = skipDamaged && combined !== undefined ? await run('check') : undefined;
   const holes = checked === undefined || checked.isRepeat ? [] : checked.holes;
   await run('start');
+  await cluster.step(confirmRetention(cluster.client));
   const isComplete = (): boolean => nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
   await cluster.until(isComplete, STEP_MS, 'A restore does not end');
   const { restored } = imageOf(nodes[0]!)!;

@@ -1,4 +1,5 @@
 /** Restores topics under new names during the faults, and finally compares each with its recovery point. */
+
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -10,6 +11,7 @@ import type { BackupOracle } from './backup-oracle.ts';
 import { TOPIC_NAMES } from './cluster-workload.ts';
 import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
+import { confirmRetention } from './confirm-retention.ts';
 import { newestImage } from './node-image.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { VirtualClient, type VirtualClientOptions } from './virtual-client.ts';
@@ -58,6 +60,7 @@ export class TopicRestorer {
     // Simulated points expire within a second, so the chosen one can be gone before it is held.
     const refusal = (await restore()) && (await restore());
     if (refusal !== undefined) throw new Violation(`A topic cannot be restored: ${refusal}`);
+    await confirmRetention(this.#client);
   }
 
   /** Checks that every restored topic is complete on every broker. */
@@ -107,6 +110,7 @@ export class TopicRestorer {
       const topic = this.#pick(TOPIC_NAMES);
       const refusal = await this.#restore(topic, `copy-${copy}`, () => this.#isActive);
       log(`restore of ${topic} as copy-${copy}: ${refusal ?? 'begun'}`);
+      await confirmRetention(this.#client, () => this.#isActive);
     }
   }
 

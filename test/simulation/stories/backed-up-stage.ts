@@ -5,6 +5,7 @@ import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
 import { expandPoint } from '../../support/expand-point.ts';
+import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -39,9 +40,10 @@ export async function formBackedUpCluster(
   return { cluster, backup };
 }
 
-/** Resolves when the restore has begun. */
+/** Resolves when the restore has begun, and its retention is confirmed. */
 export async function restoreTopic(cluster: StoryCluster, request: TopicRestoreRequest): Promise<void> {
   await askRestore(cluster, 'startTopic', request);
+  await cluster.step(confirmRetention(cluster.client));
 }
 
 export async function askRestore<Result extends object>(

@@ -13,6 +13,7 @@ import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-com
 import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { contentOf, type PartitionContent, writeBackup } from '../../support/write-backup.ts';
+import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { RoutedConnection } from '../cluster/virtual-client.ts';
@@ -58,6 +59,7 @@ export async function restoredCluster(seed: number): Promise<void> {
     for (const node of nodes) node.crash(random, true);
     await cluster.form();
   }
+  await cluster.step(confirmRetention(cluster.client));
   // Let retention run a few times.
   await time.runFor(5_000);
   for (const node of nodes) await compare(cluster, node, lost);

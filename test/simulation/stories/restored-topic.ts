@@ -2,11 +2,13 @@
  * A deleted topic is restored long after its retention time, during crashes and bucket outages. It must have all its
  * records, and another topic must accept writes throughout.
  */
+
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { contentOf, writeBackup } from '../../support/write-backup.ts';
+import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
@@ -50,6 +52,7 @@ export async function restoredTopic(seed: number): Promise<void> {
   }
   backups.faults.unavailable = false;
   await cluster.until(isComplete, 2 * STEP_MS, 'The restore does not end');
+  await cluster.step(confirmRetention(cluster.client));
   // Let retention run a few times.
   await time.runFor(5_000);
   for (const node of nodes) {

@@ -10,6 +10,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { decodePoint, encodePoint } from '../../../src/modules/remote/backup/point.ts';
 import { END_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
+import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { OFTEN_COMPACTED, TRANSACTIONAL } from '../cluster/transactions/transactional-topic.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -60,6 +61,7 @@ export async function restoredTransactions(seed: number): Promise<void> {
     const { mayTearTransactions } = await heir.settle(restored, STEP_MS, 'The backup is not restored');
     if (mayTearTransactions === true)
       throw new Violation('A consistent recovery point is reported to tear transactions');
+    await heir.step(confirmRetention(heir.client));
     await heir.settle(
       topic.readRestored(heir.client, only === undefined),
       STEP_MS,

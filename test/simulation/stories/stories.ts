@@ -65,6 +65,7 @@ import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
+import { recoveredRetention, restoredRetention, restoredTieredRetention } from './outdated-retention.ts';
 import { oversizedSegment } from './oversized-segment.ts';
 import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
@@ -171,6 +172,9 @@ export const STORIES = {
   holeInBackup,
   stalledRestore,
   compactedAbort,
+  recoveredRetention,
+  restoredRetention,
+  restoredTieredRetention,
   hostLost,
   hostRenamed,
   unequalHosts,

@@ -11,6 +11,9 @@ describe.each(LAYOUTS)('with $name', ({ properties }) => {
     await site.orders.during(async () => {
       await site.run(manual('backup.md#backup', 'backup now', 'backup status', 'backup verify'));
       await site.run(manual('backup.md#restore-a-topic', 'topics delete', 'backup topics', 'restore --topic'));
+      await site.run(
+        manual('backup.md#confirm-the-retention', 'confirm-retention', 'topics alter', 'confirm-retention payments'),
+      );
       await payments.expectAll();
     });
     await site.run(manual('backup.md#backup', 'backup now'));

@@ -6,6 +6,7 @@ import { alterScramCredentials } from './alter-scram-credentials.ts';
 import { backupTakenOver } from './backup-taken-over.ts';
 import { buryReplicas } from './bury-replicas.ts';
 import { clusterTime } from './cluster-time.ts';
+import { confirmRetention } from './confirm-retention.ts';
 import { createPartitions } from './create-partitions.ts';
 import { createTopics } from './create-topics.ts';
 import { deleteTopics } from './delete-topics.ts';
@@ -65,6 +66,7 @@ export const CHANGES = [
   ownerFound,
   backupTakenOver,
   retireStores,
+  confirmRetention,
   editSchemas,
   changeSchemas,
 ] as const;

@@ -4,6 +4,7 @@ import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata/metadata-state-codec.ts';
+import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { type BackupOrigin, readOrigin, writeOrigin } from '../metadata/restored-from.ts';
 import { restoredState, topicsToRestore } from '../metadata/restored-state.ts';
 import { hostsOf } from '../placement/hosts.ts';
@@ -77,7 +78,7 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
     const captured = decodeMetadataState(metadata);
     if (restoreRefusal(state, captured) !== undefined) return refused('conflict');
     const next = restoredState(state, captured, origin, partitions);
-    return next === undefined ? refused('unknownBroker') : { state: next, result: DONE };
+    return next === undefined ? refused('unknownBroker') : { state: withRetentionPaused(next), result: DONE };
   },
 };
 

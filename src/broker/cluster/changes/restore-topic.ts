@@ -3,6 +3,7 @@ import { assert } from '../../../std/assert.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { readTopicSource, type TopicSource, writeTopicSource } from '../metadata/restored-topic.ts';
 import { loadOf } from '../placement/placement.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -68,6 +69,6 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
     const created = createTopics.apply(state, { kind: 'createTopics', topics: [topic] });
     if (itemOutcomes(created.result)[0] !== 'done') return created;
     const restoredTopics = state.restoredTopics.withChanges([[topic.topicId, { ...source, isComplete: false }]]);
-    return { ...created, state: created.state.with({ restoredTopics }) };
+    return { ...created, state: withRetentionPaused(created.state, [topic.name]).with({ restoredTopics }) };
   },
 };

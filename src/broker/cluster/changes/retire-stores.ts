@@ -2,6 +2,7 @@ import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { OK } from '../controller/change-outcomes.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
+import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { PRODUCER_IDS_SKIPPED } from '../metadata/producer-ids-skipped.ts';
 import { SCHEMA_IDS_SKIPPED } from '../schemas/schema-state.ts';
 import { DONE } from './applied.ts';
@@ -18,7 +19,7 @@ export const IDS_SKIPPED = 1_000_000;
 export interface RetireStores {
   readonly kind: 'retireStores';
   readonly storeIds: readonly string[];
-  /** Set if the end of the metadata log, and with it some id allocations, may be lost. */
+  /** Set if the end of the metadata log, and with it some id allocations and config changes, may be lost. */
   readonly skipsIds: boolean;
 }
 
@@ -36,7 +37,7 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
     const skip = Number(skipsIds);
     const { schemas } = state;
     return {
-      state: state.with({
+      state: (skipsIds ? withRetentionPaused(state) : state).with({
         featureLevel: Math.max(state.featureLevel, LEVEL.recovery),
         retiredStores: new Set([...state.retiredStores, ...storeIds]),
         deletionMarkers: state.deletionMarkers.withChanges(

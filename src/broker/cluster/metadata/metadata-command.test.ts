@@ -207,6 +207,10 @@ const STORED: {
   ],
   drainHost: [{ kind: 'drainHost', host: 'a', isDrained: true }, '013c026101'],
   drainBroker: [{ kind: 'drainBroker', brokerId: brokerId(300), isDrained: true }, '0128ac0201'],
+  confirmRetention: [
+    { kind: 'confirmRetention', topicIds: ['AAECAwQFBgcICQoLDA0ODw'] },
+    '013301000102030405060708090a0b0c0d0e0f',
+  ],
   retireStores: [{ kind: 'retireStores', storeIds: ['a1'], skipsIds: true }, '01320103613101'],
   backupTakenOver: [
     {

@@ -53,6 +53,8 @@ export interface TopicImage {
    * not stored as a config, which tools would report as drift, remove, or copy to Kafka.
    */
   readonly expiresFutureTimestamps?: true | undefined;
+  /** Retention and compaction wait for an operator, because the configs may be older than the records. */
+  readonly isRetentionPaused?: true | undefined;
 }
 
 export interface MetadataImage {

@@ -24,6 +24,7 @@ import { type RestoredTopic, readRestoredTopic, writeRestoredTopic } from './res
 import { NO_SECURITY, readSecurity, writeSecurity } from './security-state.ts';
 
 const CHECKSUM_BYTES = 4;
+const TOPIC_FLAG = { expiresFutureTimestamps: 1, isRetentionPaused: 2 } as const;
 
 export function encodeMetadataState(state: MetadataState): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
@@ -53,7 +54,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writer.uuid(topic.topicId);
     writer.bool(topic.isInternal);
     writeConfigs(writer, [...topic.configs]);
-    if (state.featureLevel >= LEVEL.futureTimestamps) writer.bool(topic.expiresFutureTimestamps === true);
+    if (state.featureLevel >= LEVEL.futureTimestamps) writer.int8(flagsOf(topic));
     writeList(writer, topic.partitions, (partition) => {
       writer.int64(partition.groupId);
       writer.uvarint(partition.version);
@@ -129,7 +130,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     const topicId = reader.uuid();
     const isInternal = reader.bool();
     const configs = new Map(readConfigs(reader));
-    const expiresFutureTimestamps = featureLevel >= LEVEL.futureTimestamps && reader.bool();
+    const flags = featureLevel >= LEVEL.futureTimestamps ? reader.int8() : 0;
     let next = 0;
     const partitions = readList(
       reader,
@@ -148,7 +149,8 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
       isInternal,
       configs,
       partitions,
-      ...(expiresFutureTimestamps && { expiresFutureTimestamps }),
+      ...((flags & TOPIC_FLAG.expiresFutureTimestamps) !== 0 && { expiresFutureTimestamps: true }),
+      ...((flags & TOPIC_FLAG.isRetentionPaused) !== 0 && { isRetentionPaused: true }),
     };
   });
   const restored = featureLevel >= LEVEL.restore && reader.bool() ? readRestoredFrom(reader) : undefined;
@@ -186,6 +188,13 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     drained: new Set(drained),
     schemas,
   });
+}
+
+function flagsOf({ expiresFutureTimestamps, isRetentionPaused }: TopicImage): number {
+  return (
+    (expiresFutureTimestamps ? TOPIC_FLAG.expiresFutureTimestamps : 0) |
+    (isRetentionPaused ? TOPIC_FLAG.isRetentionPaused : 0)
+  );
 }
 
 function writeNamedConfigs(writer: ByteWriter, named: ReadonlyMap<string, ReadonlyMap<string, string>>): void {

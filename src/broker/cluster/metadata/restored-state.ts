@@ -92,7 +92,7 @@ export function restoredState(
   const placed = newPlacements(own, 0, brokers);
   if (placed === undefined) return undefined;
   let next = 0;
-  const topics = captures.map((topic) => ({
+  const topics = captures.map(({ isRetentionPaused: _, ...topic }) => ({
     ...topic,
     ...(own.featureLevel < LEVEL.futureTimestamps && { expiresFutureTimestamps: undefined }),
     partitions: topic.partitions.map(({ partition }) => ({ ...placed.placements[next++]!, partition })),

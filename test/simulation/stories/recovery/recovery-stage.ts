@@ -1,9 +1,11 @@
 /** The command line's part in the stories about recoveries. */
+
 import { RECOVERY, type RecoveryPlan } from '../../../../src/admin-api/recovery.ts';
 import { KafkaClient } from '../../../../src/client/kafka-client.ts';
 import { type RecoveryOutcome, recoverCluster } from '../../../../src/client/recover-cluster.ts';
 import { runCommand } from '../../../../src/client/run-command.ts';
 import { readCommitted } from '../../cluster/combined/read-committed.ts';
+import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { StoryCluster } from '../story-cluster.ts';
 
@@ -35,6 +37,7 @@ export async function execute(client: KafkaClient, brokers: readonly number[]): 
 export async function recoverAll(cluster: StoryCluster, brokers: readonly number[]): Promise<RecoveryOutcome> {
   const outcome = await cluster.step(execute(clientOf(cluster), brokers));
   if (!outcome.isDone) throw new Violation(`The recovery does not end: ${JSON.stringify(outcome)}`);
+  await cluster.step(confirmRetention(cluster.client));
   return outcome;
 }
 
