@@ -14,6 +14,7 @@ import { type Column, print, printable, progress, table } from './terminal.ts';
 export interface FromFilesOptions extends ConnectionOptions {
   readonly topic?: readonly string[];
   readonly prefix?: string;
+  readonly includeDeleted?: boolean;
   readonly execute?: boolean;
   readonly json?: boolean;
 }
@@ -32,7 +33,10 @@ const CONFIGS = Object.entries({
 
 export async function recoverFromFiles(directories: readonly string[], options: FromFilesOptions): Promise<void> {
   const { barePartitions } = await import('../offline-commands/bare-partitions.ts');
-  const found = (await barePartitions(directories, options.topic)).sort(byName);
+  const { partitions: found, deletedTopics } = await barePartitions(directories, options);
+  found.sort(byName);
+  const leftOut = `The files of these deleted topics are left out, unless you add --include-deleted: ${printable(deletedTopics.join(', '))}`;
+  if (found.length === 0 && deletedTopics.length > 0) throw new Error(leftOut);
   if (found.length === 0)
     throw new Error(`No files of ${options.topic?.join(', ') ?? 'any topic'} are in ${directories.join(', ')}`);
   const outcome = options.execute
@@ -41,8 +45,13 @@ export async function recoverFromFiles(directories: readonly string[], options: 
   const isDone = outcome?.partitions.every(({ copied }) => copied !== null) ?? false;
   if (outcome !== undefined && !isDone) process.exitCode = 1;
   const partitions: readonly Row[] = outcome?.partitions ?? found;
-  if (options.json) return print(JSON.stringify({ ...outcome, partitions, isDone }));
-  print(`${table(outcome === undefined ? COLUMNS : [...COLUMNS, COPIED], partitions)}\n`);
+  if (options.json) return print(JSON.stringify({ ...outcome, partitions, deletedTopics, isDone }));
+  print(`${table([...COLUMNS, ...(outcome === undefined ? [] : [COPIED]), DELETED], partitions)}\n`);
+  if (deletedTopics.length > 0) print(leftOut);
+  if (!options.includeDeleted && found.some(({ mayHaveDeleted }) => mayHaveDeleted))
+    print(
+      'The directories do not record what was deleted from some partitions. Check their copies, and remove such records with flotilla topics trim.',
+    );
   if (outcome === undefined)
     print('With --execute, these records are produced to the cluster. Offsets, configs and groups are not kept.');
   else if (isDone)
@@ -81,6 +90,10 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'IN THE FILES', text: offsetsText },
   { title: 'MAY BE LOST', text: (row) => lossText({ ...row, lastWriteMs: null }) + unusableText(row) },
 ];
+const DELETED: Column<Row> = {
+  title: 'DELETED RECORDS',
+  text: ({ mayHaveDeleted }) => (mayHaveDeleted ? 'may reappear' : 'left out'),
+};
 const COPIED: Column<Row> = {
   title: 'COPIED',
   text: ({ copied }) => (typeof copied === 'number' ? counted(copied, 'record') : 'stopped: it has other records'),

@@ -42,12 +42,17 @@ export function addRecoverCommand(program: Command): void {
     )
     .option('--topic <NAME,...>', 'with --from-files: only these topics', repeatable(commaList))
     .option('--prefix <TEXT>', 'with --from-files: put this before the names of the topics')
+    .option(
+      '--include-deleted',
+      'with --from-files: also copy the deleted records and topics that are still in the files',
+    )
     .option('--execute', 'perform the recovery')
     .option('--json', 'print JSON');
   addConnectionOptions(command).action((options: RecoverOptions) => {
     const { withoutWal, setWalAside, fromFiles, topic, prefix } = options;
     if (setWalAside && withoutWal === undefined) command.error('error: --set-wal-aside needs --without-wal');
     if ((topic ?? prefix) !== undefined && !fromFiles) command.error('error: --topic and --prefix need --from-files');
+    if (options.includeDeleted && !fromFiles) command.error('error: --include-deleted needs --from-files');
     if (withoutWal !== undefined) return recoverWithoutWal(withoutWal, options);
     return fromFiles ? recoverFromFiles(fromFiles, options) : withClient(options, (client) => recover(client, options));
   });

@@ -1,21 +1,14 @@
 /** Reads the committed records of partition files for which neither metadata nor checkpoints are left. */
-import { join } from 'node:path';
-import { TOPIC_CHARACTERS_MAX } from '../broker/partition/log/log-files.ts';
+
+import type { LogStart } from '../broker/partition/log-start.ts';
 import { ProducerStates } from '../broker/partition/producers/producer-states.ts';
 import { PartitionTransactions } from '../broker/partition/transactions/partition-transactions.ts';
 import { TransactionScan } from '../broker/partition/transactions/transaction-scan.ts';
-import {
-  intactBatches,
-  type LogFile,
-  logFiles,
-  type ReplicaFolder,
-  replicaFolders,
-} from '../broker/salvage/replica-files.ts';
-import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
+import { intactBatches, type LogFile, logFiles } from '../broker/salvage/replica-files.ts';
 import type { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
-import { NodeDisk } from '../node/disk/node-disk.ts';
 import type { Disk } from '../std/disk.ts';
+import { type BareFolder, bareFolders } from './bare-folders.ts';
 
 export interface BarePartition {
   readonly topic: string;
@@ -27,53 +20,50 @@ export interface BarePartition {
   readonly stableOffset: number;
   /** Bytes from a torn or corrupt batch to the end of its file. */
   readonly unusableBytes: number;
+  /** Whether deleted records may be among the records, because they were asked for or the log start is unknown. */
+  readonly mayHaveDeleted: boolean;
   /** In order, batch by batch. */
   records(): AsyncIterable<readonly LogRecord[]>;
 }
 
-/** For each partition of users' topics, the replica that reaches furthest. Includes the further brokers of a host. */
-export async function barePartitions(
-  directories: readonly string[],
-  topics: readonly string[] | undefined,
-): Promise<BarePartition[]> {
-  const best = new Map<string, BarePartition>();
-  const paths = [...directories];
-  for (const path of paths) {
-    const disk = await NodeDisk.at(path);
-    const names = await disk.list('.');
-    if (names.length === 0) throw new Error(`${path} is missing or empty. Name a data directory (log.dirs)`);
-    paths.push(...names.filter((name) => /^broker-\d+$/.test(name)).map((name) => join(path, name)));
-    const folders = (await replicaFolders(disk)).filter(
-      ({ topic }) => !isInternalTopic(topic) && topics?.includes(topic) !== false,
-    );
-    const shortened = folders.find(({ topic }) => topic.length === TOPIC_CHARACTERS_MAX);
-    if (shortened !== undefined) {
-      throw new Error(
-        `${join(path, shortened.directory)} has only the start of its topic's name, which other topics may share. Rename such folders to NAME-PARTITION.ID, with one shorter NAME for each topic`,
-      );
-    }
-    // An earlier folder of the same name belongs to a deleted topic or replica.
-    const newest = new Map(
-      folders.sort((a, b) => a.replicaId - b.replicaId).map((each) => [`${each.topic}-${each.partition}`, each]),
-    );
-    for (const [name, folder] of newest) {
-      const found = await examine(disk, folder, path);
-      const known = best.get(name);
-      if (known === undefined || (found.endOffset - known.endOffset || known.unusableBytes - found.unusableBytes) > 0)
-        best.set(name, found);
-    }
-  }
-  return [...best.values()];
+export interface BarePartitions {
+  /** For each partition, the replica that reaches furthest. */
+  readonly partitions: BarePartition[];
+  /** The deleted topics whose files are left out. A later topic may have the same name. */
+  readonly deletedTopics: readonly string[];
 }
 
-async function examine(
-  disk: Disk,
-  { topic, partition, directory }: ReplicaFolder,
-  root: string,
-): Promise<BarePartition> {
+export async function barePartitions(
+  directories: readonly string[],
+  { topic, includeDeleted = false }: { readonly topic?: readonly string[]; readonly includeDeleted?: boolean },
+): Promise<BarePartitions> {
+  const best = new Map<string, BarePartition>();
+  const deletedTopics = new Set<string>();
+  for (const folder of await bareFolders(directories, topic)) {
+    if (folder.isTopicDeleted && !includeDeleted) {
+      deletedTopics.add(folder.topic);
+      continue;
+    }
+    const name = `${folder.topic}-${folder.partition}`;
+    const found = await examine(includeDeleted ? { ...folder, logStarts: [] } : folder);
+    const known = best.get(name);
+    if (known === undefined || compare(found, known) > 0) best.set(name, found);
+  }
+  return { partitions: [...best.values()], deletedTopics: [...deletedTopics].sort() };
+}
+
+function compare(some: BarePartition, other: BarePartition): number {
+  return (
+    some.endOffset - other.endOffset ||
+    other.unusableBytes - some.unusableBytes ||
+    Number(other.mayHaveDeleted) - Number(some.mayHaveDeleted)
+  );
+}
+
+async function examine({ disk, topic, partition, directory, path, logStarts }: BareFolder): Promise<BarePartition> {
   const files = await logFiles(disk, directory);
   const scan = new TransactionScan('committed');
-  const startOffset = files[0]?.baseOffset ?? 0;
+  let startOffset = files[0]?.baseOffset ?? 0;
   let endOffset = startOffset;
   let unusableBytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const onRead = ({ sizeBytes }: RecordBatch): void => {
@@ -82,25 +72,32 @@ async function examine(
   for await (const batch of batchesOnce(disk, files, onRead)) {
     scan.add(batch);
     endOffset = batch.lastOffset + 1;
+    startOffset = Math.max(startOffset, Math.min(endOffset, deletedTo(logStarts, batch)));
   }
   const open = scan.undecided().filter(({ assumed }) => assumed === 'aborted');
   const stableOffset = open.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
   const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.within(0, endOffset);
   async function* records(): AsyncGenerator<readonly LogRecord[]> {
     for await (const batch of batchesOnce(disk, files)) {
-      if (!batch.isControl && !aborted.has(batch.bytes, 0)) yield readRecords(batch);
+      if (batch.lastOffset < startOffset || batch.isControl || aborted.has(batch.bytes, 0)) continue;
+      yield readRecords(batch).filter(({ offset }) => offset >= startOffset);
     }
   }
   return {
     topic,
     partition,
-    path: join(root, directory),
+    path,
     startOffset,
     endOffset,
     stableOffset,
     unusableBytes,
+    mayHaveDeleted: logStarts.length === 0,
     records,
   };
+}
+
+function deletedTo(logStarts: readonly LogStart[], { leaderEpoch }: RecordBatch): number {
+  return logStarts.reduce((to, { offset, term }) => (leaderEpoch <= term ? Math.max(to, offset) : to), 0);
 }
 
 /** An interrupted compaction leaves files that overlap. */

@@ -158,7 +158,7 @@ export class BrokerInstance {
     isOpen = true;
   }
 
-  async #leave({ services, partitions, driver, copier }: Assembly): Promise<void> {
+  async #leave({ services, partitions, driver, copier, deletions }: Assembly): Promise<void> {
     const { config, machine, walVolume, front } = this.#context;
     services.stop();
     partitions.stop();
@@ -168,6 +168,7 @@ export class BrokerInstance {
     machine.disk.giveUp();
     walVolume?.disk.giveUp();
     await copier.closeDriver();
+    await deletions.write();
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpReply> {

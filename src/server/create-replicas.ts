@@ -8,6 +8,7 @@ import { EventLog } from '../broker/events/event-log.ts';
 import type { PartitionsOptions } from '../broker/replicas/partitions.ts';
 import { Partitions } from '../broker/replicas/partitions.ts';
 import { CheckpointCopier } from '../broker/salvage/checkpoint-copier.ts';
+import { DeletionsWriter } from '../broker/salvage/deletions-writer.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { DirectoryError } from '../raft/identity/identity-error.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
@@ -29,6 +30,7 @@ export interface Replicas {
   readonly time: ClusterTime;
   readonly events: EventLog;
   readonly copier: CheckpointCopier;
+  readonly deletions: DeletionsWriter;
 }
 
 export function createReplicas(
@@ -62,6 +64,14 @@ export function createReplicas(
     },
     fatal: fail,
   });
+  const deletions: DeletionsWriter = new DeletionsWriter({
+    disk: rawDisk,
+    timers,
+    image: () => stateMachine.image,
+    logStarts: () => partitions.logStarts(),
+    fail,
+  });
+  stateMachine.onImageChanged(() => deletions.imageChanged(stateMachine.image));
   const partitions = new Partitions({
     machine,
     config,
@@ -71,6 +81,7 @@ export function createReplicas(
     refresh,
     coordinatorOf,
     whenCopied: (done) => copier.whenCopied(done),
+    deletions,
     onFailure: fail,
   });
   const driver: RaftDriver = new RaftDriver({
@@ -130,5 +141,5 @@ export function createReplicas(
   });
   partitions.useDriver(driver, time);
   driver.diskFull = isDiskFull();
-  return { driver, partitions, stateMachine, time, events, copier };
+  return { driver, partitions, stateMachine, time, events, copier, deletions };
 }

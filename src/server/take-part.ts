@@ -23,7 +23,7 @@ const LINKS_EXPECTED_MS = 2_000;
 export async function takePart(context: StartContext, assembly: Assembly): Promise<ModuleParts[]> {
   const { config, machine, front, shutdown, fail } = context;
   const { id, membership, formed, driver, partitions, stateMachine, services, modules, coordinatorOf } = assembly;
-  const { copier, salvaged, refresh } = assembly;
+  const { copier, deletions, salvaged, refresh } = assembly;
   const { voters, introduce } = membership;
   const { clock, timers, log } = machine;
   const peers = new PeerDirectory({
@@ -39,6 +39,8 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   await copier.open();
   await driver.start();
   copier.task.start();
+  deletions.start();
+  shutdown.first(() => deletions.stop());
   if (formed.kind === 'formed') createMetadataGroup(driver, formed);
   peers.update();
   // The voters were asked before the start. In a larger cluster the survivors of a recovery may be others.

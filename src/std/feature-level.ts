@@ -64,6 +64,8 @@ export const LEVEL = {
   extentLists: 16,
   /** After a restore or a recovery, a topic's configs delete nothing until an operator confirms them. */
   retentionPause: 16,
+  /** The data directory lists the log starts and the deleted topics. */
+  deletionsFile: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -1081,6 +1081,15 @@ export const CANARIES: readonly Canary[] = [
     replace: '[]',
   },
   {
+    name: 'deletion-only-in-the-wal',
+    bug: 'DeleteRecords is acknowledged before the data directory lists it, so the files can revive the records',
+    harness: 'story',
+    story: 'storedDeletions',
+    file: 'src/broker/partition/partition.ts',
+    find: 'if (deletions === undefined) respond();',
+    replace: 'if (true) respond();',
+  },
+  {
     name: 'copied-records-skipped',
     bug: 'A running restore skips damaged records that one replica has already copied',
     harness: 'story',

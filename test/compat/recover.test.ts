@@ -209,9 +209,9 @@ test('copies the committed records of bare partition files once, and never after
   await send(plain, 'first');
   await untilReplicated(cluster);
   const [short, long] = [folder(), folder()];
-  const copyFiles = async (to: string) => {
+  const copyFiles = async (to: string, names = ['topics']) => {
     await cluster.stopBroker(1);
-    cpSync(join(cluster.dataDirectory(1), 'topics'), join(to, 'topics'), { recursive: true });
+    for (const name of names) cpSync(join(cluster.dataDirectory(1), name), join(to, name), { recursive: true });
     await cluster.startBroker(1);
   };
   await copyFiles(short);
@@ -234,6 +234,15 @@ test('copies the committed records of bare partition files once, and never after
   await plain.send({ topic: 'used-orders', messages: [{ value: 'other' }] });
   expect(await copy(long, '--prefix', 'used-', '--execute')).toMatchObject({ code: 1 });
   expect(await read(cluster, 'used-orders')).toEqual(['other']);
+
+  await runFlotilla(cluster, 'topics', 'trim', topic, '--before-offset', '1');
+  await untilReplicated(cluster);
+  const trimmed = folder();
+  await copyFiles(trimmed, ['topics', 'deletions']);
+  expect((await copy(long)).output).toContain('may reappear');
+  expect((await copy(trimmed, '--topic', topic, '--include-deleted')).output).toContain('offsets 0 to');
+  await copy(trimmed, '--topic', topic, '--prefix', 'trimmed-', '--execute');
+  expect(await read(cluster, 'trimmed-orders')).toEqual(['commit']);
   mkdirSync(`${long}/topics/${'a'.repeat(200)}-0.99`);
   await expect(copy(long)).rejects.toThrow("only the start of its topic's name");
 }, 60_000);

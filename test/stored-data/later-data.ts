@@ -36,6 +36,7 @@ export const SINCE = {
   leases: 16,
   extentLists: 16,
   retentionPause: 16,
+  deletionsFile: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {

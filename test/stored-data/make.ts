@@ -11,6 +11,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
+import { readDeletions } from '../../src/broker/salvage/deletions-file.ts';
+import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { builtFile } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { readConsumerGroups } from './consumer-group-data.ts';
@@ -157,9 +159,11 @@ const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await cluster.broker(1).end('SIGTERM');
 rmSync(join(cluster.dataDirectory(1), 'wal'), { recursive: true });
 if (level >= SINCE.checkpointCopy) writeFileSync(`${name}.without-wal`, packDirectory(cluster.dataDirectory(1)));
+const deletions =
+  level >= SINCE.deletionsFile ? await readDeletions(await NodeDisk.at(cluster.dataDirectory(1))) : undefined;
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas, paused }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type Deletions, readDeletions } from '../../src/broker/salvage/deletions-file.ts';
 import { salvageDirectory } from '../../src/broker/salvage/salvage-directory.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { brokerHosts } from '../../src/client/broker-hosts.ts';
@@ -68,6 +69,7 @@ describe.each(levels)('version %i', (level) => {
     shares,
     schemas,
     paused = [],
+    deletions,
   } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
     digested?: SentBatch[];
@@ -77,6 +79,7 @@ describe.each(levels)('version %i', (level) => {
     shares?: ShareGroupData;
     schemas?: unknown[];
     paused?: string[];
+    deletions?: Deletions;
   };
 
   async function start(prepare?: (dataDirectory: string) => unknown, recover?: (cluster: InspectedCluster) => unknown) {
@@ -144,6 +147,7 @@ describe.each(levels)('version %i', (level) => {
       const { cluster } = await start(
         async (directory) => {
           unpackDirectory(stored('without-wal'), directory);
+          if (deletions) expect(await readDeletions(await NodeDisk.at(directory))).toEqual(deletions);
           await salvageDirectory(await NodeDisk.at(directory), { isDryRun: false });
         },
         (started) => runFlotilla(started, 'recover', '--execute'),

@@ -575,9 +575,13 @@ export class Partition implements PartitionLog {
     if (!this.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     if (to < 0 || to > this.highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE);
     if (this.#settings().cleanupPolicy === 'compact') return done(ErrorCode.POLICY_VIOLATION);
-    this.group.propose([encodeMoveLogStart(this.#nextTimeMs() ?? -1, to)], (outcome) =>
-      done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
-    );
+    this.group.propose([encodeMoveLogStart(this.#nextTimeMs() ?? -1, to)], (outcome) => {
+      if (outcome.kind !== 'applied') return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      const { deletions, onFailure } = this.#resources;
+      const respond = (): void => done(outcome.result as ErrorCode);
+      if (deletions === undefined) respond();
+      else deletions.write().then(respond).catch(onFailure);
+    });
   }
 
   firstAbortedOffsetAt(at: number): number {

@@ -25,6 +25,7 @@ import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import type { PagePoolMachine } from '../partition/log/page-pool.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
+import type { LogStart } from '../partition/log-start.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
@@ -41,6 +42,7 @@ export interface PartitionsOptions {
   readonly config: BrokerConfig;
   readonly isSpaceShort: () => boolean;
   readonly whenCopied: PartitionResources['whenCopied'];
+  readonly deletions: PartitionResources['deletions'];
   /** The limit on open partition files. */
   readonly filesMax: number | undefined;
   image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
@@ -52,6 +54,7 @@ export interface PartitionsOptions {
 
 interface LocalPartition {
   readonly groupId: GroupId;
+  readonly replicaId: ReplicaId;
   readonly topicId: string;
   readonly partition: number;
   readonly stateMachine: PartitionStateMachine;
@@ -97,6 +100,7 @@ export class Partitions {
       timers: machine.timers,
       stampMs: () => this.#requireTime().stampMs(),
       whenCopied: options.whenCopied,
+      deletions: options.deletions,
       watchReturnedPage: machine.watchReturnedPage,
       readPageBytesMax: config['fetch.max.buffered.bytes'] / 4,
       tailBytesMax: config['log.tail.cache.bytes'],
@@ -227,6 +231,7 @@ export class Partitions {
     };
     const local: LocalPartition = {
       groupId: group.groupId,
+      replicaId: group.replicaId,
       topicId,
       partition,
       stateMachine,
@@ -236,7 +241,16 @@ export class Partitions {
     };
     this.#byStateMachine.set(stateMachine, local);
     this.#targets.set(group.groupId, target);
+    this.#options.deletions?.writeSoon();
     return stateMachine;
+  }
+
+  /** The log starts of the replicas of users' topics. */
+  *logStarts(): Generator<LogStart> {
+    for (const { replicaId, topicId, partition, stateMachine, coordinated } of this.#byStateMachine.values()) {
+      if (coordinated !== undefined) continue;
+      yield { replicaId, topicId, partition, offset: stateMachine.log.startOffset, term: stateMachine.appliedTerm };
+    }
   }
 
   *replicas(): Generator<RestoredReplica> {

@@ -78,6 +78,7 @@ import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { interruptedRecovery } from './recovery/interrupted-recovery.ts';
 import * as lostMajorities from './recovery/lost-majorities.ts';
 import * as lostWals from './recovery/lost-wals.ts';
+import { storedDeletions } from './recovery/stored-deletions.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { refilledTieredReplica } from './refilled-tiered-replica.ts';
 import { removedReplica } from './removed-replica.ts';
@@ -172,6 +173,7 @@ export const STORIES = {
   holeInBackup,
   stalledRestore,
   compactedAbort,
+  storedDeletions,
   recoveredRetention,
   restoredRetention,
   restoredTieredRetention,

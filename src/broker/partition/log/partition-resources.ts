@@ -40,6 +40,8 @@ export interface PartitionResources {
   readonly catchUpPace: CatchUpPace;
   /** Calls back once the data directory's copy of the checkpoints has the durable ones. */
   readonly whenCopied: (done: () => void) => void;
+  /** Stores the log starts outside the WAL. */
+  readonly deletions: { writeSoon(): void; write(): Promise<void> } | undefined;
 }
 
 export interface PartitionResourceOptions extends PagePoolMachine {
@@ -49,6 +51,7 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
   readonly whenCopied?: PartitionResources['whenCopied'];
+  readonly deletions?: PartitionResources['deletions'];
   /** The tail cache's budget. */
   readonly tailBytesMax?: number;
   /** How much memory is kept for further reads of files. */
@@ -73,6 +76,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     onDamage,
     catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
     whenCopied: options.whenCopied ?? ((done) => done()),
+    deletions: options.deletions,
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024, options),
     readPages: new PagePool(options.readPageBytesMax ?? 16 * 1024 * 1024, options),
     bookmarks: new Bookmarks(timers),
