@@ -2,6 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { writeInt64 } from '../broker/partition/log/stored-batch.ts';
+import { controlBatch } from '../broker/partition/transactions/control-batch.ts';
 import { DELETIONS_FILE, encodeDeletions } from '../broker/salvage/deletions-file.ts';
 import { encodeRecordBatch } from '../kafka-protocol/records.ts';
 import { barePartitions } from './bare-partitions.ts';
@@ -52,4 +54,25 @@ it('says that the log start is unknown if its file is corrupt', async () => {
   const path = directory({ 0: [pair(0)] }, { offset: 1 });
   writeFileSync(join(path, DELETIONS_FILE), 'corrupt');
   expect((await barePartitions([path], {})).partitions).toMatchObject([{ startOffset: 0, mayHaveDeleted: true }]);
+});
+
+const PRODUCER = { producerId: 7, producerEpoch: 0 };
+const WRITE = encodeRecordBatch([{ timestamp: 1 }], { ...PRODUCER, baseSequence: 0, isTransactional: true });
+
+function marker(isCommitted: boolean): Uint8Array {
+  const batch = controlBatch({ ...PRODUCER, number: 1, isCommitted, coordinatorTerm: 1 }, 1);
+  writeInt64(batch, 0, 1);
+  return batch;
+}
+
+it.each([
+  ['was compacted away', { '0.1': [WRITE], 2: [pair(2)] }, [0, 2, 3]],
+  ['was compacted away before a snapshot transfer', { 0: [WRITE], 1: [pair(2)] }, [0, 2, 3]],
+  ['is corrupt', { '0.1': [WRITE, marker(false).fill(1, 30)], 2: [pair(2)] }, [2, 3]],
+  ['is in a missing file', { 0: [WRITE], 2: [pair(2)] }, [2, 3]],
+  ['aborts it in a replaced file', { 0: [WRITE], '0.1': [pair(2)], 1: [marker(false), pair(2)] }, [2, 3]],
+  ['commits it in a replaced file', { 0: [WRITE], '0.1': [WRITE, pair(2)], 1: [marker(true), pair(2)] }, [0, 2, 3]],
+  ['was in a replaced file that is gone', { 0: [WRITE], '0.1': [pair(2)] }, [2, 3]],
+])('decides about a transaction whose marker %s', async (_, files, expected) => {
+  expect(await offsetsIn([directory(files)])).toEqual(expected);
 });

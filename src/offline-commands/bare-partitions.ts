@@ -4,10 +4,10 @@ import type { LogStart } from '../broker/partition/log-start.ts';
 import { ProducerStates } from '../broker/partition/producers/producer-states.ts';
 import { PartitionTransactions } from '../broker/partition/transactions/partition-transactions.ts';
 import { TransactionScan } from '../broker/partition/transactions/transaction-scan.ts';
-import { intactBatches, type LogFile, logFiles } from '../broker/salvage/replica-files.ts';
+import { logFiles } from '../broker/salvage/replica-files.ts';
 import type { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
-import type { Disk } from '../std/disk.ts';
+import { bareBatches } from './bare-batches.ts';
 import { type BareFolder, bareFolders } from './bare-folders.ts';
 
 export interface BarePartition {
@@ -56,6 +56,7 @@ function compare(some: BarePartition, other: BarePartition): number {
   return (
     some.endOffset - other.endOffset ||
     other.unusableBytes - some.unusableBytes ||
+    some.stableOffset - other.stableOffset ||
     Number(other.mayHaveDeleted) - Number(some.mayHaveDeleted)
   );
 }
@@ -69,7 +70,7 @@ async function examine({ disk, topic, partition, directory, path, logStarts }: B
   const onRead = ({ sizeBytes }: RecordBatch): void => {
     unusableBytes -= sizeBytes;
   };
-  for await (const batch of batchesOnce(disk, files, onRead)) {
+  for await (const batch of bareBatches(disk, files, { onRead, onHole: () => scan.didLoseBatches() })) {
     scan.add(batch);
     endOffset = batch.lastOffset + 1;
     startOffset = Math.max(startOffset, Math.min(endOffset, deletedTo(logStarts, batch)));
@@ -78,7 +79,7 @@ async function examine({ disk, topic, partition, directory, path, logStarts }: B
   const stableOffset = open.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
   const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.within(0, endOffset);
   async function* records(): AsyncGenerator<readonly LogRecord[]> {
-    for await (const batch of batchesOnce(disk, files)) {
+    for await (const batch of bareBatches(disk, files)) {
       if (batch.lastOffset < startOffset || batch.isControl || aborted.has(batch.bytes, 0)) continue;
       yield readRecords(batch).filter(({ offset }) => offset >= startOffset);
     }
@@ -98,21 +99,4 @@ async function examine({ disk, topic, partition, directory, path, logStarts }: B
 
 function deletedTo(logStarts: readonly LogStart[], { leaderEpoch }: RecordBatch): number {
   return logStarts.reduce((to, { offset, term }) => (leaderEpoch <= term ? Math.max(to, offset) : to), 0);
-}
-
-/** An interrupted compaction leaves files that overlap. */
-async function* batchesOnce(
-  disk: Disk,
-  files: readonly LogFile[],
-  onRead?: (batch: RecordBatch) => void,
-): AsyncGenerator<RecordBatch> {
-  let nextOffset = 0;
-  for (const file of files) {
-    for await (const batch of intactBatches(disk, file)) {
-      onRead?.(batch);
-      if (batch.baseOffset < nextOffset) continue;
-      nextOffset = batch.lastOffset + 1;
-      yield batch;
-    }
-  }
 }

@@ -66,6 +66,11 @@ export class TransactionScan {
     if (offset > this.#nextOffset) this.#end(this.#open.values(), this.#beforeGap);
   }
 
+  /** Batches are corrupt or missing here, and any marker may have been among them. */
+  didLoseBatches(): void {
+    this.#end(this.#open.values(), 'aborted');
+  }
+
   /** Takes outcomes from an earlier or later state of the same log. Call it after the last batch. */
   learnFrom(state: PartitionState, age: 'earlier' | 'later'): void {
     const epochs = new EpochTable(state.epochs);
