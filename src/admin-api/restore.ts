@@ -88,6 +88,8 @@ interface TopicContent extends Content {
   readonly behind: number;
   /** The cluster has transactions, and the point lacks records of the topic or of their coordinators. */
   readonly mayTearTransactions: boolean;
+  /** An earlier point that is consistent for the topic, if this one is partial. Older brokers do not send it. */
+  readonly consistentPoint?: Omit<Source, 'clusterId'> | undefined;
   readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
   /** Older brokers do not send it. */
   readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];

@@ -59,6 +59,7 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
     !knowsGroups &&
       partitions.some(isLossy) &&
       'The groups that read these partitions cannot be listed now. They are rewound before new records arrive.',
+    partitions.some(isLossy) && reuseNote(isDryRun),
     ...outcome.groups.map(groupNote),
     (isRetentionPaused === true || metadata?.action === 'continue') && retentionNote(isRetentionPaused),
   ].filter((note) => note !== false);
@@ -75,6 +76,13 @@ function conclusion({ clusterId, isDone, lost }: Outcome, rows: readonly Row[], 
   }
   if (lost.length === 0 && !rows.some(isRecovery)) return 'Nothing was changed.';
   return `Cluster ${clusterId} is not recovered yet. Recovery cannot be undone. To proceed, run the command with --execute.`;
+}
+
+function reuseNote(isDryRun: boolean): string {
+  const risk =
+    'New records reuse the offsets that may be lost, so consumers that have no group or store their own offsets can skip them.';
+  const remedy = isDryRun ? 'Keep this table, and stop those consumers before --execute.' : 'Stop those consumers.';
+  return `${risk} ${remedy} Move each position that is after the first offset under MAY BE LOST back to it, or to 0 if the partition starts empty.`;
 }
 
 function groupNote({ group, partitions, members, isRewound }: RewoundGroup): string {

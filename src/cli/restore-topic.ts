@@ -1,6 +1,6 @@
 /** `flotilla restore --topic`: restores one topic into a running cluster. */
 
-import type { FoundTopic, RestoredSchemas } from '../admin-api/restore.ts';
+import type { FoundTopic, RestoredSchemas, TopicRestoreRequest } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
@@ -11,6 +11,7 @@ import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
+import { restoreRisks } from './restore-risks.ts';
 import { retentionNote } from './retention-note.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
@@ -25,6 +26,7 @@ export interface RestoreTopicOptions {
   readonly groups: boolean;
   readonly skipDamaged: boolean;
   readonly assumeCommitted?: true;
+  readonly strict?: true;
   readonly dryRun: boolean;
   readonly json: boolean;
 }
@@ -35,10 +37,13 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   const beganMs = nodeClock.monotonicMs();
   const request = { topic, as, from, clusterId, asOfMs, point, replicationFactor, skipDamaged, assumeCommitted };
   if (!json) progress('Checking the backup');
-  const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, request);
+  const found = options.strict
+    ? await startStrictly(client, request, dryRun)
+    : await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, request);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
+  if (!json) sayRisks(found, dryRun);
   if (!json && (found.isRetentionPaused || !found.isRepeat))
     print(style('yellow', retentionNote(found.isRetentionPaused, found.topic)));
   // Read the offsets first, because the recovery point may expire later.
@@ -52,6 +57,38 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   if (dryRun) return print('Dry run: the backup can be restored. Nothing was changed');
   if (groups !== undefined) sayGroups(groups);
   print(`Restored ${found.topic} in ${seconds(tookMs)}`);
+}
+
+/** The client decides, because an older broker would ignore an option that it does not know. */
+async function startStrictly(
+  client: KafkaClient,
+  request: TopicRestoreRequest,
+  isDryRun: boolean,
+): Promise<FoundTopic> {
+  const checked = await runCommand(client, RESTORE.checkTopic, request);
+  rejectRisks(checked, 'Nothing was restored, because of --strict');
+  if (isDryRun) return checked;
+  const started = await runCommand(client, RESTORE.startTopic, { ...request, point: checked.point });
+  rejectRisks(
+    started,
+    `The restore of ${started.topic} has begun, but a risk appeared after its check. Keep its consumers stopped`,
+  );
+  return started;
+}
+
+function rejectRisks(found: FoundTopic, outcome: string): void {
+  const risks = restoreRisks(found);
+  if (risks.length > 0) throw new Error([outcome, ...risks].join('\n'));
+}
+
+function sayRisks(found: FoundTopic, isDryRun: boolean): void {
+  const risks = restoreRisks(found);
+  for (const risk of risks) print(style('yellow', risk));
+  if (risks.length === 0) return;
+  const again = isDryRun
+    ? ''
+    : '. This one continues, so a second restore into this cluster needs another name with --as';
+  print(`With --strict, such a restore is rejected${again}`);
 }
 
 function say(found: FoundTopic, source: string): void {
@@ -74,11 +111,6 @@ function say(found: FoundTopic, source: string): void {
         `${counted(found.behind, 'partition lacks the', 'partitions lack the')} last records written before that time`,
       ),
     );
-  if (found.mayTearTransactions) {
-    print(
-      style('yellow', 'The recovery point is partial, so a transaction may be incomplete. Choose another with --point'),
-    );
-  }
   if (found.incomplete > 0) {
     const what = `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records were not uploaded`;
     print(style('yellow', what));

@@ -26,6 +26,7 @@ interface Options extends ConnectionOptions {
   readonly replicationFactor?: number;
   readonly skipDamaged: boolean;
   readonly assumeCommitted?: true;
+  readonly strict?: true;
   readonly takeOver: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -44,6 +45,7 @@ export function addRestoreCommand(program: Command): void {
     .option('--topic <TOPIC>', 'restore only this topic; the cluster need not be empty')
     .option('--as <NAME>', 'with --topic: restore under this name')
     .option('--groups', 'with --topic: also restore committed offsets', false)
+    .option('--strict', 'with --topic: restore nothing if the recovery point is partial or a schema would be left out')
     .option('--cluster <ID>', 'id of the source cluster, if the location has several backups')
     .option(
       '--as-of <TIME>',
@@ -84,6 +86,7 @@ export function addRestoreCommand(program: Command): void {
           throw new Error('--assume-committed requires --skip-damaged');
         if (topic !== undefined) return restoreTopic(client, { ...options, topic });
         if (options.as !== undefined || options.groups) throw new Error('--as and --groups require --topic');
+        if (options.strict) throw new Error('--strict requires --topic');
         if (from !== undefined) return restore(client, { ...options, from });
         throw new Error('Specify the backup location with --from, or a topic to restore with --topic');
       }),

@@ -95,6 +95,7 @@ test('recovers from one of three brokers that lacks the last records, and table,
   const dryRun = await runFlotilla(cluster, 'recover', '--lost', '2', '--lost', '3');
   expect(dryRun.output).toMatch(/orders-0 +continues from broker 1 +offsets from 2, written after 2\d{3}-/);
   expect(dryRun.output).toContain('flotilla topics confirm-retention --all');
+  expect(dryRun.output).toContain('New records reuse the offsets that may be lost');
   expect(await flotillaJson(cluster, 'recover', '--lost', '2,3', '--execute')).toMatchObject({
     isDone: true,
     metadata: { action: 'continue', broker: 1 },
@@ -104,6 +105,8 @@ test('recovers from one of three brokers that lacks the last records, and table,
   await send(await producerOf(cluster), 'new-1', 'new-2', 'new-3');
   const expected = ['kept-1', 'kept-2', 'new-1', 'new-2', 'new-3'];
   expect(await read(cluster)).toEqual(expected);
+  // A consumer without a group had reached offset 4, and moves back as the plan advises.
+  expect((await runFlotilla(cluster, 'consume', topic, '--from', '2')).output).toBe('new-1\nnew-2\nnew-3\n');
   await expect(send(await transactional.transaction(), 'zombie')).rejects.toThrow(/fenced|epoch/i);
   await until(async () => (await rowsOf(warehouse, topic)).includes('new-3'));
   expect(await rowsOf(warehouse, topic)).toEqual(expected);

@@ -1,6 +1,6 @@
 /** Restores single topics from the backup of a running cluster. */
 
-import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -14,6 +14,8 @@ import { decodePartitionState, decodeProducers } from '../../src/broker/partitio
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { runCommand } from '../../src/client/run-command.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
+import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
+import { encodePoint } from '../../src/modules/remote/backup/point.ts';
 import type { Hole } from '../../src/modules/restore/repair-point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
@@ -193,6 +195,26 @@ test('a topic whose subject was deleted permanently is restored with its schema'
   await flotilla('restore', '--topic', 'names');
   const { output } = await runFlotilla(cluster, 'consume', 'names', '--decode', '--limit', '1');
   expect(output).toBe('Ada\n');
+}, 60_000);
+
+test('--strict rejects a partial point, and names a consistent one that restores', async () => {
+  await createTopic('refunds');
+  for (const count of [2, 4]) {
+    await send('refunds', count);
+    await flotilla('backup', 'now');
+  }
+  const folder = new BackupFolder(await FolderObjectStore.open(place), '', image().clusterId);
+  const point = (await folder.readPoint((await folder.pointNumbers()).at(-1)!))!;
+  const gaps = [{ topicId: image().topics.get('refunds')!.topicId, partition: 0, completeUntilMs: 0, reason: 'Late' }];
+  writeFileSync(join(place, folder.keyOf(pointKey(point.number))), encodePoint({ ...point, gaps }));
+  const restore = (as: string, number: number, ...flags: string[]) =>
+    runFlotilla(cluster, 'restore', '--topic', 'refunds', '--as', as, '--point', `${number}`, ...flags);
+
+  const advice = `use --point ${point.number - 1}`;
+  await expect(restore('refunds-copy', point.number, '--strict')).rejects.toThrow(advice);
+  expect(image().topics.has('refunds-copy')).toBe(false);
+  expect((await restore('refunds-copy', point.number, '--dry-run')).output).toContain(advice);
+  expect((await restore('refunds-copy', point.number - 1, '--strict')).output).toContain('Restored refunds-copy');
 }, 60_000);
 
 test('data missing from the backup is skipped and reported, and excluded topics are restored empty', async () => {

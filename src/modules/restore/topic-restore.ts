@@ -30,6 +30,7 @@ import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
 import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
+import { consistentPointBefore } from './consistent-point.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, importSchemas, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
@@ -110,6 +111,8 @@ export class TopicRestore {
       name: config,
       reason: LEFT_OUT[config as keyof typeof LEFT_OUT],
     }));
+    const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
+    const consistent = await consistentPointBefore(whole, { topicId: topic.topicId, decisionsId });
     const description: FoundTopic = {
       isDone: true,
       topic: name,
@@ -121,6 +124,7 @@ export class TopicRestore {
       behind: point.gaps.length,
       incomplete: point.rows.filter(isIncomplete).length,
       mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
+      consistentPoint: consistent && { point: consistent.number, startedMs: consistent.startedMs },
       bytes,
       configsLeftOut,
       configsAdded,
