@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../std/assert.ts';
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 import { AlignedMemory } from './aligned-memory.ts';
@@ -172,7 +172,7 @@ export class NodeDisk implements Disk {
   }
 
   #renewLookups(): Promise<void> {
-    this.#nextTurn ??= setImmediate().then(() => {
+    this.#nextTurn ??= nextTurn().then(() => {
       this.#nextTurn = undefined;
       this.#lookupsLeft = LOOKUPS_PER_TURN;
     });
