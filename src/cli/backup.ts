@@ -155,10 +155,14 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
     print(
       style(
         'red',
-        `Recovery point ${names.number} cannot be fully restored: ${flaws.length} parts are missing or corrupt`,
+        `Recovery point ${names.number} cannot be fully restored: ${counted(flaws.length, 'part is', 'parts are')} missing or corrupt`,
       ),
     );
-    print('Brokers will upload these again if they still have them. Run flotilla backup verify later to check');
+    if (options.deep && names.flaws.length > 0)
+      print('Checksums were not compared, so other objects may be corrupt too');
+    print(
+      'Brokers will upload these again for new recovery points if they still have them. Run flotilla backup verify later to check',
+    );
   }
   for (const { problem } of options.json ? [] : (names.lostCopies ?? []).slice(0, LINES_MAX)) {
     print(`${style('yellow', 'Warning')}: ${problem}. Its other copy is intact`);

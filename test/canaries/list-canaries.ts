@@ -100,7 +100,7 @@ export const LIST_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lostListAndObject',
     file: 'src/modules/remote/tier/rebuild-list.ts',
-    find: 'await survivorsOf(search, lost.next)',
+    find: 'await intactExtents(search, lost.next)',
     replace: '[]',
   },
   {
@@ -109,7 +109,16 @@ export const LIST_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lostListsOfDeletedTopic',
     file: 'src/modules/restore/check-or-repair-point.ts',
-    find: 'await rebuildTieredLists(found, options.isCheck);',
-    replace: '',
+    find: 'await rebuildTieredLists(found, options.isCheck)',
+    replace: 'new Map()',
+  },
+  {
+    name: 'backup-keeps-lost-list',
+    bug: 'New recovery points refer to a lost list that its partition has replaced',
+    harness: 'story',
+    story: 'lostListAndObject',
+    file: 'src/modules/remote/backup/tiered-extents.ts',
+    find: 'first?.list !== undefined && isTiered(first.key)',
+    replace: 'false',
   },
 ];

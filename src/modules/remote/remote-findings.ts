@@ -2,6 +2,7 @@ import type { Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
 import { aboutPartitions } from '../../broker/findings/named.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
 import type { Backup } from './backup/backup.ts';
 import type { Tier } from './tier/tier.ts';
 
@@ -63,10 +64,10 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
         missing.map((each) => `${each.topic}-${each.partition}`),
       ),
       cause: isList
-        ? `The list ${address} is missing or corrupt, and cannot be rebuilt because one of its objects is too`
+        ? `The list ${address} is missing or corrupt, and cannot be rebuilt without the object that ends at offset ${next}`
         : `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
       consequence: 'Consumers and restores fail at these records, unless brokers still have them. Disks may fill up',
-      remedy: `Correct the property, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then delete up to that offset with DeleteRecords`,
+      remedy: `Check remote.storage.url, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then run ${flotillaCommand('topics', 'trim', { operand: topic }, '--partition', `${partition}`, '--before-offset', `${next}`)}`,
     };
   }
 }

@@ -12,8 +12,8 @@ export interface LookOptions extends RepairOptions {
 
 /** Checks a point before a restore. Rejects with a user-facing error on missing data, unless it is skipped. */
 export async function checkOrRepairPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
-  await rebuildTieredLists(found, options.isCheck);
-  if (options.skipsDamaged) return repairPoint(found, options);
+  const survivors = await rebuildTieredLists(found, options.isCheck);
+  if (options.skipsDamaged) return repairPoint(found, options, survivors);
   await checkPoint(found, (_, state) => void decodePartitionState(state));
   return { point: found.point, holes: [] };
 }

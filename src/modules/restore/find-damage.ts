@@ -26,5 +26,5 @@ export async function findDamageBefore(
   if (entry?.list === undefined) return entry?.next === to ? findDamage(folder, entry) : undefined;
   const listed = await folder.readList(entry).catch(asDamage);
   if (!(listed instanceof BackupDamageError)) return findDamageBefore(folder, listed, to);
-  return isTiered(entry.key) && (await rebuildTieredList(folder, entry)) ? undefined : listed.message;
+  return isTiered(entry.key) && (await rebuildTieredList(folder, entry)).isRebuilt ? undefined : listed.message;
 }

@@ -24,6 +24,7 @@ import {
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 import { findDamage } from './find-damage.ts';
 import { learnOutcomes } from './learn-outcomes.ts';
+import type { Survivors } from './rebuild-tiered-lists.ts';
 import { rebuiltState, type ScannedLog, scanLog, unknownOutcomes } from './rebuilt-state.ts';
 
 export type Hole = Omit<NamedHole, 'topic'> & { readonly topicId: string };
@@ -41,6 +42,11 @@ export interface RepairOptions {
   readonly assumesCommitted?: boolean | undefined;
 }
 
+interface Source {
+  readonly folder: BackupFolder;
+  readonly survivors: Survivors;
+}
+
 interface Examined {
   readonly row: PointRow;
   /** What the records tell, if the state is lost. */
@@ -55,10 +61,13 @@ const NONCE_BYTES = 8;
 export async function repairPoint(
   { folder, point }: FoundPoint,
   { environment, isCheck, assumesCommitted }: RepairOptions,
+  survivors: Survivors = new Map(),
 ): Promise<RepairedPoint> {
   const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
   const beforeGap = assumesCommitted === true ? 'committed' : 'aborted';
-  const found = await pMap(point.rows, (row) => examine(folder, row, beforeGap), { concurrency: READS_AT_ONCE });
+  const found = await pMap(point.rows, (row) => examine({ folder, survivors }, row, beforeGap), {
+    concurrency: READS_AT_ONCE,
+  });
   const logs = found.flatMap(({ log }) => log ?? []);
   await learnOutcomes({ folder, point }, logs);
   const examined = found.map(({ row, log, hole }) => ({
@@ -87,10 +96,11 @@ export async function repairPoint(
   return { point: { ...point, schemas: undefined, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
-async function examine(folder: BackupFolder, row: PointRow, beforeGap: Outcome): Promise<Examined> {
+async function examine(source: Source, row: PointRow, beforeGap: Outcome): Promise<Examined> {
+  const { folder } = source;
   const { topicId, partition, logEndOffset } = row;
   const all = restoredExtents(row);
-  const { extents, problem } = await afterLastHole(folder, all);
+  const { extents, problem } = await afterLastHole(source, all);
   const stateProblem = await stateFlawOf(folder, row);
   if (problem === undefined && stateProblem === undefined) return { row, log: undefined, hole: undefined };
   const to = extents[0]?.base ?? logEndOffset;
@@ -113,21 +123,24 @@ interface IntactEnd {
 }
 
 /** Reads the newest first, because nothing before a hole is restored. Only lists with the hole are replaced by extents. */
-async function afterLastHole(folder: BackupFolder, entries: readonly Extent[]): Promise<IntactEnd> {
+async function afterLastHole(source: Source, entries: readonly Extent[]): Promise<IntactEnd> {
   for (let at = entries.length - 1; at >= 0; at--) {
-    const { extents, problem } = await intactEndOf(folder, entries[at]!);
+    const { extents, problem } = await intactEndOf(source, entries[at]!);
     if (problem !== undefined) return { extents: [...extents, ...entries.slice(at + 1)], problem };
   }
   return { extents: entries, problem: undefined };
 }
 
-async function intactEndOf(folder: BackupFolder, entry: Extent): Promise<IntactEnd> {
+async function intactEndOf(source: Source, entry: Extent): Promise<IntactEnd> {
+  const { folder, survivors } = source;
   if (entry.list === undefined) {
     const problem = await findDamage(folder, entry);
     return { extents: problem === undefined ? [entry] : [], problem };
   }
   const listed = await folder.readList(entry).catch(asDamage);
-  return listed instanceof BackupDamageError ? { extents: [], problem: listed.message } : afterLastHole(folder, listed);
+  return listed instanceof BackupDamageError
+    ? { extents: survivors.get(entry.key) ?? [], problem: listed.message }
+    : afterLastHole(source, listed);
 }
 
 async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<string | undefined> {

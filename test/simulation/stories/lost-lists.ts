@@ -5,7 +5,7 @@ import { imageOf } from '../cluster/node-image.ts';
 import { findingsOf } from '../cluster/recovery-operator.ts';
 import { FAILED_UPLOADS_MS, type SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
-import { formBackedUpCluster, newestPoint, restoreTopic } from './backed-up-stage.ts';
+import { askRestore, formBackedUpCluster, newestPoint, restoreTopic } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';
 import { checkNewestPoint, deleteRecords, RECORDS, readAll, STEP_MS, TIERED_CONFIGS, TOPIC } from './tiered-topic.ts';
 
@@ -31,9 +31,11 @@ export async function lostTieredLists(seed: number): Promise<void> {
 
 /** A list is lost with one of its objects. Doctor's advice must give up nothing after that object. */
 export async function lostListAndObject(seed: number): Promise<void> {
-  const { cluster, backup, written } = await writeTopic(seed, TIERED_CONFIGS);
+  const { cluster, backup, written } = await writeTopic(seed, [...TIERED_CONFIGS, NO_BACKUP]);
+  await cluster.configure(TOPIC, { 'backup.enable': 'true' });
+  await cluster.time.runFor(1_000);
   const [, , lost, survivor] = tieredKeys(backup);
-  backup.bucket.change(lost!, undefined);
+  backup.bucket.change(lost!, seed % 2 === 0 ? undefined : backup.bucket.contentOf(lost!)!.slice().fill(0, 90, 99));
   damage(cluster, backup, isTieredList);
   restartAll(cluster);
   const advice = async (): Promise<string | undefined> => {
@@ -45,9 +47,15 @@ export async function lostListAndObject(seed: number): Promise<void> {
   const { base } = parseTieredKey(survivor!)!;
   const remedy = await cluster.retry(advice, STEP_MS, 'Doctor does not name the lost list');
   if (!remedy.includes(`below offset ${base},`)) throw new Violation(`Offset ${base} survives, but: ${remedy}`);
+  await cluster.settle(readAll(cluster, 0, parseTieredKey(lost!)!.base), STEP_MS, 'Earlier records cannot be saved');
+  const request = { topic: TOPIC, as: 'copy', skipDamaged: true };
+  const { holes } = await askRestore<{ holes: { to: number }[] }>(cluster, 'checkTopic', request);
+  if (holes[0]?.to !== base) throw new Violation(`A restore would begin at ${holes[0]?.to} instead of ${base}`);
   await cluster.retry(() => deleteRecords(cluster, base), STEP_MS, 'The records are not deleted');
   await expectRecords(cluster, written.subarray((base * written.length) / RECORDS), base);
   if ((await cluster.step(advice())) !== undefined) throw new Violation('Doctor still reports missing objects');
+  await cluster.time.runFor(2_000);
+  checkNewestPoint(cluster, backup);
 }
 
 /** A backup that begins late refers to the partition's own lists. A restore must rebuild them without the partition. */
@@ -60,6 +68,7 @@ export async function lostListsOfDeletedTopic(seed: number): Promise<void> {
   await cluster.deleteTopic(TOPIC);
   await cluster.time.runFor(1_000);
   damage(cluster, backup, (key) => isTieredList(key) || /\/list-.*[^y]$/.test(key));
+  await askRestore(cluster, 'checkTopic', { topic: TOPIC });
   await restoreTopic(cluster, { topic: TOPIC });
   await cluster.until(() => cluster.leaderOf(TOPIC) !== undefined, STEP_MS, 'The restored topic has no leader');
   await expectRecords(cluster, written);

@@ -21,6 +21,8 @@ export function asDamage(error: unknown): BackupDamageError {
 
 export class BackupFolder {
   readonly store: ObjectStore;
+  /** The extents of lost lists that a dry run has rebuilt without storing them, by key. */
+  readonly rebuiltLists = new Map<string, readonly ListedExtent[]>();
   readonly #prefix: string;
 
   /** `prefix` is shared by all backups at an address. It is empty or ends with a slash. */
@@ -76,6 +78,8 @@ export class BackupFolder {
 
   /** Rejects with a {@link BackupDamageError} unless one of the copies is intact. */
   async readList({ key, checksum }: ObjectRange, copies = copiesOfList(key)): Promise<readonly ListedExtent[]> {
+    const rebuilt = this.rebuiltLists.get(key);
+    if (rebuilt !== undefined) return rebuilt;
     let problem: string | undefined;
     for (const copy of copies) {
       const bytes = await this.store.read(this.keyOf(copy));

@@ -23,7 +23,7 @@ import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-
 import type { ExtentRules } from './extent-rules.ts';
 import { type Extent, type Gap, type ObjectRange, objectsOf, type Point, type PointRow } from './point.ts';
 import { RowLists } from './row-lists.ts';
-import { extentsOf, newestTiered } from './tiered-extents.ts';
+import { extentsOf, needsAllTiered, newestTiered } from './tiered-extents.ts';
 import { uploadSchemas } from './upload-schemas.ts';
 
 /** How long to keep retrying a partition that was reachable in the last round. */
@@ -262,7 +262,7 @@ export class BackupRound {
     const first = this.#captured.get(nameOf(partition))?.log;
     if (typeof first === 'object') return first.index;
     const row = this.#rows.get(nameOf(partition));
-    if (row === undefined || this.#isDamaged(row.extents)) return -1;
+    if (row === undefined || this.#isDamaged(row.extents) || needsAllTiered(row.extents)) return -1;
     if (!this.#outdated.has(row.state.key) || this.#renewed === RENEWED_MAX) return row.index;
     this.#renewed++;
     return -1;
@@ -294,7 +294,7 @@ export class BackupRound {
       const extents = this.#extentsBefore(captured);
       const known = {
         last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1),
-        ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}),
+        ...(namesTiered ? { newestTiered: needsAllTiered(extents) ? '' : newestTiered(extents) } : {}),
       };
       // Do not merge extents while the partition's backup is behind.
       if (this.#options.gaps.has(name)) {

@@ -23,3 +23,8 @@ export function hasTiered({ level }: Extent): boolean {
 export function newestTiered(extents: readonly Extent[]): string {
   return extents.findLast(({ key }) => isTiered(key))?.key ?? '';
 }
+
+/** A row begins with a partition's list only if that could not be read. The partition may have replaced it since. */
+export function needsAllTiered([first]: readonly Extent[]): boolean {
+  return first?.list !== undefined && isTiered(first.key);
+}

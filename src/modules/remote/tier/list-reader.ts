@@ -3,6 +3,7 @@ import { PartitionDamageError } from '../../../broker/partition/log/partition-da
 import {
   type ExtentList,
   type HeldExtent,
+  type TierEntry,
   type TieredPartition,
   tieredKey,
 } from '../../../broker/partition/tier/tiered-extent.ts';
@@ -11,7 +12,7 @@ import type { Log } from '../../../std/log.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
 import { ListCache } from '../backup/list-cache.ts';
-import { type ListSource, type LostList, rebuildList } from './rebuild-list.ts';
+import { type ListSource, type LostList, lastRun, rebuildList } from './rebuild-list.ts';
 import { decodeTieredList } from './tiered-list.ts';
 
 export interface ListReaderOptions extends ListSource {
@@ -29,7 +30,9 @@ export class ListReader {
   readonly #turns = new Semaphore(1);
   readonly #rebuilding = new Set<string>();
   /** Failed rebuilds, by key. */
-  readonly #failed = new Map<string, { readonly retryAtMs: number; readonly survivors: readonly HeldExtent[] }>();
+  readonly #failed = new Map<string, { readonly retryAtMs: number; readonly intact: readonly HeldExtent[] }>();
+  /** The list that each hole belongs to. */
+  readonly #holes = new WeakMap<ExtentList, ExtentList>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ListReaderOptions) {
@@ -53,8 +56,27 @@ export class ListReader {
     return extents;
   }
 
-  /** Like {@link check}, but uses the cache, and rejects with a PartitionDamageError. */
-  open(partition: TieredPartition, list: ExtentList): Promise<readonly HeldExtent[]> {
+  /**
+   * Like {@link check}, but uses the cache, and rejects with a PartitionDamageError. If the list cannot be rebuilt, it
+   * returns the intact extents, and for each hole a list that fails to open.
+   */
+  async open(partition: TieredPartition, list: ExtentList): Promise<readonly TierEntry[]> {
+    const whole = this.#holes.get(list);
+    try {
+      return await this.#openWhole(partition, whole ?? list);
+    } catch (error) {
+      if (whole !== undefined || !(error instanceof PartitionDamageError) || !this.hasFailed(partition, list))
+        throw error;
+    }
+    const { intact } = this.#failed.get(tieredKey(partition, list))!;
+    return [...intact, undefined].flatMap((extent, at) => {
+      const hole = { ...list, base: intact[at - 1]?.next ?? list.base, next: extent?.base ?? list.next };
+      this.#holes.set(hole, list);
+      return [...(hole.base < hole.next ? [hole] : []), ...(extent === undefined ? [] : [extent])];
+    });
+  }
+
+  #openWhole(partition: TieredPartition, list: ExtentList): Promise<readonly HeldExtent[]> {
     const key = this.#options.prefix + tieredKey(partition, list);
     return this.#cache.get(key, async () => {
       const extents = await this.check(partition, list);
@@ -69,8 +91,8 @@ export class ListReader {
 
   /** The last extents of a list whose rebuild has failed, as far as their objects exist. */
   survivorsOf(partition: TieredPartition, list: ExtentList): readonly HeldExtent[] {
-    const { survivors = [] } = this.#failed.get(tieredKey(partition, list)) ?? {};
-    return survivors.map((extent) => ({ ...extent, addedMs: list.addedMs }));
+    const { intact = [] } = this.#failed.get(tieredKey(partition, list)) ?? {};
+    return lastRun(intact, list.next).map((extent) => ({ ...extent, addedMs: list.addedMs }));
   }
 
   rebuild(lost: LostList): void {
@@ -98,6 +120,6 @@ export class ListReader {
       this.#failed.delete(lost.key);
       return log.warn({ object }, 'A list of tiered objects has been rebuilt. Find out what modifies the bucket');
     }
-    this.#failed.set(lost.key, { retryAtMs: clock.monotonicMs() + pauseMs(), survivors: outcome.survivors });
+    this.#failed.set(lost.key, { retryAtMs: clock.monotonicMs() + pauseMs(), intact: outcome.extents });
   }
 }

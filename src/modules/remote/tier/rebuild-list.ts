@@ -2,8 +2,10 @@
  * Rebuilds a missing or corrupt list of tiered extents from their objects, under the same key, so that every replica and
  * recovery point that refers to it works again. Orphans can have the same offsets. The list's checksum tells them apart.
  */
+
 import {
   BATCH_HEADER_BYTES,
+  readInt32,
   storedBaseOffset,
   storedMaxTimestampMs,
   storedNextOffset,
@@ -22,6 +24,7 @@ import { entryOf } from '../../../std/entry-of.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../../../std/object-store.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { encodeTieredList, NOT_NOTED } from './tiered-list.ts';
 
@@ -47,11 +50,14 @@ const MISSES_MAX = 32;
 
 /** How many orphans in a row are passed over in the search for survivors. */
 const PASSED_MAX = 4;
+const BATCH_CHECKSUM_AT = 17;
 
-export type Rebuild =
-  | { readonly isRebuilt: true }
-  /** One of the objects is missing or corrupt too. `survivors` are the extents after the last missing one. */
-  | { readonly isRebuilt: false; readonly survivors: readonly HeldExtent[] };
+export interface Rebuild {
+  /** False if one of the objects is missing or corrupt too. */
+  readonly isRebuilt: boolean;
+  /** The extents whose objects are intact. */
+  readonly extents: readonly HeldExtent[];
+}
 
 interface Search {
   /** By base offset, ascending. */
@@ -60,7 +66,7 @@ interface Search {
 }
 
 /** Reads all of the list's objects. */
-export async function rebuildList(source: ListSource, lost: LostList): Promise<Rebuild> {
+export async function rebuildList(source: ListSource, lost: LostList, isDryRun = false): Promise<Rebuild> {
   const [, topicId = '', number] = lost.key.split('/');
   const partition = { topicId, partition: Number(number) };
   const name = parseTieredKey(lost.key)!;
@@ -71,12 +77,17 @@ export async function rebuildList(source: ListSource, lost: LostList): Promise<R
   for await (const extents of chainsOf(search, name.base, lost.next)) {
     const encoded = extents?.length === lost.count ? encodeTieredList(partition, name, extents) : undefined;
     if (encoded?.list.checksum === lost.checksum) {
-      await source.store.put(source.prefix + lost.key, [encoded.bytes]);
-      return { isRebuilt: true };
+      if (!isDryRun) await source.store.put(source.prefix + lost.key, [encoded.bytes]);
+      return { isRebuilt: true, extents: extents! };
     }
     if (++misses === MISSES_MAX) break;
   }
-  return { isRebuilt: false, survivors: await survivorsOf(search, lost.next) };
+  return { isRebuilt: false, extents: await intactExtents(search, lost.next) };
+}
+
+/** The extents that reach `to` without a hole. */
+export function lastRun<Range extends OffsetRange>(extents: readonly Range[], to: number): readonly Range[] {
+  return extents.slice(extents.findLastIndex(({ next }, at) => next !== (extents[at + 1]?.base ?? to)) + 1);
 }
 
 /** Yields the sequences of objects that cover the offsets, the likeliest first, and undefined for each dead end. */
@@ -103,11 +114,21 @@ async function* chainsOf(
   }
 }
 
+async function intactExtents(search: Search, to: number): Promise<HeldExtent[]> {
+  const extents = await runBefore(search, to);
+  for (const candidate of [...search.candidates.values()].flat().reverse()) {
+    const extent = await search.read(candidate);
+    if (extent !== undefined && extent.next < (extents[0]?.base ?? to))
+      extents.unshift(...(await runBefore(search, extent.next)));
+  }
+  return extents;
+}
+
 /** No checksum can confirm them, so they must join exactly, and no other object may claim an extent's offsets. */
-async function survivorsOf({ candidates, read }: Search, to: number): Promise<HeldExtent[]> {
+async function runBefore({ candidates, read }: Search, to: number): Promise<HeldExtent[]> {
   const survivors: HeldExtent[] = [];
   let passed = 0;
-  for (const some of [...candidates.values()].reverse()) {
+  for (const [, some] of [...candidates].filter(([base]) => base < to).reverse()) {
     const fitting: HeldExtent[] = [];
     for (const candidate of some) {
       const extent = await read(candidate);
@@ -140,7 +161,7 @@ async function listCandidates(
   return candidates.sort((a, b) => a.base - b.base || b.term - a.term || b.modifiedMs - a.modifiedMs);
 }
 
-/** Undefined if the object is gone or its batches cannot be told apart. */
+/** Undefined if the object is gone or has a corrupt batch. */
 async function describe(
   { store, pace }: ListSource,
   { key, base, term, nonce, sizeBytes: objectBytes }: Candidate,
@@ -155,6 +176,7 @@ async function describe(
   while (sizeBytes + BATCH_HEADER_BYTES <= bytes.length && storedBaseOffset(bytes, sizeBytes) >= end) {
     const batchBytes = storedSizeBytes(bytes, sizeBytes);
     if (batchBytes < BATCH_HEADER_BYTES || sizeBytes + batchBytes > bytes.length) return undefined;
+    if (!hasRightChecksum(bytes.subarray(sizeBytes, sizeBytes + batchBytes))) return undefined;
     end = storedNextOffset(bytes, sizeBytes);
     maxTimestampMs = Math.max(maxTimestampMs, storedMaxTimestampMs(bytes, sizeBytes));
     sizeBytes += batchBytes;
@@ -163,4 +185,8 @@ async function describe(
   const checksum = crc32c(bytes.subarray(0, sizeBytes));
   const indexBytes = bytes.length - sizeBytes;
   return { base, next: end, term, nonce, sizeBytes, indexBytes, checksum, maxTimestampMs, addedMs: NOT_NOTED };
+}
+
+function hasRightChecksum(batch: Uint8Array): boolean {
+  return readInt32(batch, BATCH_CHECKSUM_AT) >>> 0 === crc32c(batch.subarray(BATCH_CHECKSUM_AT + 4));
 }

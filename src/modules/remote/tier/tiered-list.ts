@@ -14,7 +14,7 @@ import {
 } from '../../../broker/partition/tier/tiered-extent.ts';
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
-import { decodeList, encodeList } from '../backup/extent-list.ts';
+import { decodeList, encodeList, type ListedExtent } from '../backup/extent-list.ts';
 import { TIERED_LEVEL } from '../backup/tiered-extents.ts';
 
 /** A rebuilt list does not know when its extents were added. They get the latest such time, so none expires early. */
@@ -31,14 +31,11 @@ export function encodeTieredList(
   extents: readonly HeldExtent[],
 ): TieredList {
   const notes = new ByteWriter();
-  const rows = extents.map((extent) => {
-    notes.int64(extent.maxTimestampMs);
-    notes.int64(extent.addedMs);
-    const { base, next, sizeBytes, checksum } = extent;
-    const key = tieredKey(partition, extent);
-    return { key, position: 0, base, next, sizeBytes, checksum, level: TIERED_LEVEL, objectBytes: objectBytes(extent) };
-  });
-  const { bytes, checksum } = encodeList(rows, notes.finish());
+  for (const { maxTimestampMs, addedMs } of extents) {
+    notes.int64(maxTimestampMs);
+    notes.int64(addedMs);
+  }
+  const { bytes, checksum } = encodeList(asListed(partition, extents), notes.finish());
   const ages = extents.map(agedFromMs);
   const added = extents.map(({ addedMs }) => addedMs);
   const list: ExtentList = {
@@ -56,6 +53,14 @@ export function encodeTieredList(
     addedMs: Math.max(...added),
   };
   return { list, bytes };
+}
+
+export function asListed(partition: TieredPartition, extents: readonly HeldExtent[]): ListedExtent[] {
+  return extents.map((extent) => {
+    const { base, next, sizeBytes, checksum } = extent;
+    const key = tieredKey(partition, extent);
+    return { key, position: 0, base, next, sizeBytes, checksum, level: TIERED_LEVEL, objectBytes: objectBytes(extent) };
+  });
 }
 
 /** Undefined if the bytes are corrupt or are another list. */
