@@ -45,6 +45,16 @@ it('old records are uploaded even if every sweep takes longer than its interval'
   await scenario.checkNewest();
 });
 
+it('a new backup leader verifies the newest point before its first round', async () => {
+  const { cluster, time } = new Scenario(1);
+  await time.runFor(3_000);
+  const successor = cluster.running.find((broker) => broker !== cluster.backupLeaders[0])!;
+  cluster.backupLeaders = [successor, undefined];
+  const commands = cluster.backups.get(successor)!.backup.commands();
+  const verify = commands.find(({ command }) => command.name === 'verify')!;
+  expect(await time.settle(verify.run('{}', ''))).toMatchObject({ kind: 'done', result: { flaws: [] } });
+});
+
 it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const hasLists = seed % 2 === 0;

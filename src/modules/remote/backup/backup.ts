@@ -306,7 +306,8 @@ export class Backup {
 
   async #pointOf(number: number | undefined): Promise<Point> {
     const newest = this.#leader.state?.last;
-    const wanted = number ?? newest?.number;
+    // A new backup leader loads the newest point only in its first round.
+    const wanted = number ?? newest?.number ?? (await this.#folder.pointNumbers()).at(-1);
     if (wanted === undefined || wanted === 0) throw new Error('There is no recovery point yet');
     const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);
     if (point === undefined) throw new Error(`There is no recovery point ${wanted}`);
