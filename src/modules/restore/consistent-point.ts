@@ -1,5 +1,5 @@
 /** Finds the alternative to a recovery point that is partial for one topic. */
-import { BackupDamageError } from '../remote/backup/backup-folder.ts';
+import { ignoreDamage } from '../remote/backup/backup-folder.ts';
 import { isIncomplete, type Point } from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 
@@ -19,10 +19,7 @@ export async function consistentPointBefore({ folder, point }: FoundPoint, wante
   let found: Point | undefined;
   for (let from = 0, to = earlier.length; from < to; ) {
     const at = Math.min(2 * from, (from + to) >> 1);
-    const other = await folder.readPoint(earlier[at]!).catch((error: unknown) => {
-      if (error instanceof BackupDamageError) return undefined;
-      throw error;
-    });
+    const other = await folder.readPoint(earlier[at]!).catch(ignoreDamage);
     if (other === undefined || isPartial(other, wanted)) from = at + 1;
     else {
       to = at;

@@ -11,8 +11,7 @@ export async function findDamage(folder: BackupFolder, place: ObjectRange): Prom
     for await (const _ of readInPieces(folder, place));
     return undefined;
   } catch (error) {
-    if (error instanceof BackupDamageError) return error.message;
-    throw error;
+    return asDamage(error).message;
   }
 }
 

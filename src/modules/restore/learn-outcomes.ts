@@ -2,7 +2,7 @@
 
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { eraOf } from '../../std/term-era.ts';
-import { BackupDamageError } from '../remote/backup/backup-folder.ts';
+import { ignoreDamage } from '../remote/backup/backup-folder.ts';
 import { nameOf } from '../remote/backup/backup-keys.ts';
 import type { PointRow } from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
@@ -42,9 +42,4 @@ function continues(earlier: PointRow, later: PointRow): boolean {
   const isAhead =
     later.term >= earlier.term && later.index >= earlier.index && later.logEndOffset >= earlier.logEndOffset;
   return isAhead && eraOf(later.term) === eraOf(earlier.term);
-}
-
-function ignoreDamage(error: unknown): undefined {
-  if (error instanceof BackupDamageError) return undefined;
-  throw error;
 }

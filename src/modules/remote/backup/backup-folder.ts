@@ -19,6 +19,11 @@ export function asDamage(error: unknown): BackupDamageError {
   throw error;
 }
 
+/** Like {@link asDamage}, for callers that need no details. */
+export function ignoreDamage(error: unknown): undefined {
+  return void asDamage(error);
+}
+
 export class BackupFolder {
   readonly store: ObjectStore;
   /** The extents of lost lists that a dry run has rebuilt without storing them, by key. */

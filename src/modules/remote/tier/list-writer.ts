@@ -2,6 +2,7 @@
  * Moves the released extents of the partitions that this broker leads into lists, and takes the oldest ones out again
  * when the log start reaches them. Each step is an upload and a command, so any leader can go on from the state alone.
  */
+import { NONCE_BYTES } from '../../../broker/partition/tier/extent-row.ts';
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
 import {
   type ExtentList,
@@ -34,8 +35,6 @@ export interface ListWriterOptions {
   /** Reports an upload that no state will refer to. */
   leave(key: string): void;
 }
-
-const NONCE_BYTES = 8;
 
 export class ListWriter {
   readonly #options: ListWriterOptions;

@@ -7,6 +7,7 @@
  * object but never a gap, because the leader uploads again whatever the state lacks.
  */
 
+import { NONCE_BYTES } from '../../../broker/partition/tier/extent-row.ts';
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
 import { tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
@@ -35,7 +36,6 @@ export interface TierUploadsOptions {
 
 /** Concurrent partitions. {@link TierUploads.limitBytes} allows fewer if their objects are large. */
 const COPIES_MAX = 8;
-const NONCE_BYTES = 8;
 const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 60_000;
 /** Further failed uploads are left to the next leader's orphan search. */
