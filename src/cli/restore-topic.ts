@@ -112,7 +112,7 @@ function say(found: FoundTopic, source: string): void {
       ),
     );
   if (found.incomplete > 0) {
-    const what = `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records were not uploaded`;
+    const what = `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records are missing from the backup`;
     print(style('yellow', what));
   }
   printHoles(found.holes);

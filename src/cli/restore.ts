@@ -152,7 +152,7 @@ function say(found: FoundCluster): void {
     print(
       style(
         'yellow',
-        `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records were not uploaded`,
+        `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records are missing from the backup`,
       ),
     );
   printHoles(found.holes);

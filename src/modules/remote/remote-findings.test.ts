@@ -2,11 +2,14 @@ import { expect, test } from 'vitest';
 import { brokerId } from '../../std/brands.ts';
 import { backupFindings, tierFindings } from './remote-findings.ts';
 
-const ofTier = (tier: object) => tierFindings({ missingObjects: () => [], ...tier } as never, brokerId(1));
+const ofTier = (tier: object) =>
+  tierFindings({ missingObjects: () => [], unreadable: [], ...tier } as never, brokerId(1));
 
 test.each([
   ['taken-over', backupFindings({ isTakenOver: true, recoveryPointAgeMs: () => undefined } as never)],
   ['backup-old', backupFindings({ isTakenOver: false, recoveryPointAgeMs: () => 600_000 } as never)],
+  ['backup-damaged', backupFindings({ isDamaged: true, recoveryPointAgeMs: () => 0 } as never)],
+  ['tiered-objects-unreadable', ofTier({ unreadable: [['orders-0', 's3://b/a is corrupt']] })],
   ['bucket-full', ofTier({ isBucketFull: true, copyStalledMs: 0 })],
   ['bucket-away', ofTier({ isBucketFull: false, copyStalledMs: 90_000 })],
   [

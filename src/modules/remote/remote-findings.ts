@@ -5,6 +5,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { Backup } from './backup/backup.ts';
 import type { Tier } from './tier/tier.ts';
+import type { MissingObject } from './tier/tier-repairs.ts';
 
 const RECOVERY_POINT_MS_MAX = 300_000;
 const COPY_STALLED_MS_MAX = 60_000;
@@ -18,6 +19,19 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
       cause: 'Its backup was restored into that cluster with --take-over',
       consequence: 'This cluster rejects writes',
       ...advise('Point clients at the other cluster. To keep using this one', 'flotilla backup reopen'),
+    };
+  }
+  if (backup.isDamaged) {
+    yield {
+      code: 'backup-damaged',
+      severity: 'warning',
+      problem: 'The backup has missing or corrupt objects',
+      cause: 'Something has deleted or changed objects in the bucket',
+      consequence: 'A restore lacks their records, unless brokers still have them and upload them again',
+      ...advise(
+        'Restore the objects from a copy of the bucket. To list them, and to check again afterwards',
+        'flotilla backup verify --deep',
+      ),
     };
   }
   const ageMs = backup.recoveryPointAgeMs();
@@ -59,10 +73,7 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
       code: 'tiered-objects-missing',
       severity: 'critical',
       broker: id,
-      ...aboutPartitions(
-        `${broker} cannot find objects of tiered partitions in the bucket`,
-        missing.map((each) => `${each.topic}-${each.partition}`),
-      ),
+      ...aboutPartitions(`${broker} cannot find objects of tiered partitions in the bucket`, missing.map(nameOf)),
       cause: isList
         ? `The list ${address} is missing or corrupt, and cannot be rebuilt without the object that ends at offset ${next}`
         : `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
@@ -70,4 +81,24 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
       remedy: `Check remote.storage.url, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then run ${flotillaCommand('topics', 'trim', { operand: topic }, '--partition', `${partition}`, '--before-offset', `${next}`)}`,
     };
   }
+  const unreadable = [...tier.unreadable].filter(([name]) => !missing.some((each) => nameOf(each) === name));
+  if (unreadable.length > 0) {
+    yield {
+      code: 'tiered-objects-unreadable',
+      severity: 'warning',
+      broker: id,
+      ...aboutPartitions(
+        `${broker} could not read tiered records in the last ten minutes`,
+        unreadable.map(([name]) => name),
+      ),
+      cause: unreadable[0]![1],
+      consequence: 'Consumers and restores fail at these records for as long as the object is missing or corrupt',
+      remedy:
+        "Restore the object from an older version or a copy of the bucket. Otherwise move the consumers' offsets past it",
+    };
+  }
+}
+
+function nameOf({ topic, partition }: MissingObject): string {
+  return `${topic}-${partition}`;
 }

@@ -134,7 +134,7 @@ export class RecordCopies {
     if (this.#waitsForCompaction(stateMachine, roomBytes)) return 'compacting';
     const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
     const lists = { readList: (list: Extent) => source.records.readList({ topicId, partition }, folder, list) };
-    const run = await lastRun(lists, row === undefined ? [] : restoredExtents(row), log, runBytes);
+    const run = await nextRunToCopy(lists, row === undefined ? [] : restoredExtents(row), log, runBytes);
     if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
     if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
       throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
@@ -189,7 +189,7 @@ export class RecordCopies {
 }
 
 /** The last extents with records that are missing here. */
-async function lastRun(
+async function nextRunToCopy(
   lists: ListSource,
   entries: readonly Extent[],
   { localStartOffset, commonStartOffset }: PartitionStateMachine['log'],

@@ -21,7 +21,7 @@ import type { ObjectStore } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { nameOf, type PartitionId } from './backup-keys.ts';
+import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { BackupLeader } from './backup-leader.ts';
 import type { BackupRequestKind, BackupRequests, CoverRequest, CoverResponse } from './backup-requests.ts';
 import type { BackupCounters } from './backup-status.ts';
@@ -70,6 +70,8 @@ export class Backup {
   readonly #leader: BackupLeader;
   readonly #uploads: PartitionUploads;
   #waiting: TimerHandle | undefined;
+  /** A verification found listed objects of tiered storage damaged, which the backup cannot replace. */
+  #hasTieredDamage = false;
 
   constructor(options: BackupOptions) {
     this.#options = options;
@@ -185,6 +187,11 @@ export class Backup {
     return this.#leader.damagedObjects;
   }
 
+  /** Whether the newest point is known to have missing or corrupt objects. */
+  get isDamaged(): boolean {
+    return this.#options.cluster.isBackupLeader() && (this.damagedObjects > 0 || this.#hasTieredDamage);
+  }
+
   commands(): ServedCommand[] {
     const rules = { isHere: () => this.#options.cluster.isBackupLeader(), reportsAllErrors: true };
     return [
@@ -261,6 +268,8 @@ export class Backup {
     const part = next === undefined ? undefined : await verifyContent(this.#folder, point, next, isTime);
     const flaws = part?.flaws ?? (await verifyNames(this.#folder, point));
     this.#leader.replace(flaws);
+    if (number === undefined && part === undefined) this.#hasTieredDamage = false;
+    this.#hasTieredDamage ||= flaws.some(({ key, lists }) => isTiered(key) && (lists.at(-1)?.key ?? key) !== key);
     const named = ({ topicId, lists: _, hasCopy: __, ...flaw }: Flaw) => ({
       topic: this.#options.cluster.topicOf(topicId),
       ...flaw,

@@ -25,7 +25,8 @@ export const SCHEMAS_PART = { topicId: 'schema registry', partition: -1 } as con
 
 type Part = Pick<PointRow, 'topicId' | 'partition' | 'state' | 'extents'>;
 
-const PARTS_AT_ONCE = 8;
+/** The listings of all parts can arrive in one turn of the event loop, and each takes about 20 ms to parse. */
+const PARTS_AT_ONCE = 4;
 /** A bucket that was emptied could otherwise fill the heap. */
 const FLAWS_MAX = 10_000;
 

@@ -43,6 +43,8 @@ export class BucketProblems {
   readonly #problems = new Map<BucketTask, Problem>();
   /** When each missing or corrupt object was last logged. */
   readonly #damaged = new Map<string, number>();
+  /** The latest one of each partition. */
+  readonly #failedReads = new Map<string, { readonly reason: string; readonly atMs: number }>();
 
   constructor(log: Log, clock: Clock) {
     this.#log = log;
@@ -53,6 +55,14 @@ export class BucketProblems {
   ageMs(task: BucketTask): number {
     const problem = this.#problems.get(task);
     return problem === undefined ? 0 : this.#clock.monotonicMs() - problem.sinceMs;
+  }
+
+  /** The partitions in which consumers have lately failed at an object, each with the reason. */
+  get unreadable(): ReadonlyMap<string, string> {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [partition, { atMs }] of this.#failedReads)
+      if (nowMs - atMs > REMINDER_MS) this.#failedReads.delete(partition);
+    return new Map(Array.from(this.#failedReads, ([partition, { reason }]) => [partition, reason]));
   }
 
   get isFull(): boolean {
@@ -77,6 +87,7 @@ export class BucketProblems {
     // A list is rebuilt, which has its own messages.
     if (parseTieredKey(path)?.isList) return;
     const nowMs = this.#clock.monotonicMs();
+    this.#failedReads.set(partition, { reason: message, atMs: nowMs });
     if (nowMs < (this.#damaged.get(path) ?? Number.NEGATIVE_INFINITY) + REMINDER_MS) return;
     if (this.#damaged.size >= DAMAGED_MAX) this.#damaged.clear();
     this.#damaged.set(path, nowMs);

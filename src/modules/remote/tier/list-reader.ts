@@ -12,10 +12,10 @@ import type { Log } from '../../../std/log.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
 import { ListCache } from '../backup/list-cache.ts';
-import { type ListSource, type LostList, lastRun, rebuildList } from './rebuild-list.ts';
+import { type LostList, lastRun, type RebuildSource, rebuildList } from './rebuild-list.ts';
 import { decodeTieredList } from './tiered-list.ts';
 
-export interface ListReaderOptions extends ListSource {
+export interface ListReaderOptions extends RebuildSource {
   readonly clock: Clock;
   readonly log: Log;
 }

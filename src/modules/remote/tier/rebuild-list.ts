@@ -28,7 +28,7 @@ import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { encodeTieredList, NOT_NOTED } from './tiered-list.ts';
 
-export interface ListSource {
+export interface RebuildSource {
   readonly store: ObjectStore;
   /** The cluster's folder. */
   readonly prefix: string;
@@ -66,7 +66,7 @@ interface Search {
 }
 
 /** Reads all of the list's objects. */
-export async function rebuildList(source: ListSource, lost: LostList, isDryRun = false): Promise<Rebuild> {
+export async function rebuildList(source: RebuildSource, lost: LostList, isDryRun = false): Promise<Rebuild> {
   const [, topicId = '', number] = lost.key.split('/');
   const partition = { topicId, partition: Number(number) };
   const name = parseTieredKey(lost.key)!;
@@ -143,7 +143,7 @@ async function runBefore({ candidates, read }: Search, to: number): Promise<Held
 
 /** In the order of offsets. At one offset the latest upload comes first, because a leader repeats only failed ones. */
 async function listCandidates(
-  { store, prefix }: ListSource,
+  { store, prefix }: RebuildSource,
   partition: TieredPartition,
   list: TieredName,
   next: number,
@@ -163,7 +163,7 @@ async function listCandidates(
 
 /** Undefined if the object is gone or has a corrupt batch. */
 async function describe(
-  { store, pace }: ListSource,
+  { store, pace }: RebuildSource,
   { key, base, term, nonce, sizeBytes: objectBytes }: Candidate,
 ): Promise<HeldExtent | undefined> {
   await pace?.take(objectBytes);

@@ -85,7 +85,7 @@ export class TierRemovals {
   }
 
   async #removeDropped(partitions: readonly TierablePartition[]): Promise<void> {
-    const { environment, rules, needs } = this.#options;
+    const { environment, rules, needs, problems } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     if (partitions.length === 0 || nowMs < this.#lookedAtMs + rules.droppedMs) return;
     const candidates = partitions.map((partition) => ({
@@ -97,12 +97,18 @@ export class TierRemovals {
     for (const { partition, led, dropped } of candidates) {
       if (this.#task.isStopped) return;
       const unneeded = await now.unneeded(led, withKeys(partition, dropped));
-      await this.#removeUnneeded(
-        partition,
-        unneeded.filter(({ whole }) => whole === undefined),
-      );
-      for (const list of unneeded.filter(({ whole }) => whole !== undefined)) {
-        if (await this.#removeListed(led, list, now)) await this.#removeUnneeded(partition, [list]);
+      try {
+        await this.#removeUnneeded(
+          partition,
+          unneeded.filter(({ whole }) => whole === undefined),
+        );
+        for (const list of unneeded.filter(({ whole }) => whole !== undefined)) {
+          if (await this.#removeListed(led, list, now)) await this.#removeUnneeded(partition, [list]);
+        }
+      } catch (error) {
+        if (!(error instanceof ObjectStoreError) || error.kind !== 'denied') throw error;
+        problems.failed('delete', error);
+        if (unneeded.length > DROPPED_MAX) await this.#forget(partition, unneeded);
       }
     }
     this.#lookedAtMs = nowMs;
@@ -132,13 +138,15 @@ export class TierRemovals {
   async #removeUnneeded(partition: TierablePartition, dropped: readonly DroppedObject[]): Promise<void> {
     for (let at = 0; at < dropped.length; at += REMOVED_AT_ONCE) {
       const some = dropped.slice(at, at + REMOVED_AT_ONCE);
-      try {
-        await this.#remove(some.map(({ key }) => this.#options.prefix + key));
-      } catch (error) {
-        const isForbidden = error instanceof ObjectStoreError && error.kind === 'denied';
-        if (!isForbidden || dropped.length <= DROPPED_MAX) throw error;
-        this.#options.problems.failed('delete', error);
-      }
+      await this.#remove(some.map(({ key }) => this.#options.prefix + key));
+      await this.#forget(partition, some);
+      if (partition.ledTerm === undefined) return;
+    }
+  }
+
+  async #forget(partition: TierablePartition, dropped: readonly DroppedObject[]): Promise<void> {
+    for (let at = 0; at < dropped.length; at += REMOVED_AT_ONCE) {
+      const some = dropped.slice(at, at + REMOVED_AT_ONCE);
       // If this step is skipped or fails, the current leader repeats the deletion.
       if (partition.ledTerm === undefined) return;
       await partition.forgetDropped(some).catch(() => undefined);

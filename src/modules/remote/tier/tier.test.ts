@@ -253,6 +253,20 @@ describe('Tier', () => {
     expect(bucket.keys()).toEqual([]);
   });
 
+  it('limits the dropped objects of every partition while deletes are denied', async () => {
+    const fixture = new Fixture({ partitions: 2 });
+    const [quiet, busy] = fixture.partitions;
+    fixture.fill(quiet!);
+    busy!.append(Array.from({ length: 1_100 }, () => testBatch({ valueBytes: OBJECT_BYTES })));
+    fixture.start();
+    await fixture.time.runFor(HOUR_MS);
+    fixture.bucket.faults.denied = true;
+    for (const log of fixture.partitions) log.moveStart(log.end);
+    expect(busy!.dropped.length).toBeGreaterThan(1_000);
+    await fixture.time.runFor(300_000);
+    expect([quiet!.dropped.length > 0, busy!.dropped.length]).toEqual([true, 0]);
+  });
+
   it('logs a missing or corrupt object once, and counts the failed reads', async () => {
     const { tier, lines, time } = new Fixture();
     const gone = new PartitionDamageError('tier/a/0/1', 'the object is gone');
@@ -261,7 +275,9 @@ describe('Tier', () => {
     }
     expect([lines.length, tier.damagedReads]).toEqual([2, 3]);
     expect(lines[0]).toContain('Restore it from an older version or a copy');
+    expect([...tier.unreadable]).toEqual([['topic-0', expect.stringContaining('checksum')]]);
     await time.runFor(HOUR_MS);
+    expect(tier.unreadable.size).toBe(0);
     tier.foundDamage('topic-0', gone);
     expect(lines).toHaveLength(3);
   });

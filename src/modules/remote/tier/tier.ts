@@ -103,6 +103,11 @@ export class Tier {
     return this.#problems.damagedReads;
   }
 
+  /** See {@link BucketProblems.unreadable}. */
+  get unreadable(): ReadonlyMap<string, string> {
+    return this.#problems.unreadable;
+  }
+
   foundDamage(partition: string, damage: PartitionDamageError): void {
     this.#repairs?.suspect(damage.path);
     this.#problems.foundDamage(partition, damage);
