@@ -34,6 +34,8 @@ export interface BrokerCore {
   readonly time: ClusterTime;
   /** In a test cluster, how much time has been skipped since `atMs`. */
   readonly skippedMsSince?: (atMs: number) => number;
+  /** The same since a record was stored. */
+  readonly skippedMsAt?: (topicId: string, partition: number, offset: number) => number;
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
   /** Authenticates a client of a module's own HTTP listener. */
   identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;

@@ -6,19 +6,21 @@
  * Compressed batches are walked on request, because a wrong offset delta makes consumers skip other producers' records.
  * A log can still hold batches that were never walked, so code that reads records must validate them (`records.ts`).
  *
- * They must be walked for compacted topics and for recompression. With CreateTime they must also be walked if the topic
- * limits timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
+ * They must be walked for compaction, delayed delivery and recompression. With CreateTime they must also be walked if
+ * the topic limits timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
  *
  * - sarama sends −1, which is below the base timestamp.
  * - kafkajs sorts timestamps as strings and skips records without one, so its maximum of several records can be wrong
  *   but plausible. It is recognized by leader epoch 0 (Java, franz-go and others send −1) and Produce v7 or lower. Old
  *   librdkafka versions also match, which only costs time.
  */
+
 import { Codec, canDecompress, decompress } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { boundedTime, claimedCodec, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
 import { RECORD_BYTES_MIN, RecordCursor } from './record-cursor.ts';
+import { runAtOf, runAtProblem } from './run-at-header.ts';
 
 const KAFKAJS_PRODUCE_VERSION_MAX = 7;
 const ZSTD_PRODUCE_VERSION_MIN = 7;
@@ -45,6 +47,8 @@ export interface InspectionLimits {
   readonly validatesCompressed?: boolean | undefined;
   /** True for compacted topics. */
   readonly needsKeys?: boolean | undefined;
+  /** Set for topics with delayed delivery: the latest time for which a job may be scheduled. */
+  readonly runAtMaxMs?: number | undefined;
   /** Always walks the records, and returns them as `decompressed`. */
   readonly keepsRecords?: boolean | undefined;
   /** Without it, `badRecords` has all invalid records. */
@@ -102,7 +106,7 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
 
   const decompressed = recordsToWalk(batch, limits);
   if (decompressed === undefined) return { kind: 'accepted', batch, maxTimestamp: boundedTime(batch.maxTimestamp) };
-  const { maxTimestamp, badRecords, badCount, isKeyMissing } = walk(batch, decompressed, limits);
+  const { maxTimestamp, badRecords, badCount, isInvalid } = walk(batch, decompressed, limits);
   if (badCount === 0) {
     const walkedBytes = decompressed.length;
     return limits.keepsRecords === true
@@ -110,8 +114,11 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
       : { kind: 'accepted', batch, maxTimestamp, walkedBytes };
   }
   const count = `${badCount} of ${batch.recordCount} records`;
-  return isKeyMissing
-    ? refusedRecords(ErrorCode.INVALID_RECORD, `${count} have no key, which a compacted topic needs`, badRecords)
+  const problem = limits.needsKeys
+    ? 'have no key, which a compacted topic needs'
+    : `are invalid. ${badRecords[0]?.message}`;
+  return isInvalid
+    ? refusedRecords(ErrorCode.INVALID_RECORD, `${count} ${problem}`, badRecords)
     : refusedRecords(
         ErrorCode.INVALID_TIMESTAMP,
         `${count} have a timestamp that the topic does not allow`,
@@ -186,6 +193,7 @@ function shouldWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
 
 function mustWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
   if (batch.codec === Codec.none || limits.needsKeys === true || limits.keepsRecords === true) return true;
+  if (limits.runAtMaxMs !== undefined) return true;
   if (limits.logAppendTime) return false;
   if (limits.timestampMinMs !== undefined || limits.timestampMaxMs !== undefined) return true;
   if (batch.maxTimestamp < batch.baseTimestamp) return true;
@@ -196,7 +204,8 @@ interface Walked {
   readonly maxTimestamp: number;
   readonly badRecords: readonly BadRecord[];
   readonly badCount: number;
-  readonly isKeyMissing: boolean;
+  /** The problem is not a timestamp. */
+  readonly isInvalid: boolean;
 }
 
 /** Throws {@link ProtocolError} if the records do not match the header. */
@@ -205,18 +214,19 @@ function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): 
   const { baseTimestamp } = batch;
   const { timestampMinMs = Number.NEGATIVE_INFINITY, timestampMaxMs = Number.POSITIVE_INFINITY } = limits;
   const badRecords: BadRecord[] = [];
-  const keyless: BadRecord[] = [];
+  const invalid: BadRecord[] = [];
   const { listedRecordsMax = batch.recordCount } = limits;
   let mistimedCount = 0;
-  let keylessCount = 0;
+  let invalidCount = 0;
   let max = Number.NEGATIVE_INFINITY;
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
-    if (limits.needsKeys === true && !cursor.hasKey && keylessCount++ < listedRecordsMax) {
-      const message = keyless.length < EXPLAINED_RECORDS_MAX ? 'A compacted topic needs a key in every record' : null;
-      keyless.push({ index: cursor.index, message });
+    const problem = problemOf(cursor, limits);
+    if (problem !== undefined && invalidCount++ < listedRecordsMax) {
+      const message = invalid.length < EXPLAINED_RECORDS_MAX ? problem : null;
+      invalid.push({ index: cursor.index, message });
     }
     const timestamp = boundedTime(baseTimestamp + cursor.timestampDelta);
     if (timestamp > max) max = timestamp;
@@ -228,9 +238,14 @@ function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): 
     const message = isExplained ? `Timestamp ${timestamp} is not within ${range}` : null;
     badRecords.push({ index: cursor.index, message });
   }
-  return keylessCount > 0
-    ? { maxTimestamp: max, badRecords: keyless, badCount: keylessCount, isKeyMissing: true }
-    : { maxTimestamp: max, badRecords, badCount: mistimedCount, isKeyMissing: false };
+  return invalidCount > 0
+    ? { maxTimestamp: max, badRecords: invalid, badCount: invalidCount, isInvalid: true }
+    : { maxTimestamp: max, badRecords, badCount: mistimedCount, isInvalid: false };
+}
+
+function problemOf(record: RecordCursor, { needsKeys, runAtMaxMs }: InspectionLimits): string | undefined {
+  if (needsKeys === true && !record.hasKey) return 'A compacted topic needs a key in every record';
+  return runAtMaxMs === undefined ? undefined : runAtProblem(runAtOf(record), runAtMaxMs);
 }
 
 function refusedRecords(errorCode: ErrorCode, message: string, badRecords: readonly BadRecord[]): Inspection {

@@ -39,16 +39,18 @@ export const DECOMPRESSED_BYTES_MAX_DEFAULT = BATCH_BYTES_MAX;
 export function readRecords(batch: RecordBatch, decompressedBytesMax = DECOMPRESSED_BYTES_MAX_DEFAULT): LogRecord[] {
   const cursor = openCursor(batch, decompressedBytesMax);
   const records: LogRecord[] = [];
-  while (cursor.next()) {
-    records.push({
-      offset: offsetAt(batch, cursor),
-      timestamp: timestampAt(batch, cursor),
-      key: cursor.key,
-      value: cursor.value,
-      headers: cursor.headers(),
-    });
-  }
+  while (cursor.next()) records.push(recordAt(batch, cursor));
   return records;
+}
+
+export function recordAt(batch: RecordBatch, cursor: RecordCursor): LogRecord {
+  return {
+    offset: offsetAt(batch, cursor),
+    timestamp: timestampAt(batch, cursor),
+    key: cursor.key,
+    value: cursor.value,
+    headers: cursor.headers(),
+  };
 }
 
 /**
@@ -94,6 +96,7 @@ export interface BatchOptions {
   readonly producerId?: number | undefined;
   readonly producerEpoch?: number | undefined;
   readonly baseSequence?: number | undefined;
+  readonly isLogAppendTime?: boolean | undefined;
   readonly isTransactional?: boolean | undefined;
   readonly isControl?: boolean | undefined;
   /** Omit for an uncompressed batch. */
@@ -128,7 +131,7 @@ export function encodeRecordBatch(records: readonly NewRecord[], options: BatchO
   return batch;
 }
 
-function openCursor(batch: RecordBatch, decompressedBytesMax: number): RecordCursor {
+export function openCursor(batch: RecordBatch, decompressedBytesMax = DECOMPRESSED_BYTES_MAX_DEFAULT): RecordCursor {
   return new RecordCursor(decompress(batch.codec, batch.records, decompressedBytesMax), batch.recordCount);
 }
 

@@ -66,6 +66,8 @@ export const LEVEL = {
   retentionPause: 16,
   /** The data directory lists the log starts and the deleted topics. */
   deletionsFile: 16,
+  /** Share groups get delayed jobs when they are due, and can run the jobs of each key in order. */
+  delayedJobs: 16,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -123,9 +123,9 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     requires: ['queues'],
     isFocused: true,
     file: PARTITION,
-    find: 'this.#sweepWithin(SWEEP_MS.max);',
+    find: 'this.#sweep.within(SWEEP_MS.max);',
     replace:
-      'this.#sweepWithin(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#ready.set(range, range.value);',
+      'this.#sweep.within(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#ready.set(range, range.value);',
   },
   {
     name: 'lease-not-inherited',

@@ -96,6 +96,13 @@ export const SHARE_CONFIGS = {
     default: 'read_uncommitted',
     documentation: 'Whether a share group gets the records of open and aborted transactions.',
   }),
+  'share.key.ordering.enable': {
+    ...boolean({
+      default: false,
+      documentation: 'Records with the same key are delivered one at a time, in the order of their offsets.',
+    }),
+    levelOf: () => LEVEL.delayedJobs,
+  },
   'share.renew.acknowledge.enable': boolean({ default: true, documentation: 'Members may renew their locks.' }),
   'share.retry.backoff.ms': withShareGroups(
     int({

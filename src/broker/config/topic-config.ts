@@ -62,6 +62,22 @@ export const TOPIC_CONFIGS = {
   'compression.lz4.level': topic(COMPRESSION_LEVELS['compression.lz4.level'], 'compression.lz4.level'),
   'compression.type': topic(COMPRESSION_TYPE, 'compression.type'),
   'compression.zstd.level': topic(COMPRESSION_LEVELS['compression.zstd.level'], 'compression.zstd.level'),
+  'delayed.delivery.enable': since(
+    LEVEL.delayedJobs,
+    boolean({
+      default: false,
+      documentation:
+        'Share groups get a record with the header flotilla-run-at only from that time on, and retention waits for it. It cannot be turned off again, and excludes compaction.',
+    }),
+  ),
+  'delayed.delivery.max.ms': since(
+    LEVEL.delayedJobs,
+    long({
+      default: 2_592_000_000,
+      min: 0,
+      documentation: 'With delayed.delivery.enable, a record whose time is further ahead than this is rejected.',
+    }),
+  ),
   'delete.retention.ms': topic(
     long({
       default: 86_400_000,
@@ -286,11 +302,12 @@ export function topicConfigCandidates(name: TopicConfigName, layers: ConfigLayer
   const candidates: ConfigCandidate[] = [];
   const own = layers.topicConfigs.get(name);
   if (own !== undefined) candidates.push({ name, value: own, source: CONFIG_SOURCE.topic });
-  // A default that changes later must not start to compact records that are in the bucket.
-  const isTiered = TOPIC_CONFIGS['remote.storage.enable'].parse(
-    layers.topicConfigs.get('remote.storage.enable') ?? 'false',
+  // A default that changes later must not start to compact delayed jobs, or records that are in the bucket.
+  const excludesCompaction = (['remote.storage.enable', 'delayed.delivery.enable'] as const).some((each) =>
+    TOPIC_CONFIGS[each].parse(layers.topicConfigs.get(each) ?? 'false'),
   );
-  const isInherited = (value: string): boolean => !(isTiered && name === 'cleanup.policy' && value.includes('compact'));
+  const isInherited = (value: string): boolean =>
+    !(excludesCompaction && name === 'cleanup.policy' && value.includes('compact'));
   const clusterDefault = layers.dynamicBrokerConfigs.get('');
   for (const [configs, source] of [
     [clusterDefault, CONFIG_SOURCE.dynamicClusterDefault],
@@ -335,6 +352,7 @@ export function resolveTopicSettings(
     retentionMs: policy === 'none' ? -1 : value('retention.ms'),
     retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
     unfinishedRetentionMs: value('retention.unfinished.ms'),
+    delayMaxMs: value('delayed.delivery.enable') ? value('delayed.delivery.max.ms') : undefined,
     futureTimestamps: value('retention.future.timestamps'),
     segmentBytes: value('segment.bytes'),
     segmentMs: value('segment.ms'),

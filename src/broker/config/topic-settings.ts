@@ -24,6 +24,8 @@ export interface TopicSettings {
   readonly retentionBytes: number;
   /** retention.unfinished.ms. The default is 0. */
   readonly unfinishedRetentionMs?: number;
+  /** delayed.delivery.max.ms. Undefined unless delayed.delivery.enable is true. */
+  readonly delayMaxMs?: number | undefined;
   /** retention.future.timestamps. The default is `auto`. */
   readonly futureTimestamps?: 'auto' | 'expire' | 'keep';
   readonly segmentBytes: number;

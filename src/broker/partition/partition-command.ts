@@ -23,6 +23,7 @@
  *     40               9      see digested-batches.ts
  *     evictProducers   10     beforeMs int64 | the leader's applied index int64
  *     60 to 63         15     see shares/share-command.ts
+ *     64               16     see shares/share-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings

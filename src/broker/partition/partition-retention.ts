@@ -1,4 +1,4 @@
-/** Enforces retention on the leader, except for records that are waiting for a share group or the Iceberg export. */
+/** Enforces retention on the leader, except for records that wait for their time, a share group or the Iceberg export. */
 
 import { offset } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
@@ -9,6 +9,8 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import { type RetainedSegment, type RetentionSettings, retentionLogStart } from './retention.ts';
 import type { RetentionHold } from './retention-hold.ts';
+import type { DelayedJob } from './shares/delay-block.ts';
+import { DelayHold } from './shares/delay-hold.ts';
 import { type StoredPart, withEvenPieces } from './tier/stored-parts.ts';
 
 export interface PartitionRetentionOptions {
@@ -16,6 +18,7 @@ export interface PartitionRetentionOptions {
   readonly stateMachine: PartitionStateMachine;
   readonly settings: () => TopicSettings;
   readonly confirmSettings: ConfirmSettings;
+  readonly onFailure: (error: Error) => void;
   /** Undefined if retention never waits for the export. */
   readonly hold: RetentionHold | undefined;
   readonly restored: RestoredRecords | undefined;
@@ -25,6 +28,9 @@ export interface PartitionRetentionOptions {
 
 export class PartitionRetention {
   readonly #options: PartitionRetentionOptions;
+  /** Created for topics with delayed jobs. */
+  #delayHold: DelayHold | undefined;
+  #searched: Promise<void> | undefined;
   #isMoving = false;
   /** Resolves when the latest move of the log start has ended. */
   #moved: Promise<void> | undefined;
@@ -40,6 +46,20 @@ export class PartitionRetention {
     const { isReady, logStartOffset } = this.#options.log;
     const part = this.#blockedBy;
     return part && isReady && !this.#expiresFuture && part.nextOffset > logStartOffset ? part : undefined;
+  }
+
+  /** The delayed job that keeps the partition above retention.bytes, if one does. */
+  get oversizedBy(): DelayedJob | undefined {
+    const { log, settings } = this.#options;
+    const job = this.#delayHold?.heldBy;
+    if (job === undefined || !log.isReady || job.offset < log.logStartOffset) return undefined;
+    const limits = { retentionMs: -1, retentionBytes: settings().retentionBytes };
+    return job.offset < (this.#start(log.parts, limits, undefined, false) ?? 0) ? job : undefined;
+  }
+
+  /** Resolves when the last {@link maintain} has searched the expired records for delayed jobs. */
+  async searched(): Promise<void> {
+    await this.#searched;
   }
 
   /** If `nowMs` is undefined, time-based retention is skipped. `adjust` changes retention.ms for this round. */
@@ -63,7 +83,12 @@ export class PartitionRetention {
         this.#isMoving = false;
         resolve();
       };
-      confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
+      const move = (to: number): void => {
+        if (to <= log.logStartOffset) return done();
+        confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
+      };
+      if (settings().delayMaxMs === undefined) move(to);
+      else this.#searched = this.#sparingDelayed(to, nowMs).then(move).catch(this.#options.onFailure);
     });
   }
 
@@ -101,13 +126,30 @@ export class PartitionRetention {
     return retentionMs < 0 ? retentionMs : retentionMs + unfinishedRetentionMs;
   }
 
+  /** The offset below which all share groups have finished. Undefined if there is none. */
+  get #finishedTo(): number | undefined {
+    const { groups } = this.#options.stateMachine.shares;
+    return groups.size === 0 ? undefined : Math.min(...Array.from(groups.values(), ({ startOffset }) => startOffset));
+  }
+
+  async #sparingDelayed(wanted: number, nowMs = Number.NEGATIVE_INFINITY): Promise<number> {
+    const { log, settings } = this.#options;
+    const before = { settings: settings(), term: log.leaderEpoch, finishedTo: this.#finishedTo ?? 0 };
+    this.#delayHold ??= new DelayHold(log);
+    const rules = { nowMs, finishedTo: before.finishedTo, unfinishedMs: this.#unfinishedMs };
+    const freeTo = await this.#delayHold.freeTo(wanted, rules);
+    const isOutdated = settings() !== before.settings || (this.#finishedTo ?? 0) < before.finishedTo;
+    if (isOutdated || !log.isReady || log.leaderEpoch !== before.term) return 0;
+    return freeTo === wanted ? wanted : (log.parts.findLast(({ nextOffset }) => nextOffset <= freeTo)?.nextOffset ?? 0);
+  }
+
   #sparingUnfinished(
     wanted: number | undefined,
     nowMs: number | undefined,
     adjust: (retentionMs: number) => number,
   ): number | undefined {
-    const { log, stateMachine, settings } = this.#options;
-    const needed = Math.min(...Array.from(stateMachine.shares.groups.values(), ({ startOffset }) => startOffset));
+    const { log, settings } = this.#options;
+    const needed = this.#finishedTo ?? Number.POSITIVE_INFINITY;
     if (wanted === undefined || wanted <= needed) return wanted;
     const { parts } = log;
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(this.#unfinishedMs) };

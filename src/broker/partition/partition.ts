@@ -181,6 +181,7 @@ export class Partition implements PartitionLog {
       confirmSettings: confirmDeletion,
       stateMachine: options.stateMachine,
       settings: options.settings,
+      onFailure: options.resources.onFailure,
       hold: options.hold,
       restored: options.restored,
     });
@@ -331,6 +332,10 @@ export class Partition implements PartitionLog {
     return this.#settings().cleanupPolicy !== 'compact';
   }
 
+  get hasDelays(): boolean {
+    return this.#settings().delayMaxMs !== undefined;
+  }
+
   get unfitCopyBytes(): number | undefined {
     return this.#stateMachine.log.unfitCopy?.sizeBytes;
   }
@@ -358,9 +363,10 @@ export class Partition implements PartitionLog {
   }
 
   #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
-    const { timestampBeforeMaxMs, timestampAfterMaxMs } = settings;
+    const { timestampBeforeMaxMs, timestampAfterMaxMs, delayMaxMs } = settings;
     const isTimeLimited = Math.min(timestampBeforeMaxMs, timestampAfterMaxMs) < Number.MAX_SAFE_INTEGER;
-    const nowMs = isTimeLimited ? (this.#resources.stampMs() ?? this.#resources.clock.wallMs()) : 0;
+    const needsTime = isTimeLimited || delayMaxMs !== undefined;
+    const nowMs = needsTime ? (this.#resources.stampMs() ?? this.#resources.clock.wallMs()) : 0;
     return {
       produceVersion,
       batchBytesMax: settings.maxMessageBytes,
@@ -369,6 +375,7 @@ export class Partition implements PartitionLog {
       timestampMinMs: isTimeLimited ? timestampMin(nowMs, timestampBeforeMaxMs) : undefined,
       timestampMaxMs: isTimeLimited ? timestampMax(nowMs, timestampAfterMaxMs) : undefined,
       validatesCompressed: this.#validatesCompressed,
+      runAtMaxMs: delayMaxMs === undefined ? undefined : runAtMax(nowMs, delayMaxMs),
       needsKeys: settings.cleanupPolicy !== 'delete',
     };
   }
@@ -742,6 +749,11 @@ function sequenceIn(records: Uint8Array): SequencedBatch | undefined {
 /** Undefined means no limit, as with the default of the largest int64. */
 function timestampMin(nowMs: number, beforeMaxMs: number): number | undefined {
   return beforeMaxMs >= nowMs ? undefined : nowMs - beforeMaxMs;
+}
+
+/** The margin lets a producer whose clock is a little ahead use the longest delay. */
+function runAtMax(nowMs: number, delayMaxMs: number): number {
+  return nowMs + delayMaxMs + Math.min(delayMaxMs / 100, 60_000);
 }
 
 function timestampMax(nowMs: number, afterMaxMs: number): number | undefined {

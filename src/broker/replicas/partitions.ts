@@ -388,6 +388,7 @@ export class Partitions {
     adjust: { retention(retentionMs: number): number; compaction: AdjustLimits },
   ): Promise<void> {
     for (const { retention } of this.#open) retention.maintain(nowMs, adjust.retention);
+    for (const { retention } of this.#open) await retention.searched();
     await this.#cleaner?.run(nowMs, adjust.compaction);
   }
 

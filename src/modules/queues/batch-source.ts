@@ -2,13 +2,18 @@
  * Finds the batch at an offset without waiting. Members take a few records at a time, so a read covers a window of
  * batches, which is kept for their next fetches.
  */
+
 import type { Isolation, PartitionLog, ReadResult } from '../../broker/partition/partition-log.ts';
-import { ErrorCode, errorName } from '../../kafka-protocol/error-codes.ts';
-import { iterateBatches, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { batchesOf } from '../../broker/partition/scan-records.ts';
+import type { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { Timers } from '../../std/environment.ts';
 import { UNPACKED_BYTES_MAX, UnpackedBatch } from './unpacked-batch.ts';
 
 const WINDOW_BYTES = 512 * 1024;
+/** For a read that does not begin within so many offsets after the previous one. */
+const SCATTERED = { offsets: 64, windowBytes: 32 * 1024 };
+const WINDOWS_BYTES_MAX = 8 * 1024 * 1024;
+const SINGLES = { bytesMax: 4 * 1024 * 1024, overheadBytes: 400 };
 const RETRY_MS = 500;
 
 interface Window {
@@ -47,6 +52,8 @@ export interface BatchSourceOptions {
   readonly timers: Timers;
   readonly budget: WindowBudget;
   readonly windowsMax: number;
+  /** The offsets may be far apart, so a window is large only while reads follow each other. */
+  readonly isScattered?: boolean;
   /** A batch that was missing is worth asking for again. */
   readonly onReady: () => void;
   readonly fail: (error: unknown) => void;
@@ -59,6 +66,11 @@ export class BatchSource {
   /** Only batches of the windows, the oldest first. */
   readonly #unpacked = new Map<RecordBatch, UnpackedBatch | undefined>();
   #unpackedBytes = 0;
+  /** Batches of one record each, by offset. */
+  readonly #singles = new Map<number, RecordBatch>();
+  #singlesBytes = 0;
+  /** Where the latest window ends. */
+  #readTo = 0;
   #busy: NoBatch | undefined;
 
   constructor(options: BatchSourceOptions) {
@@ -69,8 +81,21 @@ export class BatchSource {
     return this.#busy === 'unavailable';
   }
 
+  get hasRoomForSingles(): boolean {
+    return this.#singlesBytes < SINGLES.bytesMax;
+  }
+
+  /** Keeps a copy of a record that is far from all others until it is first asked for, which saves a read. */
+  keepSingle(batch: RecordBatch): void {
+    this.#singles.set(batch.baseOffset, batch);
+    this.#singlesBytes += batch.sizeBytes + SINGLES.overheadBytes;
+    this.#account();
+  }
+
   /** The batch that contains the offset, or else the next one. */
   batchAt(offset: number, isolation: Isolation): RecordBatch | NoBatch {
+    const single = this.#singles.get(offset);
+    if (single !== undefined) return this.#takeSingle(single);
     const index = this.#windows.findIndex(
       (each) => each.from <= offset && offset < each.to && each.isolation === isolation,
     );
@@ -96,18 +121,37 @@ export class BatchSource {
       this.#forget(older);
     }
     this.#unpacked.set(batch, unpacked);
-    this.#setWindows(this.#windows);
+    this.#account();
     return unpacked;
   }
 
   clear(): void {
-    if (this.#windows.length > 0) this.#setWindows([]);
+    if (this.#windows.length + this.#singles.size === 0) return;
+    this.#singles.clear();
+    this.#singlesBytes = 0;
+    this.#setWindows([]);
+  }
+
+  dropWindowsBelow(offset: number): void {
+    if (this.#windows.some(({ to }) => to <= offset)) this.#setWindows(this.#windows.filter(({ to }) => to > offset));
+  }
+
+  dropSinglesBelow(offset: number): void {
+    for (const single of this.#singles.values()) if (single.baseOffset < offset) this.#takeSingle(single);
+  }
+
+  #takeSingle(single: RecordBatch): RecordBatch {
+    this.#singles.delete(single.baseOffset);
+    this.#singlesBytes -= single.sizeBytes + SINGLES.overheadBytes;
+    this.#account();
+    return single;
   }
 
   #read(offset: number, isolation: Isolation): void {
-    const { log, onReady, fail } = this.#options;
+    const { log, isScattered, onReady, fail } = this.#options;
+    const isJump = isScattered && (offset < this.#readTo || offset > this.#readTo + SCATTERED.offsets);
     this.#busy = log.prepareRead(offset) ? 'unavailable' : 'reading';
-    const read = log.read(offset, WINDOW_BYTES, true, isolation);
+    const read = log.read(offset, isJump ? SCATTERED.windowBytes : WINDOW_BYTES, true, isolation);
     if (!(read instanceof Promise)) return this.#keep(offset, isolation, read);
     read
       .then((result) => this.#keep(offset, isolation, result))
@@ -135,7 +179,10 @@ export class BatchSource {
       batches,
       position: 0,
     };
-    this.#setWindows([window, ...this.#windows.slice(0, windowsMax - 1)]);
+    const kept = this.#windows.slice(0, windowsMax - 1);
+    while (bytesOf(kept) > WINDOWS_BYTES_MAX) kept.pop();
+    this.#readTo = window.to;
+    this.#setWindows([window, ...kept]);
   }
 
   #forget(batch: RecordBatch): void {
@@ -147,16 +194,14 @@ export class BatchSource {
     for (const { batches } of this.#windows.filter((each) => !windows.includes(each)))
       for (const batch of batches) this.#forget(batch);
     this.#windows = windows;
-    this.#options.budget.set(
-      this,
-      windows.reduce((sum, { sizeBytes }) => sum + sizeBytes, this.#unpackedBytes),
-    );
+    this.#account();
+  }
+
+  #account(): void {
+    this.#options.budget.set(this, bytesOf(this.#windows) + this.#unpackedBytes + this.#singlesBytes);
   }
 }
 
-/** Batches that reach the offset, or the reason why the read has none. */
-export function batchesOf({ errorCode, problem, records }: ReadResult, offset: number): RecordBatch[] | string {
-  if (errorCode !== ErrorCode.NONE) return problem ?? errorName(errorCode);
-  const batches = records.flatMap((piece) => [...iterateBatches(piece)]);
-  return (batches.at(-1)?.lastOffset ?? -1) >= offset ? batches : 'the read returned no records';
+function bytesOf(windows: readonly Window[]): number {
+  return windows.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }

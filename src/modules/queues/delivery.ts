@@ -47,15 +47,18 @@ export class Allowance {
 /** The records of one partition that are on their way to a member. */
 export class Delivery {
   readonly memberId: string;
+  readonly isForWorker: boolean;
   /** It consists of one suspect. */
   isSuspect = false;
   /** The result of storing its lease, if it has one. */
   lease: Promise<ErrorCode> | undefined;
   /** With the number of earlier deliveries. */
   readonly #ranges = new OffsetRanges<number>();
-  readonly #batches: { readonly batch: RecordBatch; readonly source: Unpacker }[] = [];
+  /** A whole batch replaces the copies of its single records. */
+  readonly #batches = new OffsetRanges<{ readonly batch: RecordBatch; readonly source: Unpacker }>();
 
-  constructor(memberId: string) {
+  constructor(memberId: string, isForWorker = false) {
+    this.isForWorker = isForWorker;
     this.memberId = memberId;
   }
 
@@ -67,19 +70,19 @@ export class Delivery {
     return this.#ranges.size;
   }
 
-  /** Batches are added in ascending order. */
-  has({ baseOffset }: RecordBatch): boolean {
-    return this.#batches.at(-1)?.batch.baseOffset === baseOffset;
+  has({ baseOffset, lastOffset }: RecordBatch): boolean {
+    const known = this.#batches.firstFrom(baseOffset);
+    return known?.from === baseOffset && known.to > lastOffset;
   }
 
   add(span: OffsetSpan, deliveries: number, batch: RecordBatch, source: Unpacker): void {
     this.#ranges.set(span, deliveries);
-    if (!this.has(batch)) this.#batches.push({ batch, source });
+    if (!this.has(batch)) this.#batches.set({ from: batch.baseOffset, to: batch.lastOffset + 1 }, { batch, source });
   }
 
   records(): Uint8Array[] {
     let unpackedBytes = 0;
-    return this.#batches.map(({ batch, source }) => {
+    return this.#batches.all.map(({ value: { batch, source } }) => {
       const acquired = this.#ranges.within({ from: batch.baseOffset, to: batch.lastOffset + 1 });
       if (2 * sizeOf(acquired) > batch.recordCount || unpackedBytes >= UNPACKED_BYTES_MAX) return batch.bytes;
       const unpacked = source.unpack(batch);

@@ -10,6 +10,7 @@ import {
 } from '../../broker/config/share-configs.ts';
 import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
 import { fullest, LimitMeter } from '../../broker/limits/limit-meter.ts';
+import type { BrokerCore } from '../../broker/module.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
@@ -39,6 +40,8 @@ export interface LedSharesOptions {
   readonly timers: Timers;
   readonly stampMs: () => number;
   readonly skippedMsSince?: ((atMs: number) => number) | undefined;
+  readonly skippedMsAt?: BrokerCore['skippedMsAt'];
+  readonly agreedMs: () => number;
   readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
   readonly onDeadRecords: (share: SharePartition) => void;
   readonly fail: (error: unknown) => void;
@@ -57,8 +60,10 @@ export class LedShares {
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
   readonly #starting = new Set<string>();
+  /** The groups that start again once their earlier proposals have ended. */
+  readonly #restarting = new Map<ShareState | undefined, Promise<SharePartition | undefined>>();
   readonly #resolveConfigs: ResolveShareConfigs;
-  /** The records of all partitions that wait for another attempt or a dead letter. */
+  /** The records of all partitions that wait for another attempt, a dead letter or their key. */
   #waiting = { count: 0, countedMs: Number.NEGATIVE_INFINITY };
   #isStopped = false;
 
@@ -115,9 +120,9 @@ export class LedShares {
   /** Undefined until the leader is ready and the group has started in the partition. */
   find(log: Partition, groupId: string): SharePartition | undefined {
     const state = log.shares.get(groupId);
-    if (state === undefined || !log.isReady || this.#isStopped) return undefined;
+    if (state === undefined || !log.isReady || this.#isStopped || this.#restarting.has(state)) return undefined;
     const known = this.#running.get(state);
-    if (known?.share.host.isCurrent()) return known.share;
+    if (known?.share.host.isCurrent()) return known.share.newJobs.isOutdated ? this.#restart(known) : known.share;
     if (known !== undefined) this.#close(known);
     return this.#run(log, groupId, state);
   }
@@ -126,7 +131,7 @@ export class LedShares {
   start(log: Partition, groupId: string): boolean {
     const { cluster, coordinatorOf, stampMs, timers, fail } = this.#options;
     const key = `${log.groupId} ${groupId}`;
-    if (!log.isReady || this.#isStopped || this.#starting.has(key)) return true;
+    if (!log.isReady || this.#isStopped || this.#starting.has(key) || log.shares.has(groupId)) return true;
     if (log.shares.size >= SHARE_GROUPS_PER_PARTITION_MAX) {
       this.#groupMeter.rejected(`group ${shortened(groupId)}`);
       return false;
@@ -152,7 +157,8 @@ export class LedShares {
         ? ErrorCode.NONE
         : await changeShare(log, { kind: action, groupId, offset: target.offset ?? 0 });
     if (!log.isReady || this.#isStopped) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
-    const share = this.find(log, groupId);
+    const share = this.find(log, groupId) ?? (await this.#restarting.get(log.shares.get(groupId)));
+    if (share === undefined && log.shares.has(groupId)) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     return {
       errorCode,
       progress: share?.progress(),
@@ -162,7 +168,7 @@ export class LedShares {
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
-    const { clock, timers, stampMs, onDeadRecords, fail } = this.#options;
+    const { clock, timers, stampMs, agreedMs, skippedMsAt, onDeadRecords, fail } = this.#options;
     const term = log.leaderEpoch;
     const isCurrent = (): boolean =>
       this.#running.get(state) === running &&
@@ -176,10 +182,13 @@ export class LedShares {
       clock,
       timers,
       stampMs,
+      agreedMs,
       isCurrent,
       fail,
       budget: this.budget,
       skippedMsSince: this.#options.skippedMsSince,
+      skippedMsAt: skippedMsAt && ((offset) => skippedMsAt(log.topicId, log.partition, offset)),
+      restart: () => this.#restart(running),
       waitingMax: () => this.#waitingMaxOf(share),
       hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
@@ -189,7 +198,7 @@ export class LedShares {
     });
     const running: Running = {
       share,
-      unsubscribe: log.onChange(() => (isCurrent() ? share.review() : this.#close(running))),
+      unsubscribe: log.onChange(() => (isCurrent() ? this.find(log, groupId)?.review() : this.#close(running))),
     };
     this.#running.set(state, running);
     share.start();
@@ -207,6 +216,18 @@ export class LedShares {
     }
   }
 
+  #restart(running: Running): undefined {
+    const { log, groupId, state } = running.share.host;
+    if (this.#running.get(state) !== running) return;
+    this.#close(running);
+    const restarted = running.share.drained().then(() => {
+      this.#restarting.delete(state);
+      return this.find(log, groupId);
+    });
+    this.#restarting.set(state, restarted);
+    restarted.catch(this.#options.fail);
+  }
+
   #close(running: Running): void {
     const { log, groupId, state } = running.share.host;
     running.unsubscribe();
@@ -218,8 +239,8 @@ export class LedShares {
   #waitingMaxOf(share: SharePartition): number {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#waiting.countedMs >= RECOUNT_MS)
-      this.#waiting = { count: this.all().reduce((sum, each) => sum + each.waitingCount, 0), countedMs: nowMs };
-    const room = share.waitingCount + WAITING_RECORDS_MAX.broker - this.#waiting.count;
+      this.#waiting = { count: this.all().reduce((sum, each) => sum + each.heldCount, 0), countedMs: nowMs };
+    const room = share.heldCount + WAITING_RECORDS_MAX.broker - this.#waiting.count;
     return Math.min(this.configuredWaitingMax, Math.max(WAITING_RECORDS_MAX.assured, room));
   }
 }

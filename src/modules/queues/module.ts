@@ -1,8 +1,10 @@
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
+import { Partition } from '../../broker/partition/partition.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';
 import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter-topic.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
+import { delayHoldFindings } from './health/intake-findings.ts';
 import { LedShares } from './led-shares.ts';
 import { queueFindings } from './queue-findings.ts';
 import { QUEUE_METRICS } from './queue-metrics.ts';
@@ -29,7 +31,9 @@ export function queuesModule(
     clock: environment.clock,
     timers: environment.timers,
     stampMs: () => time.stampNowMs(),
+    agreedMs: () => time.agreedMs() ?? Number.NEGATIVE_INFINITY,
     skippedMsSince: core.skippedMsSince,
+    skippedMsAt: core.skippedMsAt,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
   });
@@ -60,7 +64,10 @@ export function queuesModule(
         handlers: (services) => shareHandlers({ ...services, shares, sessions }),
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
         limits: [...sessions.limits, ...shares.limits],
-        findings: () => queueFindings(shares, deadLetters),
+        findings: () => [
+          ...queueFindings(shares, deadLetters),
+          ...delayHoldFindings([...cluster.partitions()].filter((log) => log instanceof Partition)),
+        ],
         stop: () => shares.stop(),
       };
     },

@@ -4,6 +4,7 @@ import { sizeOf } from '../../broker/partition/shares/offset-ranges.ts';
 import { counted } from '../../std/counted.ts';
 import type { DeadLetters } from './dead-letters/dead-letters.ts';
 import { byGroup } from './health/affected-groups.ts';
+import { intakeFindings } from './health/intake-findings.ts';
 import { adviseDescribing, jobFindings } from './health/job-findings.ts';
 import { retentionFindings } from './health/retention-findings.ts';
 import type { LedShares } from './led-shares.ts';
@@ -40,6 +41,7 @@ export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Gen
     };
   }
   yield* jobFindings(all);
+  yield* intakeFindings(all);
   yield* retentionFindings(all);
 }
 

@@ -18,6 +18,8 @@ import type { ShareHost } from './share-host.ts';
 
 /** How long a worker has to claim its leases on a new connection. The jobs of a crashed one wait this long. */
 const RECONNECT_MS = 3000;
+/** Each lease is stored with its member's id. Other clients never claim theirs, so their ids can be cut. */
+export const WORKER_ID_LENGTH_MAX = 64;
 const LEASE_MARGIN_MAX_MS = 10_000;
 const INT32_MAX = 2 ** 31 - 1;
 const REASONS = {
@@ -194,7 +196,8 @@ export class RecordLocks {
 }
 
 export function leased({ from, to, value: { deliveries, memberId, isSuspect } }: Locked): Settlement {
-  return { from, to, outcome: 'leased', deliveries, details: { ...NO_DETAILS, memberId, isSuspect } };
+  const details = { ...NO_DETAILS, memberId: memberId.slice(0, WORKER_ID_LENGTH_MAX), isSuspect };
+  return { from, to, outcome: 'leased', deliveries, details };
 }
 
 export function returned({ from, to, value: { deliveries, isSuspect } }: Locked, delayMs = 0): Settlement {

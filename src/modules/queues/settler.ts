@@ -1,4 +1,5 @@
 /** Proposes a share group's settlements, and retries those that Raft has no room for. */
+import type { Rescheduling } from '../../broker/partition/shares/delay-block.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
 import { encodeShareCommand, type ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { awaitsAttempt } from '../../broker/partition/shares/share-state.ts';
@@ -9,6 +10,10 @@ import type { ShareHost } from './share-host.ts';
 const SETTLEMENTS_MAX = 500;
 const RETRY_MS = 50;
 
+type Proposal =
+  | { readonly kind: 'settle'; readonly settlements: readonly Settlement[] }
+  | ({ readonly kind: 'reschedule'; readonly logStartOffset: number } & Rescheduling);
+
 export class Settler {
   readonly #host: ShareHost;
   readonly #onApplied: (settlements: readonly Settlement[]) => void;
@@ -16,6 +21,8 @@ export class Settler {
   /** The settlements of this turn. A fetch's acknowledgements and its new leases thus share an entry. */
   #next: { readonly settlements: Settlement[]; readonly result: Promise<ErrorCode> } | undefined;
   #allResults: Promise<ErrorCode> = Promise.resolve(ErrorCode.NONE);
+  #inFlight = 0;
+  #onDrained: (() => void) | undefined;
   #isClosed = false;
 
   constructor(host: ShareHost, onApplied: (settlements: readonly Settlement[]) => void) {
@@ -39,6 +46,20 @@ export class Settler {
     return this.#next.result;
   }
 
+  /** Also fails, with OFFSET_OUT_OF_RANGE and without effect, if the log start moves meanwhile. */
+  reschedule(change: Rescheduling): Promise<ErrorCode> {
+    const { logStartOffset } = this.#host.log;
+    return new Promise((done) => this.#propose({ kind: 'reschedule', logStartOffset, ...change }, done));
+  }
+
+  /** After {@link close}, waits until no proposal can change the state any more in this term. */
+  drained(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#inFlight === 0) resolve();
+      else this.#onDrained = resolve;
+    });
+  }
+
   /** Waits for all settlements so far. */
   settled(): Promise<ErrorCode> {
     return this.#allResults;
@@ -54,7 +75,8 @@ export class Settler {
     this.#next = undefined;
     const commands: Promise<ErrorCode>[] = [];
     for (let at = 0; at < settlements.length; at += SETTLEMENTS_MAX) {
-      commands.push(new Promise((done) => this.#propose(settlements.slice(at, at + SETTLEMENTS_MAX), done)));
+      const some = settlements.slice(at, at + SETTLEMENTS_MAX);
+      commands.push(new Promise((done) => this.#propose({ kind: 'settle', settlements: some }, done)));
     }
     return (await Promise.all(commands)).find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE;
   }
@@ -65,29 +87,36 @@ export class Settler {
     group.whenRoom(() => (this.#isClosed || group.hasRoomFor(bytes) ? retry() : this.#whenRoomFor(bytes, retry)));
   }
 
-  #propose(settlements: readonly Settlement[], done: (errorCode: ErrorCode) => void): void {
+  #propose(proposal: Proposal, done: (errorCode: ErrorCode) => void): void {
     const { log, groupId, state, timers, stampMs, metadataIndex, isCurrent } = this.#host;
     if (this.#isClosed || !isCurrent()) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const change: ShareChange = {
-      kind: 'settle',
       groupId,
       epoch: state.epoch,
       atMs: stampMs(),
       metadataIndex: metadataIndex(),
-      settlements: settlements.map((each) => storedForm(each, this.#host.hasLeases())),
+      ...this.#storedForm(proposal),
     };
+    this.#inFlight++;
     log.proposeShare(change, (outcome) => {
+      if (--this.#inFlight === 0) this.#onDrained?.();
       this.#refused.delete(done);
       if (outcome.kind === 'applied') {
-        if (!this.#isClosed) this.#onApplied(settlements);
+        if (!this.#isClosed && proposal.kind === 'settle') this.#onApplied(proposal.settlements);
         return done(outcome.result as ErrorCode);
       }
       if (outcome.kind === 'unknown' || this.#isClosed) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
       this.#refused.add(done);
-      const retry = (): void => this.#propose(settlements, done);
+      const retry = (): void => this.#propose(proposal, done);
       if (outcome.reason === 'overloaded') this.#whenRoomFor(encodeShareCommand(change).length, retry);
       else timers.after(RETRY_MS, retry);
     });
+  }
+
+  #storedForm(proposal: Proposal): Proposal {
+    if (proposal.kind !== 'settle') return proposal;
+    const hasLeases = this.#host.hasLeases();
+    return { kind: 'settle', settlements: proposal.settlements.map((each) => storedForm(each, hasLeases)) };
   }
 }
 

@@ -1,4 +1,5 @@
 /** ShareFetch (78) and ShareAcknowledge (79). A fetch responds as soon as it has a record, whatever its MinBytes. */
+
 import { type AnyHandler, defineHandler, type RequestContext } from '../../broker/network/dispatch.ts';
 import { GROUP, TOPIC } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -13,14 +14,13 @@ import {
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import { ID_BYTES_MAX, refuseShareGroup, type Verdict } from '../groups/share/refuse-share-group.ts';
+import { WORKER_ID_LENGTH_MAX } from './record-locks.ts';
 import { type AcknowledgedTarget, ShareRequest } from './share-request.ts';
 import type { ShareServices } from './share-services.ts';
 import { keyOf, type Member } from './share-sessions.ts';
 
 /** Clients retry a rejected session at once. */
 const SESSION_LIMIT_WAIT_MAX_MS = 500;
-/** Each lease is stored with its member's id. */
-const WORKER_ID_LENGTH_MAX = 64;
 
 export function shareHandlers(services: ShareServices): AnyHandler[] {
   const access = [GROUP.read, TOPIC.read];

@@ -21,12 +21,18 @@ export interface ShareHost {
   readonly metadataIndex: () => number;
   /** The cluster's time. */
   readonly stampMs: () => number;
+  /** The time by which jobs are due. No minority of clocks can advance it. It is -Infinity while the clocks disagree. */
+  readonly agreedMs: () => number;
   /** Only a test cluster skips time. */
   readonly skippedMsSince?: ((atMs: number) => number) | undefined;
+  /** The time that it has skipped since this record was stored. */
+  readonly skippedMsAt?: ((offset: number) => number) | undefined;
   /** False for good once the term has ended, or the group's offsets have been reset or deleted. */
   readonly isCurrent: () => boolean;
   /** Waiting fetches should try again, for as long as records are `available`. Without that count, all of them should. */
   readonly wake: (available?: () => number) => void;
+  /** Starts again from the replicated state, as a new leader would. */
+  readonly restart: () => void;
   readonly onDeadRecords: () => void;
   readonly fail: (error: unknown) => void;
 }

@@ -161,7 +161,7 @@ class Queue {
   }
 
   #lead(): SharePartition {
-    const host: Record<Exclude<keyof ShareHost, 'skippedMsSince'>, unknown> = {
+    const host: Record<Exclude<keyof ShareHost, 'skippedMsSince' | 'skippedMsAt'>, unknown> = {
       groupId: 'workers',
       log: this.log,
       state: this.state,
@@ -173,6 +173,8 @@ class Queue {
       configs: () => CONFIGS,
       metadataIndex: () => 0,
       stampMs: () => this.time.now,
+      agreedMs: () => this.time.now,
+      restart: expect.unreachable,
       isCurrent: () => true,
       wake: () => undefined,
       onDeadRecords: () => undefined,

@@ -8,7 +8,6 @@
 
 import { RECORD_LOCKS_MAX, WAITING_RECORDS_MAX } from '../../broker/config/share-configs.ts';
 import { confirmed } from '../../broker/handlers/partition-access.ts';
-import type { Isolation } from '../../broker/partition/partition-log.ts';
 import {
   type OffsetRange,
   OffsetRanges,
@@ -20,7 +19,6 @@ import { awaitsAttempt, type LastAttempt } from '../../broker/partition/shares/s
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
 import { assert, violated } from '../../std/assert.ts';
-import type { TimerHandle } from '../../std/environment.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareProgress } from '../groups/share/share-calls.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
@@ -28,13 +26,14 @@ import { Backoffs } from './backoffs.ts';
 import { BatchSource } from './batch-source.ts';
 import { type Allowance, Delivery } from './delivery.ts';
 import { ShareHealth } from './health/share-health.ts';
+import { Intake } from './intake/intake.ts';
+import { endOffsetOf, isolationOf, type NewJobs, needsIntake, RestOfLog, type Supply } from './new-jobs.ts';
 import { type Departure, leased, type NewLock, RecordLocks, returned } from './record-locks.ts';
 import { lotSize } from './retry-rules.ts';
 import { Settler } from './settler.ts';
 import type { ShareHost } from './share-host.ts';
+import { SWEEP_MS, SweepTimer } from './sweep-timer.ts';
 
-/** A sweep visits every lock. The upper bound is the shortest lock, and lets a change of the backoff take effect. */
-const SWEEP_MS = { min: 10, max: 1000 };
 /** Each round of retries is at its own place in the log. */
 const RETRY_WINDOWS = 8;
 
@@ -47,60 +46,82 @@ export interface Taker {
   readonly takesSuspect: boolean;
 }
 
+interface Retries extends Supply {
+  readonly offsets: OffsetRanges<number>;
+}
+
 export class SharePartition {
   readonly host: ShareHost;
   readonly locks: RecordLocks;
   readonly health: ShareHealth;
+  readonly newJobs: NewJobs;
+  /** The same, if the group has delays or order by key. */
+  readonly intake: Intake | undefined;
   /** The records that are due for another attempt, with the number of deliveries so far. */
-  readonly #ready = new OffsetRanges<number>();
+  readonly #ready: Retries;
   /** The same for suspects, which a member gets one at a time. */
-  readonly #suspects = new OffsetRanges<number>();
+  readonly #suspects: Retries;
   /** The records that a fetch has acquired, and has neither delivered nor given back. */
   readonly #inDelivery = new OffsetRanges<true>();
   readonly #delayed: Backoffs;
   readonly #dead = new OffsetRanges<LastAttempt>();
   readonly #places: readonly { overlaps(span: OffsetSpan): boolean }[];
   readonly #settler: Settler;
-  readonly #newBatches: BatchSource;
-  readonly #readyBatches: BatchSource;
-  #firstNewOffset: number;
+  readonly #sweep: SweepTimer;
   #retriesSinceMs = 0;
   /** Workers get the retries in rotation, and in turn with new records, because a rate limit can repeat jobs forever. */
   #nextRetryOffset = 0;
   #isTurnOfNew = false;
   #hasCurrentConfigs = false;
-  #sweep: { readonly atMs: number; readonly timer: TimerHandle } | undefined;
 
   constructor(host: ShareHost) {
-    const sources = { ...host, onReady: () => host.wake() };
+    const source = new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: RETRY_WINDOWS });
     this.host = host;
     this.locks = new RecordLocks(host);
     this.health = new ShareHealth(host);
     this.#delayed = new Backoffs(host, (range) =>
       this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
     );
-    this.#places = [this.#ready, this.#suspects, this.#inDelivery, this.locks, this.#delayed, this.#dead];
+    this.#ready = { offsets: new OffsetRanges(), source };
+    this.#suspects = { offsets: new OffsetRanges(), source };
     this.#settler = new Settler(host, (settlements) => this.#didSettle(settlements));
-    this.#newBatches = new BatchSource({ ...sources, windowsMax: 1 });
-    this.#readyBatches = new BatchSource({ ...sources, windowsMax: RETRY_WINDOWS });
-    this.#firstNewOffset = host.state.nextOffset;
+    this.#sweep = new SweepTimer(host, () => this.#endLocksAndDelays());
+    this.intake = needsIntake(host) ? this.#createIntake() : undefined;
+    this.newJobs = this.intake ?? new RestOfLog(host);
+    const places = [
+      this.#ready.offsets,
+      this.#suspects.offsets,
+      this.#inDelivery,
+      this.locks,
+      this.#delayed,
+      this.#dead,
+    ];
+    this.#places = this.intake === undefined ? places : [...places, this.intake];
   }
 
   start(): void {
-    this.#load(this.host.state.unfinished.all);
+    const unfinished = this.host.state.unfinished.all;
+    this.#load(this.intake?.inherit(unfinished) ?? unfinished);
   }
 
   /** Nothing is delivered before this call. */
   didConfirmConfigs(): void {
+    if (this.newJobs.isOutdated) return this.host.restart();
     this.#hasCurrentConfigs = true;
+    this.intake?.start();
     this.review();
   }
 
   close(): void {
-    this.#sweep?.timer.cancel();
+    this.#sweep.cancel();
     this.#settler.close();
-    this.#newBatches.clear();
-    this.#readyBatches.clear();
+    this.newJobs.close();
+    this.#ready.source.clear();
+  }
+
+  /** See {@link Settler.drained}. */
+  drained(): Promise<void> {
+    return this.#settler.drained();
   }
 
   /** So many records wait for another attempt or a dead letter that no new ones are delivered. */
@@ -110,6 +131,11 @@ export class SharePartition {
 
   get waitingCount(): number {
     return this.#retryCount + this.#delayed.size + this.#dead.size;
+  }
+
+  /** Also counts the new jobs that wait in memory. */
+  get heldCount(): number {
+    return this.waitingCount + (this.intake?.size ?? 0);
   }
 
   /** Fewer may wait for their dead letters, because each is stored with its reason. */
@@ -139,25 +165,33 @@ export class SharePartition {
 
   /** How many offsets fetches would get, not counting suspects. */
   available(withRetries: boolean): number {
-    const fresh = this.#newBatches.isUnavailable ? undefined : this.#newRange();
-    const count = (fresh ? fresh.to - fresh.from : 0) + (withRetries ? this.#countOf(this.#ready) : 0);
+    const fresh = this.#newSupplies.reduce((sum, supply) => sum + this.#countOf(supply), 0);
+    const count = fresh + (withRetries ? this.#countOf(this.#ready) : 0);
     return Math.max(0, Math.min(count, this.#lockRoom));
   }
 
   progress(): ShareProgress {
     const { log, state } = this.host;
-    const lag = state.unfinished.size + Math.max(0, this.#endOffset - state.nextOffset);
+    const scheduled = this.intake?.scheduledCount ?? 0;
+    const owed = state.unfinished.size + state.deferredCount + Math.max(0, endOffsetOf(this.host) - state.nextOffset);
+    const lag = Math.max(0, owed - scheduled);
     const running = this.locks.size;
     const delayed = this.#delayed.size;
     const archiving = this.#dead.size;
     const waiting = Math.max(0, lag - running - delayed - archiving);
     const counts = { waiting, running, delayed, archiving, ...state.totals };
-    return { startOffset: Math.max(state.startOffset, log.logStartOffset), leaderEpoch: log.leaderEpoch, lag, counts };
+    return {
+      startOffset: Math.max(state.startOffset, log.logStartOffset),
+      leaderEpoch: log.leaderEpoch,
+      lag,
+      counts,
+      scheduled,
+    };
   }
 
   /** To be called when a test has skipped time. */
   sweepNow(): void {
-    this.#sweep?.timer.cancel();
+    this.#sweep.cancel();
     this.#delayed.reschedule();
     this.#endLocksAndDelays();
   }
@@ -166,32 +200,35 @@ export class SharePartition {
   review(): void {
     this.#dropDeleted();
     const isIdle = this.#retryCount + this.#delayed.size + this.locks.size === 0;
-    if (isIdle) this.#readyBatches.clear();
-    this.health.noteBacklog({ from: this.#firstNewOffset, to: this.#endOffset });
+    if (isIdle) this.#ready.source.clear();
+    this.newJobs.review();
+    this.health.noteBacklog({ from: this.newJobs.backlogOffset, to: endOffsetOf(this.host) });
     this.host.wake(() => this.available(true) + Number(this.hasSuspects));
   }
 
   /** Takes available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
   acquire({ memberId, isWorker, takesRetries, takesSuspect }: Taker, allowance: Allowance): Delivery | undefined {
-    const delivery = new Delivery(memberId);
+    const delivery = new Delivery(memberId, isWorker);
     const lotOf = (deliveries: number): number => lotSize(deliveries, this.host.configs());
     this.#dropDeleted();
     if (takesSuspect) this.#collect(this.#suspects, () => 1, allowance, delivery);
     delivery.isSuspect = delivery.size > 0;
     if (!isWorker) this.#collect(this.#ready, lotOf, allowance, delivery);
     else if (takesRetries && allowance.isOpen) this.#collectRetriesInTurn(allowance, delivery);
-    this.#collect(undefined, lotOf, allowance, delivery);
-    if (this.#newRange() === undefined) this.#newBatches.clear();
+    for (const supply of this.#newSupplies) this.#collect(supply, lotOf, allowance, delivery);
+    this.newJobs.review();
     if (delivery.size === 0) return undefined;
-    if (isWorker) delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map(leased));
+    // Without a lease, the next leader could pass on a key whose job is still running.
+    if (isWorker || this.intake?.mode.isOrdered)
+      delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map(leased));
     return delivery;
   }
 
   deliver(delivery: Delivery): void {
     this.#end(delivery);
-    for (const range of this.#locksFor(delivery, delivery.lease === undefined ? 'plain' : 'lease'))
+    for (const range of this.#locksFor(delivery, delivery.isForWorker ? 'lease' : 'plain'))
       this.#put(this.locks, range, range.value);
-    this.#sweepWithin(SWEEP_MS.max);
+    this.#sweep.within(SWEEP_MS.max);
   }
 
   /** The member never got the records, so they have lost no attempt. */
@@ -236,16 +273,8 @@ export class SharePartition {
     );
   }
 
-  get #isolation(): Isolation {
-    return this.host.configs()['share.isolation.level'] === 'read_committed' ? 'committed' : 'uncommitted';
-  }
-
-  get #endOffset(): number {
-    return this.#isolation === 'committed' ? this.host.log.lastStableOffset : this.host.log.highWatermark;
-  }
-
   get #retryCount(): number {
-    return this.#ready.size + this.#suspects.size;
+    return this.#ready.offsets.size + this.#suspects.offsets.size;
   }
 
   /** Nothing is delivered while its outcome could not be stored. */
@@ -254,18 +283,26 @@ export class SharePartition {
     return this.#settler.isBlocked ? 0 : this.locksMax - this.locks.size - this.#inDelivery.size;
   }
 
-  #countOf(retries: OffsetRanges<number>): number {
-    return this.#firstOf(retries) === undefined || this.#readyBatches.isUnavailable ? 0 : retries.size;
+  get #newSupplies(): readonly Supply[] {
+    return this.isFull ? [] : this.newJobs.supplies;
   }
 
-  #firstOf(retries: OffsetRanges<number>, offsetMin = 0): OffsetRange<number> | undefined {
-    const first = retries.firstFrom(offsetMin);
-    return first !== undefined && first.from < this.#endOffset ? first : undefined;
+  #createIntake(): Intake {
+    return new Intake(this.host, {
+      settler: this.#settler,
+      hasRoom: () => this.heldCount < this.waitingMax,
+      skip: (spans) => void this.#finish(spans, 'skipped'),
+      review: () => this.review(),
+    });
   }
 
-  #newRange(): OffsetRange<number> | undefined {
-    const range = { from: this.#firstNewOffset, to: this.#endOffset, value: 0 };
-    return range.from < range.to && !this.isFull ? range : undefined;
+  #countOf(supply: Supply): number {
+    return this.#firstOf(supply) === undefined || supply.source.isUnavailable ? 0 : supply.offsets.size;
+  }
+
+  #firstOf({ offsets }: Supply, offsetMin = 0): OffsetRange<number> | undefined {
+    const first = offsets.firstFrom(offsetMin);
+    return first !== undefined && first.from < endOffsetOf(this.host) ? first : undefined;
   }
 
   #collectRetriesInTurn(allowance: Allowance, delivery: Delivery): void {
@@ -275,21 +312,20 @@ export class SharePartition {
     this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
   }
 
-  /** Without `retries`, it takes new records. */
   #collect(
-    retries: OffsetRanges<number> | undefined,
+    supply: Supply,
     lotOf: (deliveries: number) => number,
     allowance: Allowance,
     delivery: Delivery,
     offsetMin = 0,
   ): void {
-    const source = retries ? this.#readyBatches : this.#newBatches;
+    const { offsets, source } = supply;
     const skipped = new OffsetRanges<true>();
     while (allowance.isOpen && this.#lockRoom > 0) {
-      const range = retries ? this.#firstOf(retries, offsetMin) : this.#newRange();
+      const range = this.#firstOf(supply, offsetMin);
       if (range === undefined) break;
       const { from, value: deliveries } = range;
-      const batch = source.batchAt(from, this.#isolation);
+      const batch = source.batchAt(from, isolationOf(this.host));
       allowance.isReading = batch === 'reading';
       if (typeof batch === 'string') break;
       // Compaction and aborted transactions leave gaps before a batch.
@@ -301,17 +337,16 @@ export class SharePartition {
         span.to = from + allowance.take(Math.min(span.to - from, this.#lockRoom), bytes, lotOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
-        this.#isTurnOfNew = retries !== undefined;
+        this.#isTurnOfNew = source === this.#ready.source;
       }
-      if (retries) retries.take(span);
-      else this.#firstNewOffset = span.to;
+      offsets.take(span);
       this.#put(isSkipped ? skipped : this.#inDelivery, span, true);
     }
     if (skipped.size > 0) void this.#finish(skipped.all, 'skipped');
   }
 
   #put<Value>(place: { set(span: OffsetSpan, value: Value): void }, span: OffsetSpan, value: Value): void {
-    if (span.to > this.#firstNewOffset || this.#places.some((each) => each.overlaps(span))) {
+    if (span.to > this.newJobs.nextOffset || this.#places.some((each) => each.overlaps(span))) {
       violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
     }
     place.set(span, value);
@@ -319,7 +354,7 @@ export class SharePartition {
 
   #makeReady(span: OffsetSpan, deliveries: number, isSuspect: boolean): void {
     if (this.#retryCount === 0) this.#retriesSinceMs = this.host.clock.monotonicMs();
-    this.#put(isSuspect ? this.#suspects : this.#ready, span, deliveries);
+    this.#put((isSuspect ? this.#suspects : this.#ready).offsets, span, deliveries);
   }
 
   #locksFor({ ranges, memberId, isSuspect }: Delivery, kind: NewLock['kind']): OffsetRange<NewLock>[] {
@@ -349,10 +384,10 @@ export class SharePartition {
   /** A locked record stays with its member, which can still finish it. */
   #dropDeleted(): void {
     const deleted = { from: 0, to: this.host.log.logStartOffset };
-    this.#ready.take(deleted);
-    this.#suspects.take(deleted);
+    this.#ready.offsets.take(deleted);
+    this.#suspects.offsets.take(deleted);
     this.#delayed.drop(deleted);
-    this.#firstNewOffset = Math.max(this.#firstNewOffset, deleted.to);
+    this.newJobs.dropDeleted();
   }
 
   #refuse(memberId: string, { from, to, value: type }: Acknowledgement): Verdict | undefined {
@@ -372,6 +407,7 @@ export class SharePartition {
   #didSettle(settlements: readonly Settlement[]): void {
     const ended = settlements.filter(({ outcome }) => outcome !== 'leased');
     this.health.noteSettled(ended);
+    this.intake?.didSettle(ended);
     this.#load(
       ended.flatMap(({ from, to, details }) => {
         const ranges = this.host.state.unfinished.within({ from, to });
@@ -388,26 +424,16 @@ export class SharePartition {
       if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#delayed : this.#dead, range, range.value);
       else this.#put(this.locks, range, { memberId, deliveries, kind: 'inherited', isSuspect, sinceMs });
     }
-    if (ranges.length > 0) this.#sweepWithin(this.#delayed.leftMs);
+    if (ranges.length > 0) this.#sweep.within(this.#delayed.leftMs);
     if (this.#dead.size > 0) this.host.onDeadRecords();
     this.review();
   }
 
-  #sweepWithin(leftMs: number): void {
-    const { clock, timers } = this.host;
-    const delayMs = Math.min(Math.max(leftMs, SWEEP_MS.min), SWEEP_MS.max);
-    const atMs = clock.monotonicMs() + delayMs;
-    if (this.#sweep !== undefined && this.#sweep.atMs <= atMs + SWEEP_MS.min) return;
-    this.#sweep?.timer.cancel();
-    this.#sweep = { atMs, timer: timers.after(delayMs, () => this.#endLocksAndDelays()) };
-  }
-
   #endLocksAndDelays(): void {
-    this.#sweep = undefined;
     void this.#settler.settle(this.locks.takeExpired());
     this.#delayed.passDue();
     const leftMs = Math.min(this.locks.leftMs, this.#delayed.leftMs);
-    if (Number.isFinite(leftMs)) this.#sweepWithin(leftMs);
+    if (Number.isFinite(leftMs)) this.#sweep.within(leftMs);
     this.review();
   }
 }

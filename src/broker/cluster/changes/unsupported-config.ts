@@ -32,8 +32,29 @@ export function unsupportedConfig(
   if (compaction !== undefined) return refuse(ErrorCode.INVALID_CONFIG, compaction);
   const remoteStorage = unservedRemoteStorage(context, topic, configs);
   if (remoteStorage !== undefined) return refuse(ErrorCode.INVALID_CONFIG, remoteStorage);
+  const delays = unservedDelays(context, topic, configs);
+  if (delays !== undefined) return refuse(ErrorCode.INVALID_CONFIG, delays);
   const table = unservedTable(context, topic, configs);
   return table === undefined ? undefined : refuse(ErrorCode.INVALID_CONFIG, table);
+}
+
+function unservedDelays(
+  { state, defaults }: Context,
+  topic: ChangedTopic,
+  configs: ReadonlyMap<string, string>,
+): string | undefined {
+  const settingsOf = (own: ReadonlyMap<string, string>) => resolveTopicSettings(own, state.brokerConfigs, defaults);
+  const settings = settingsOf(configs);
+  const before = topic.configs && settingsOf(topic.configs);
+  if (settings.delayMaxMs === undefined) {
+    if (before?.delayMaxMs === undefined) return undefined;
+    return 'Config delayed.delivery.enable must stay true, because waiting jobs would run early. To reject new delays, set delayed.delivery.max.ms=0';
+  }
+  if (isInternalTopic(topic.name)) return 'Config delayed.delivery.enable is not supported for internal topics';
+  // An existing topic would silently lose a policy that it has inherited.
+  const { cleanupPolicy } = configs.has('cleanup.policy') ? settings : (before ?? settings);
+  if (cleanupPolicy === 'delete') return undefined;
+  return 'Config delayed.delivery.enable requires cleanup.policy=delete, because compaction would remove waiting jobs';
 }
 
 function unservedTable(

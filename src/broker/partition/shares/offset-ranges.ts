@@ -135,3 +135,18 @@ function indexIn(spans: readonly OffsetSpan[], offset: number): number {
 export function sizeOf(spans: readonly OffsetSpan[]): number {
   return spans.reduce((sum, { from, to }) => sum + to - from, 0);
 }
+
+export function spanOf(offset: number): OffsetSpan {
+  return { from: offset, to: offset + 1 };
+}
+
+/** Joins neighbours among records that are in ascending order. */
+export function spansOf(records: readonly { readonly offset: number }[]): OffsetSpan[] {
+  const spans: { from: number; to: number }[] = [];
+  for (const { offset } of records) {
+    const last = spans.at(-1);
+    if (last?.to === offset) last.to++;
+    else spans.push({ from: offset, to: offset + 1 });
+  }
+  return spans;
+}

@@ -1,6 +1,8 @@
 /** The replicated state of a partition's share groups. */
+
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { binary, compactString, int64, type Layout, list, repeated, struct } from '../../calls/binary.ts';
+import { delayBlock } from './delay-block.ts';
 import type { OffsetRange } from './offset-ranges.ts';
 import { settlement } from './settlement.ts';
 import type { ShareChange } from './share-command.ts';
@@ -20,18 +22,33 @@ const UNFINISHED: Layout<OffsetRange<LastAttempt>> = {
     return { from, to, value: { outcome, deliveries, details, atMs: reader.int64() } };
   },
 };
-const STORED = binary(
-  repeated(
-    struct({
-      groupId: compactString,
-      epoch: int64,
-      nextOffset: int64,
-      metadataIndex: int64,
-      totals: struct({ accepted: int64, retried: int64, dead: int64, deleted: int64 }),
-      unfinished: list(UNFINISHED),
-    }),
-  ),
-);
+const PROGRESS = struct({
+  groupId: compactString,
+  epoch: int64,
+  nextOffset: int64,
+  metadataIndex: int64,
+  totals: struct({ accepted: int64, retried: int64, dead: int64, deleted: int64 }),
+  unfinished: list(UNFINISHED),
+});
+const BLOCKS = list(delayBlock);
+/** From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. */
+const GROUP: Layout<readonly [groupId: string, ShareState]> = {
+  write(writer, [groupId, state]) {
+    const blocks = state.blocks.all.map(({ value }) => value);
+    const epoch = blocks.length > 0 ? -state.epoch : state.epoch;
+    PROGRESS.write(writer, { groupId, ...state, epoch, unfinished: state.unfinished.all });
+    if (blocks.length > 0) BLOCKS.write(writer, blocks);
+  },
+  read(reader) {
+    const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } = PROGRESS.read(reader);
+    const state = new ShareState(Math.abs(epoch), nextOffset, totals);
+    state.metadataIndex = metadataIndex;
+    for (const range of unfinished) state.unfinished.set(range, range.value);
+    if (epoch < 0) for (const block of BLOCKS.read(reader)) state.blocks.set(block, block);
+    return [groupId, state];
+  },
+};
+const STORED = binary(repeated(GROUP));
 
 interface LogBounds {
   readonly startOffset: number;
@@ -43,12 +60,7 @@ export class PartitionShares {
 
   static decode(bytes: Uint8Array): PartitionShares {
     const shares = new PartitionShares();
-    for (const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } of STORED.decode(bytes)) {
-      const state = new ShareState(epoch, nextOffset, totals);
-      state.metadataIndex = metadataIndex;
-      for (const range of unfinished) state.unfinished.set(range, range.value);
-      shares.#groups.set(groupId, state);
-    }
+    for (const [groupId, state] of STORED.decode(bytes)) shares.#groups.set(groupId, state);
     return shares;
   }
 
@@ -59,9 +71,7 @@ export class PartitionShares {
   /** Empty if there are no groups. */
   encode(): Uint8Array {
     if (this.#groups.size === 0) return NO_BYTES;
-    return STORED.encode(
-      Array.from(this.#groups, ([groupId, state]) => ({ groupId, ...state, unfinished: state.unfinished.all })),
-    );
+    return STORED.encode([...this.#groups]);
   }
 
   apply(change: ShareChange, index: number, { startOffset, endOffset }: LogBounds): ErrorCode {
@@ -74,6 +84,12 @@ export class PartitionShares {
         // A record that was deleted during its lease can get no further attempt.
         if (change.settlements.some((each) => each.from < startOffset && awaitsAttempt(each)))
           known.moveLogStart(startOffset, change.atMs);
+        known.metadataIndex = change.metadataIndex;
+        return ErrorCode.NONE;
+      case 'reschedule':
+        if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
+        if (change.logStartOffset !== startOffset) return ErrorCode.OFFSET_OUT_OF_RANGE;
+        known.reschedule(change, change.atMs);
         known.metadataIndex = change.metadataIndex;
         return ErrorCode.NONE;
       case 'delete':

@@ -1,7 +1,9 @@
 /** The partition commands of share groups. Their bodies have the fields below, in this order. */
-import { binary, compactString, int64, repeated, struct } from '../../calls/binary.ts';
+
+import { binary, compactString, int32, int64, list, repeated, struct } from '../../calls/binary.ts';
 import type { Codec } from '../../calls/peer-service.ts';
 import { COMMON_BYTES, commandHeader } from '../command-header.ts';
+import { delayBlock, type Rescheduling } from './delay-block.ts';
 import { type Settlement, settlement } from './settlement.ts';
 
 interface Bodies {
@@ -19,19 +21,35 @@ interface Bodies {
     readonly metadataIndex: number;
     readonly settlements: readonly Settlement[];
   };
+  /** Needs feature level 16. It is rejected if the log start has moved, because that changes the blocks too. */
+  reschedule: Omit<Bodies['settle'], 'settlements'> & { readonly logStartOffset: number } & Rescheduling;
 }
 
 export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
 
 const FIRST_KIND = 60;
-const KINDS = ['start', 'reset', 'delete', 'settle'] as const;
+const KINDS = ['start', 'reset', 'delete', 'settle', 'reschedule'] as const;
 const groupId = compactString;
 const settlements = repeated(settlement);
+const spans = list(struct({ from: int64, to: int64 }));
 const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
   start: binary(struct({ groupId, offset: int64 })),
   reset: binary(struct({ groupId, offset: int64 })),
   delete: binary(struct({ groupId })),
   settle: binary(struct({ groupId, epoch: int64, atMs: int64, metadataIndex: int64, settlements })),
+  reschedule: binary(
+    struct({
+      groupId,
+      epoch: int64,
+      atMs: int64,
+      metadataIndex: int64,
+      logStartOffset: int64,
+      blocks: list(delayBlock),
+      deferred: spans,
+      promoted: spans,
+      deleted: int32,
+    }),
+  ),
 };
 
 /** The header has no time, because the partition's time tells retention when it was last written to. */

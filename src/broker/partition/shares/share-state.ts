@@ -2,6 +2,7 @@
  * What one share group has done with a partition's records. Only unfinished records take space, so a record that stays
  * unfinished for long does not limit how far the group can go on.
  */
+import type { DelayBlock, Rescheduling } from './delay-block.ts';
 import { type OffsetRange, OffsetRanges, sizeOf } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
@@ -17,11 +18,13 @@ const NO_ATTEMPT: LastAttempt = { outcome: 'released', deliveries: 0, details: N
 export class ShareState {
   /** The index of the entry that created this state. It fences settlements from before a reset. */
   readonly epoch: number;
-  /** Nothing is settled from this offset on. Below it, all records are finished except the `unfinished` ones. */
+  /** Nothing is settled from this offset on. Below it, all records are finished except `unfinished` and `blocks`. */
   nextOffset: number;
   /** How recent the group's configs were at the last settlement. A leader with older ones must not deliver. */
   metadataIndex = Number.MAX_SAFE_INTEGER;
   readonly unfinished = new OffsetRanges(isSameAttempt);
+  /** The delayed jobs that are not nearly due. */
+  readonly blocks = new OffsetRanges<DelayBlock>();
   readonly totals: ShareTotals;
   /** The partition's time when unfinished records were last deleted. It serves only doctor, and a restart forgets it. */
   deletedAtMs: number | undefined;
@@ -37,7 +40,22 @@ export class ShareState {
   }
 
   get startOffset(): number {
-    return this.unfinished.first?.from ?? this.nextOffset;
+    return Math.min(this.unfinished.first?.from ?? this.nextOffset, this.blocks.first?.from ?? this.nextOffset);
+  }
+
+  /** The jobs in the blocks. */
+  get deferredCount(): number {
+    return this.blocks.all.reduce((sum, { value }) => sum + value.count, 0);
+  }
+
+  reschedule({ blocks, deferred, promoted, deleted }: Rescheduling, atMs: number): void {
+    for (const block of blocks) {
+      for (const { value: replaced } of this.blocks.within(block)) this.blocks.take(replaced);
+      if (block.count > 0) this.blocks.set(block, block);
+    }
+    for (const { from, to } of deferred) this.#take(from, to);
+    for (const span of promoted) this.unfinished.set(span, NO_ATTEMPT);
+    this.#noteDeleted(deleted, atMs);
   }
 
   /** A finished record stays finished. */
@@ -54,11 +72,20 @@ export class ShareState {
   /** A leased record can still be finished. One that waits for its dead letter still gets it, without its content. */
   moveLogStart(to: number, atMs: number): void {
     for (const range of this.#take(0, to)) {
-      if (awaitsAttempt(range.value)) {
-        this.totals.deleted += range.to - range.from;
-        this.deletedAtMs = atMs;
-      } else this.unfinished.set(range, range.value);
+      if (awaitsAttempt(range.value)) this.#noteDeleted(range.to - range.from, atMs);
+      else this.unfinished.set(range, range.value);
     }
+    // Only the leader can tell how many jobs are left of a block that is deleted in part.
+    for (const { value: block } of this.blocks.within({ from: 0, to })) {
+      if (block.to > to) break;
+      this.blocks.take(block);
+      this.#noteDeleted(block.count, atMs);
+    }
+  }
+
+  #noteDeleted(count: number, atMs: number): void {
+    this.totals.deleted += count;
+    if (count > 0) this.deletedAtMs = atMs;
   }
 
   #take(from: number, to: number): OffsetRange<LastAttempt>[] {

@@ -18,6 +18,8 @@ export interface ShareProgress {
   readonly leaderEpoch: number;
   readonly lag: number;
   readonly counts: ShareCounts;
+  /** The delayed jobs that are not due, and so no part of the lag. Older leaders send none. */
+  readonly scheduled?: number;
 }
 
 export interface ShareResult {

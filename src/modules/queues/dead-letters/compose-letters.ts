@@ -1,11 +1,11 @@
 import type { PartitionLog } from '../../../broker/partition/partition-log.ts';
+import { batchesOf } from '../../../broker/partition/scan-records.ts';
 import type { OffsetRange } from '../../../broker/partition/shares/offset-ranges.ts';
 import type { LastAttempt } from '../../../broker/partition/shares/share-state.ts';
 import { DEAD_LETTER_HEADER, DEAD_LETTER_PREFIX } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../kafka-protocol/records.ts';
-import { batchesOf } from '../batch-source.ts';
 import type { ShareHost } from '../share-host.ts';
 
 const BATCH_BYTES = 256 * 1024;

@@ -35,8 +35,10 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
   }
 }
 
-function isNearRetention({ host: { log, state, stampMs } }: SharePartition): boolean {
-  return Math.max(state.startOffset, log.logStartOffset) < log.retention.startAt(RETENTION_USED, stampMs());
+/** Delayed jobs can be old without being at risk. */
+function isNearRetention({ host: { log, state, stampMs }, intake }: SharePartition): boolean {
+  const oldest = intake?.mode.hasDelays ? intake.oldestImmediateOffset : state.startOffset;
+  return Math.max(oldest, log.logStartOffset) < log.retention.startAt(RETENTION_USED, stampMs());
 }
 
 function adviseKeeping(text: string, { host: { log, hasLeases } }: SharePartition): Advice {

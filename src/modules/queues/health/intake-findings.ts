@@ -1,0 +1,76 @@
+/** What holds up the jobs of groups with delays or order by key. */
+import { isUtf8 } from 'node:buffer';
+import { advise, type Finding } from '../../../admin-api/finding.ts';
+import { aboutPartitions } from '../../../broker/findings/named.ts';
+import type { Partition } from '../../../broker/partition/partition.ts';
+import { flotillaCommand } from '../../../std/command-text.ts';
+import { counted } from '../../../std/counted.ts';
+import { printable } from '../../../std/printable.ts';
+import type { SharePartition } from '../share-partition.ts';
+import { byGroup, partitionName } from './affected-groups.ts';
+import { adviseDescribing } from './job-findings.ts';
+
+const STALLED_MS = 10_000;
+/** A key with a smaller share of the parked jobs is only part of an ordinary backlog. */
+const HOT_SHARE = 0.1;
+
+export function* intakeFindings(shares: readonly SharePartition[]): Generator<Finding> {
+  for (const { first, about } of byGroup(shares.filter(isHeldUpByKey))) {
+    const { key, heldBy, parked } = first.intake!.longestLine!;
+    const name = isUtf8(key) ? `"${printable(key.toString())}"` : `0x${key.toString('hex')}`;
+    yield {
+      code: 'queue-held-up-by-key',
+      severity: 'warning',
+      ...about('is held up by one key'),
+      cause: `The key ${name} has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, and the partition can hold ${first.waitingMax} waiting jobs`,
+      consequence: 'Later jobs of other keys start only as fast as this key moves on',
+      ...adviseDescribing(
+        'Fix that job if it fails or hangs, or spread the jobs over more keys. To see the failures',
+        first,
+      ),
+    };
+  }
+  for (const { first, about } of byGroup(shares.filter(isStalled))) {
+    const { offset, reason } = first.intake!.stall!;
+    yield {
+      code: 'queue-jobs-unreadable',
+      severity: 'warning',
+      ...about('waits for records that cannot be read'),
+      cause: `Offset ${offset} of ${partitionName(first)} cannot be read: ${reason}`,
+      consequence: 'These jobs are late, and so are those that must follow them. None is skipped',
+      remedy: 'Repair the bucket or the replica. Delivery then resumes by itself',
+    };
+  }
+}
+
+export function* delayHoldFindings(logs: readonly Partition[]): Generator<Finding> {
+  const held = logs.filter(({ retention }) => retention.oversizedBy !== undefined);
+  if (held.length === 0) return;
+  const { topic, partition, retention } = held[0]!;
+  const { offset, runAtMs } = retention.oversizedBy!;
+  yield {
+    code: 'retention-waits-for-jobs',
+    severity: 'notice',
+    ...aboutPartitions(
+      'Delayed jobs keep partitions above retention.bytes',
+      held.map((each) => `${each.topic}-${each.partition}`),
+    ),
+    cause: `The job at offset ${offset} of ${topic}-${partition} is scheduled for ${new Date(runAtMs).toISOString()}`,
+    consequence: 'All later records are kept too, so the disks may fill up',
+    ...advise(
+      'Give long delays a topic of their own. To reject new ones here',
+      flotillaCommand('topics', 'alter', { operand: topic }, 'delayed.delivery.max.ms=MS'),
+    ),
+  };
+}
+
+/** While other keys have deliverable jobs, the group lacks workers instead. */
+function isHeldUpByKey(share: SharePartition): boolean {
+  const { intake } = share;
+  if (!intake?.isHeldUp || share.available(false) > 1 / HOT_SHARE) return false;
+  return (intake.longestLine?.parked ?? 0) >= HOT_SHARE * share.heldCount;
+}
+
+function isStalled({ intake, host }: SharePartition): boolean {
+  return intake?.stall !== undefined && host.clock.monotonicMs() - intake.stall.sinceMs > STALLED_MS;
+}

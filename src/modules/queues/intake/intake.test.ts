@@ -1,0 +1,291 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
+import { PartitionShares } from '../../../broker/partition/shares/partition-shares.ts';
+import {
+  decodeShareChange,
+  encodeShareCommand,
+  type ShareChange,
+} from '../../../broker/partition/shares/share-command.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
+import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
+import { assert } from '../../../std/assert.ts';
+import { SeededRandom } from '../../../std/seeded-random.ts';
+import { sleep } from '../../../std/sleep.ts';
+import { WindowBudget } from '../batch-source.ts';
+import { Allowance, type Delivery } from '../delivery.ts';
+import { intakeFindings } from '../health/intake-findings.ts';
+import { SharePartition } from '../share-partition.ts';
+
+const DAY_MS = 86_400_000;
+const FAILURE = { reason: '', delayMs: -1, isAttempt: true };
+const WORKER = { memberId: 'worker', isWorker: true, takesRetries: true, takesSuspect: true };
+
+interface ModelJob {
+  readonly key: string | undefined;
+  /** For a job without a delay, the time of its arrival. */
+  readonly dueMs: number;
+  readonly isDelayed: boolean;
+  isStarted: boolean;
+  isDone: boolean;
+}
+
+/** A partition with slow reads and commits. It checks each delivery against its own list of the jobs. */
+class Queue {
+  readonly time = new SimulatedTime();
+  readonly random: SeededRandom;
+  readonly jobs: ModelJob[] = [];
+  readonly configs;
+  readonly #batches: RecordBatch[] = [];
+  readonly #waitingMax: number;
+  #proposals: (() => void)[] = [];
+  shares = new PartitionShares();
+  share!: SharePartition;
+  isReadable = true;
+  /** After the clock was set back, a job can have been due already, and arrivals are not in the order of time. */
+  wasSetBack = false;
+  readonly #latestMs: number[] = [];
+  readonly log = {
+    topic: 'jobs',
+    partition: 0,
+    hasDelays: true,
+    logStartOffset: 0,
+    highWatermark: 0,
+    prepareRead: () => false,
+    read: async (offset: number) => {
+      await sleep(this.time, this.random.below(5));
+      if (!this.isReadable) return { errorCode: ErrorCode.REQUEST_TIMED_OUT, problem: 'The bucket is away' };
+      const { bytes } = this.#batches.find(({ lastOffset }) => lastOffset >= offset)!;
+      return { errorCode: ErrorCode.NONE, records: [bytes], sizeBytes: bytes.length };
+    },
+    proposeShare: (change: ShareChange, done: (outcome: object) => void) => {
+      const proposals = this.#proposals;
+      proposals.push(() => done(this.random.chance(0.05) ? { kind: 'refused' } : this.#apply(change)));
+      this.time.after(this.random.below(10), () => proposals.shift()?.());
+    },
+  };
+
+  constructor({ seed = 1, isOrdered = false, waitingMax = 200_000 } = {}) {
+    this.random = new SeededRandom(seed);
+    this.#waitingMax = waitingMax;
+    this.configs = {
+      'share.key.ordering.enable': isOrdered,
+      'share.delivery.count.limit': 100,
+      'share.partition.max.record.locks': 2_000,
+      'share.record.lock.duration.ms': 5_000,
+      'share.retry.backoff.ms': 100,
+      'share.retry.backoff.max.ms': 100,
+    };
+    this.#apply({ kind: 'start', groupId: 'workers', offset: 0 });
+    this.failOver();
+  }
+
+  get state() {
+    return this.shares.groups.get('workers')!;
+  }
+
+  add(count: number, make: (at: number) => { key?: string | undefined; delayMs?: number | undefined }, bytes = 0) {
+    const baseOffset = this.jobs.length;
+    const records = Array.from({ length: count }, (_, at) => {
+      const { key, delayMs } = make(at);
+      const job = { key, dueMs: this.time.wallMs() + (delayMs ?? 0), isDelayed: delayMs !== undefined };
+      this.jobs.push({ ...job, isStarted: false, isDone: false });
+      const headers = job.isDelayed ? [{ key: RUN_AT_HEADER, value: Buffer.from(`${job.dueMs}`) }] : [];
+      return { timestamp: baseOffset + at, key: key ? Buffer.from(key) : null, value: Buffer.alloc(bytes), headers };
+    });
+    this.#batches.push(RecordBatch.at(encodeRecordBatch(records, { baseOffset }))!);
+    this.log.highWatermark = this.jobs.length;
+    this.share.review();
+  }
+
+  fetch(count = 2_000): number[] {
+    const { share } = this;
+    const delivery = share.acquire(WORKER, new Allowance(count, 1e9, true));
+    void delivery?.lease!.then(() => share === this.share && share.deliver(delivery));
+    return delivery === undefined ? [] : this.#check(delivery);
+  }
+
+  acknowledge(value: 'accept' | 'release' | 'reject', chance = 1) {
+    for (const { from, to } of [...this.share.locks.all])
+      if (this.random.chance(chance)) void this.share.acknowledge('worker', [{ from, to, value, failure: FAILURE }]);
+  }
+
+  /** Returns the offsets that were delivered. */
+  async work(forMs: number, accepts = true): Promise<number[]> {
+    const offsets: number[] = [];
+    for (let leftMs = forMs; leftMs > 0; leftMs -= 20) {
+      offsets.push(...this.fetch());
+      if (accepts) this.acknowledge('accept');
+      void this.share.archive([...this.share.dead]);
+      await this.time.runFor(20);
+    }
+    return offsets;
+  }
+
+  jump(byMs: number) {
+    for (const at of this.jobs.keys()) this.#latestMs[at] = Math.max(this.#latestMs[at] ?? 0, this.time.wallMs());
+    this.wasSetBack ||= byMs < 0;
+    this.time.leap(byMs);
+    this.share.review();
+  }
+
+  deleteRecords(count: number) {
+    this.log.logStartOffset = Math.min(this.log.logStartOffset + count, this.log.highWatermark);
+    this.shares.moveLogStart(this.log.logStartOffset, 0);
+    this.share.review();
+  }
+
+  /** The new leader has some of the old one's proposals, and starts from a checkpoint. */
+  failOver(committed = 0) {
+    this.share?.close();
+    for (const apply of this.#proposals.splice(0).slice(0, committed)) apply();
+    this.#proposals = [];
+    this.shares = PartitionShares.decode(this.shares.encode());
+    const { log, state, time } = this;
+    this.share = new SharePartition({
+      groupId: 'workers',
+      log: log as never,
+      state,
+      clock: time,
+      timers: time,
+      budget: new WindowBudget(),
+      waitingMax: () => this.#waitingMax,
+      hasLeases: () => true,
+      configs: () => this.configs as never,
+      metadataIndex: () => 0,
+      stampMs: () => time.wallMs(),
+      agreedMs: () => time.wallMs(),
+      isCurrent: () => state === this.state,
+      restart: () => expect(state).not.toBe(this.state),
+      wake: () => undefined,
+      onDeadRecords: () => undefined,
+      fail: (error) => time.soon(() => expect.unreachable((error as Error).stack)),
+    });
+    this.share.start();
+    this.share.didConfirmConfigs();
+  }
+
+  #apply(change: ShareChange) {
+    for (const { from, to, outcome } of change.kind === 'settle' ? change.settlements : []) {
+      for (const job of this.jobs.slice(from, to)) {
+        job.isStarted ||= outcome === 'leased';
+        job.isDone ||= outcome === 'accepted' || outcome === 'rejected';
+      }
+    }
+    const bounds = { startOffset: this.log.logStartOffset, endOffset: this.log.highWatermark };
+    return { kind: 'applied', result: this.shares.apply(decodeShareChange(encodeShareCommand(change))!, 1, bounds) };
+  }
+
+  #check(delivery: Delivery): number[] {
+    const offsets = delivery.ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
+    const sent = delivery.records().flatMap((bytes) => readRecords(RecordBatch.at(bytes)!));
+    const acquired = new Set(offsets);
+    expect(sent.filter(({ offset }) => acquired.has(offset)).map(({ timestamp }) => timestamp)).toEqual(offsets);
+    for (const offset of offsets) {
+      const job = this.jobs[offset]!;
+      assert(!job.isDone, `Job ${offset} runs again`);
+      assert(job.dueMs <= Math.max(this.time.wallMs(), this.#latestMs[offset] ?? 0), `Job ${offset} is early`);
+      if (!this.configs['share.key.ordering.enable'] || job.key === undefined) continue;
+      for (const [at, other] of this.jobs.entries()) {
+        if (other.key !== job.key || other === job || other.isDone || at < this.log.logStartOffset) continue;
+        assert(!other.isStarted && !acquired.has(at), `Job ${offset} overlaps ${at}`);
+        const isAhead = at < offset && (!other.isDelayed || (other.dueMs <= job.dueMs && !this.wasSetBack));
+        assert(!isAhead, `Job ${offset} passes ${at}`);
+      }
+    }
+    return offsets;
+  }
+}
+
+const anyJob =
+  ({ random }: Queue) =>
+  () => ({
+    key: random.pick([undefined, 'hot', `${random.below(30)}`, `${random.below(300)}`, undefined]),
+    delayMs: random.pick([undefined, -500, 3_000, random.below(3_000), random.below(9_000), random.below(DAY_MS)]),
+  });
+const ACTIONS: ((queue: Queue, n: number) => unknown)[] = [
+  (queue, n) => queue.add(1 + n, anyJob(queue)),
+  (queue, n) => queue.add(n < 3 ? 150 : 3, anyJob(queue), n === 15 ? 100_000 : 0),
+  (queue, n) => queue.fetch(1 + n),
+  (queue, n) => queue.acknowledge(n < 3 ? 'reject' : 'release', 0.5),
+  (queue, n) => queue.work(20 * n, n % 4 > 0),
+  (queue, n) => queue.time.runFor(n),
+  (queue, n) => queue.time.runFor(200 * n),
+  (queue, n) => n < 8 && queue.failOver(n % 3),
+  (queue, n) => n < 3 && queue.deleteRecords(10 * n + 1),
+  (queue, n) => queue.jump([-4_000, 4_000, DAY_MS / 3][n] ?? 0),
+  (queue, n) => Object.assign(queue, { isReadable: n > 2 }),
+];
+
+test('no job is early, lost or repeated, and those of a key run in order, through failovers and clock jumps', async () => {
+  const options = fc.record({ seed: fc.nat(), isOrdered: fc.boolean(), waitingMax: fc.constantFrom(20, 200_000) });
+  const steps = fc.array(fc.tuple(fc.nat(ACTIONS.length - 1), fc.nat(15)), { maxLength: 120, size: 'max' });
+  const property = fc.asyncProperty(options, steps, async (options, steps) => {
+    const queue = new Queue(options);
+    for (const [action, n] of steps) await ACTIONS[action]!(queue, n);
+    queue.isReadable = true;
+    queue.jump(2 * DAY_MS);
+    for (let left = 500; left > 0 && queue.share.progress().lag > 0; left--) await queue.work(200);
+    expect(queue.jobs.slice(queue.log.logStartOffset).filter(({ isDone }) => !isDone)).toEqual([]);
+    const { accepted, dead, deleted } = queue.state.totals;
+    expect(accepted + dead + deleted).toBe(queue.jobs.length);
+    expect(queue.share.progress()).toMatchObject({ lag: 0, scheduled: 0, startOffset: queue.jobs.length });
+  });
+  await fc.assert(property, { numRuns: 60 });
+});
+
+test('delayed jobs are counted apart, take a block for thousands, and are delivered on time by the next leader', async () => {
+  const queue = new Queue();
+  for (let left = 20; left > 0; left--) queue.add(1_000, () => ({ delayMs: DAY_MS + queue.random.below(20_000) }));
+  queue.add(3, () => ({}));
+  await queue.time.runFor(1_000);
+  expect(queue.share.progress()).toMatchObject({ lag: 3, scheduled: 20_000 });
+  expect(queue.shares.encode().length).toBeLessThan(300);
+  expect(await queue.work(200)).toHaveLength(3);
+  queue.failOver();
+  queue.jump(DAY_MS - 5_000);
+  await queue.work(14_000);
+  expect(queue.jobs.filter(({ isStarted, dueMs }) => !isStarted && dueMs < queue.time.wallMs() - 250)).toEqual([]);
+});
+
+test('a steady mix of short and long delays shares one block', async () => {
+  const queue = new Queue();
+  for (let left = 100; left > 0; left--) {
+    queue.add(3, (at) => ({ delayMs: [100, 3_000, DAY_MS][at] }));
+    await queue.work(200);
+  }
+  expect(queue.state.blocks.all).toHaveLength(1);
+});
+
+test('doctor names the key that holds up a partition, and a dead job frees its key', async () => {
+  const queue = new Queue({ isOrdered: true, waitingMax: 10 });
+  queue.add(30, (at) => ({ key: at < 29 ? 'user\n7' : 'other' }));
+  expect(await queue.work(500, false)).toEqual([0]);
+  expect([...intakeFindings([queue.share])]).toMatchObject([
+    {
+      code: 'queue-held-up-by-key',
+      cause: expect.stringContaining('"user\\n7" has 19 jobs waiting for the one at offset 0'),
+    },
+  ]);
+  void queue.share.acknowledge('worker', [{ ...spanOf(0), value: 'reject', failure: FAILURE }]);
+  expect(await queue.work(500, false)).toEqual([1]);
+  expect(await queue.work(5_000)).toHaveLength(28);
+  expect([...intakeFindings([queue.share])]).toEqual([]);
+});
+
+test('doctor reports due jobs that cannot be read, and they are delivered afterwards', async () => {
+  const queue = new Queue();
+  queue.add(1, () => ({ delayMs: 5_000 }));
+  await queue.time.runFor(1_000);
+  queue.isReadable = false;
+  await queue.time.runFor(20_000);
+  expect([...intakeFindings([queue.share])]).toMatchObject([
+    { cause: 'Offset 0 of jobs-0 cannot be read: The bucket is away' },
+  ]);
+  queue.isReadable = true;
+  expect(await queue.work(1_000)).toEqual([0]);
+  expect([...intakeFindings([queue.share])]).toEqual([]);
+});

@@ -1,0 +1,91 @@
+/** The records that wait for their first attempt. */
+import type { Isolation } from '../../broker/partition/partition-log.ts';
+import type { OffsetRange, OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
+import { BatchSource } from './batch-source.ts';
+import type { ShareHost } from './share-host.ts';
+
+/** Records that a fetch may take, each with the number of its deliveries so far. */
+export interface Supply {
+  readonly offsets: {
+    readonly size: number;
+    firstFrom(offset: number): OffsetRange<number> | undefined;
+    take(span: OffsetSpan): unknown;
+  };
+  readonly source: BatchSource;
+}
+
+export interface NewJobs {
+  /** In the order in which a fetch takes from them. */
+  readonly supplies: readonly Supply[];
+  /** This leader has touched no record from here on. */
+  readonly nextOffset: number;
+  /** The oldest job without a delay that waits only for a member. */
+  readonly backlogOffset: number;
+  /** Configs have changed that were fixed at the start. */
+  readonly isOutdated: boolean;
+  dropDeleted(): void;
+  /** To be called when the log, the group's records or the time may have changed. */
+  review(): void;
+  close(): void;
+}
+
+/** Whether deliveries depend on the records' headers or keys. */
+export function needsIntake({ log, state, configs }: ShareHost): boolean {
+  return log.hasDelays || state.blocks.size > 0 || configs()['share.key.ordering.enable'];
+}
+
+export function isolationOf({ configs }: ShareHost): Isolation {
+  return configs()['share.isolation.level'] === 'read_committed' ? 'committed' : 'uncommitted';
+}
+
+export function endOffsetOf(host: ShareHost): number {
+  return isolationOf(host) === 'committed' ? host.log.lastStableOffset : host.log.highWatermark;
+}
+
+/** Without delays and order by key, the new jobs are the rest of the log, and no record has to be parsed. */
+export class RestOfLog implements NewJobs {
+  readonly supplies: readonly [Supply];
+  nextOffset: number;
+  readonly #host: ShareHost;
+
+  constructor(host: ShareHost) {
+    this.#host = host;
+    this.nextOffset = host.state.nextOffset;
+    this.supplies = [
+      { offsets: this, source: new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: 1 }) },
+    ];
+  }
+
+  get backlogOffset(): number {
+    return this.nextOffset;
+  }
+
+  get isOutdated(): boolean {
+    return needsIntake(this.#host);
+  }
+
+  get size(): number {
+    return Math.max(0, endOffsetOf(this.#host) - this.nextOffset);
+  }
+
+  firstFrom(): OffsetRange<number> | undefined {
+    const { nextOffset: from, size } = this;
+    return size > 0 ? { from, to: from + size, value: 0 } : undefined;
+  }
+
+  take({ to }: OffsetSpan): void {
+    this.nextOffset = to;
+  }
+
+  dropDeleted(): void {
+    this.nextOffset = Math.max(this.nextOffset, this.#host.log.logStartOffset);
+  }
+
+  review(): void {
+    if (this.size === 0) this.close();
+  }
+
+  close(): void {
+    this.supplies[0].source.clear();
+  }
+}
