@@ -208,3 +208,30 @@ describe('inspectBatch()', () => {
     expect(codeOf(wrongMax(-1, -1), { logAppendTime: true, decompressedBytesMax: 1 })).toBe(ErrorCode.NONE);
   });
 });
+
+describe('the time of a delayed job', () => {
+  const limits = { ...LIMITS, runAtMaxMs: 1_800_000_000_000 };
+  const batchOf = (text: string | null) => {
+    const headers = [{ key: 'flotilla-run-at', value: text === null ? null : Buffer.from(text) }];
+    return encodeRecordBatch([...records, { ...records[0]!, headers }], { compression: gzip });
+  };
+
+  it.each(['1800000000', '5000', '2027-01-15T08', '-800000000000', '1700000000000.5', '', null])(
+    'cannot be %j, unless the topic has no delays',
+    (text) => {
+      expect(inspectBatch(batchOf(text), limits)).toMatchObject({
+        errorCode: ErrorCode.INVALID_RECORD,
+        message: expect.stringContaining('milliseconds since 1970'),
+        badRecords: [{ index: 3 }],
+      });
+      expect(codeOf(batchOf(text))).toBe(ErrorCode.NONE);
+    },
+  );
+
+  it('can be past, but not beyond the limit', () => {
+    for (const text of ['1000000000000', '1800000000000']) expect(codeOf(batchOf(text), limits)).toBe(ErrorCode.NONE);
+    expect(inspectBatch(batchOf('1800000000001'), limits)).toMatchObject({
+      message: expect.stringContaining('delayed.delivery.max.ms'),
+    });
+  });
+});

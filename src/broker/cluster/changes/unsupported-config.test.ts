@@ -111,3 +111,23 @@ describe('an exported topic', () => {
     expect(refusal({ ...JSON_TABLE, ...configs }, JSON_TABLE, { featureLevel: 11 })).toContain(message);
   });
 });
+
+describe('a topic with delayed delivery', () => {
+  const DELAYED = { 'delayed.delivery.enable': 'true' };
+  const given = { featureLevel: 16 };
+
+  test('needs the feature level, and keeps the config for good', () => {
+    expect(refusal(DELAYED, {}, given)).toBe('');
+    expect(refusal(DELAYED, {}, { featureLevel: 15 })).toContain('needs feature level 16');
+    expect(refusal({}, DELAYED, given)).toContain('must stay true');
+    expect(refusal({ 'delayed.delivery.enable': 'false' }, DELAYED, given)).toContain('must stay true');
+  });
+
+  test('is never compacted, and does not silently lose an inherited policy', () => {
+    const compacting = { ...given, file: { 'log.cleanup.policy': 'compact' } };
+    expect(refusal({ ...DELAYED, 'cleanup.policy': 'compact' }, DELAYED, given)).toContain('cleanup.policy=delete');
+    expect(refusal(DELAYED, {}, compacting)).toContain('cleanup.policy=delete');
+    expect(refusal({ ...DELAYED, 'cleanup.policy': 'delete' }, {}, compacting)).toBe('');
+    expect(refusal(DELAYED, undefined, compacting)).toBe('');
+  });
+});
