@@ -1,5 +1,5 @@
 /** The header that delays a job. Its value is the time in milliseconds since 1970, as decimal text. */
-import type { RecordCursor } from './record-cursor.ts';
+import type { RecordCursor, RecordHeader } from './record-cursor.ts';
 
 export const RUN_AT_HEADER = 'flotilla-run-at';
 
@@ -18,6 +18,12 @@ export function runAtOf(record: RecordCursor): number | undefined {
     runAtMs = valueEnd - valueStart === DIGITS ? parseDigits(bytes, valueStart) : Number.NaN;
   });
   return runAtMs;
+}
+
+/** Like {@link runAtOf}, for decoded headers. */
+export function runAtIn(headers: readonly RecordHeader[]): number | undefined {
+  const header = headers.findLast(({ key }) => key === RUN_AT_HEADER);
+  return header && (header.value?.length === DIGITS ? parseDigits(header.value, 0) : Number.NaN);
 }
 
 /** Why a record with this time cannot be stored, if it cannot. */

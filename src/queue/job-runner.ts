@@ -1,5 +1,6 @@
 /** Runs the handler for each acquired record, and gives its lock an outcome. */
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import { judge } from './job-errors.ts';
@@ -171,11 +172,13 @@ function jobOf(
       return [name, values.length === 1 ? values[0] : values];
     },
   );
+  const runAtMs = runAtIn(headers);
   return {
     topic,
     partition,
     offset,
     timestamp,
+    runAt: runAtMs ? new Date(runAtMs) : undefined,
     attempt,
     isLastAttempt: isLastAttempt || attempts === 1,
     key: key && Buffer.from(key),

@@ -24,6 +24,7 @@ const RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
   backoffMs: integer(0),
   maxBackoffMs: integer(0),
   timeoutMs: integer(1),
+  orderByKey: ['a boolean', (value) => typeof value === 'boolean'],
   deadLetterTopic: ['the name of a topic, or false', (value) => value === false || isTopic(value)],
   onError: ['a function', (value) => typeof value === 'function'],
   clientId: TEXT,

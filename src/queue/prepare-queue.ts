@@ -152,19 +152,20 @@ async function expectReadable(client: KafkaClient, name: string): Promise<void> 
 }
 
 function changesFor(options: WorkerOptions, configs: readonly Config[]): ConfigChange[] {
-  const { attempts, backoffMs, maxBackoffMs, deadLetterTopic } = options;
+  const { attempts, backoffMs, maxBackoffMs, orderByKey, deadLetterTopic } = options;
   const wanted = [
     // With one attempt, the worker itself rejects a job that fails.
     ['attempts', LIMIT, attempts === 1 ? undefined : attempts],
     ['backoffMs', 'share.retry.backoff.ms', backoffMs],
     ['maxBackoffMs', 'share.retry.backoff.max.ms', maxBackoffMs],
+    ['orderByKey', 'share.key.ordering.enable', orderByKey],
     ['deadLetterTopic', DEAD_LETTER_TOPIC, deadLetterTopic],
     ['deadLetterTopic', COPY, deadLetterTopic ? true : undefined],
   ] as const;
   return wanted.flatMap(([option, name, value]): ConfigChange[] => {
     const config = find(configs, name);
     // The config is deleted, so that removing the option brings the dead letters back.
-    if (value === false) return config?.value ? [{ name, value: null }] : [];
+    if (value === false) return config?.value && config.value !== 'false' ? [{ name, value: null }] : [];
     if (value === undefined || (config?.value ?? '0') === `${value}`) return [];
     if (config === undefined)
       throw new Error(`The option ${option} needs the group config ${name}, which this cluster lacks`);

@@ -7,6 +7,8 @@ export interface Job {
   readonly partition: number;
   readonly offset: number;
   readonly timestamp: number;
+  /** The time until which the job was delayed. Undefined if it was not. */
+  readonly runAt: Date | undefined;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   /** As in kafkajs, a repeated header has an array. A null value counts as empty. */
@@ -41,6 +43,8 @@ export interface WorkerOptions {
   maxBackoffMs?: number | undefined;
   /** An attempt that takes longer fails, fires its `signal` and frees its slot. Default: no limit. */
   timeoutMs?: number | undefined;
+  /** The jobs of a key run one at a time, in order. Default: the group's config, which starts at `false`. */
+  orderByKey?: boolean | undefined;
   /** Gets the jobs that are rejected or out of attempts. `false` drops them. Default: the group's config, or `dlq.GROUP`. */
   deadLetterTopic?: string | false | undefined;
   /** Gets each error of the handler with its job, and other problems without one. Default: prints to standard error. */

@@ -287,6 +287,20 @@ describe.concurrent('a worker', () => {
     expect((await own()).map(({ value }) => value)).toEqual(['latest', '7', 'read_committed']);
   });
 
+  test('orders its group by key until a worker turns that off, and shows the time of a job', async (t) => {
+    await fill('keyed', [{ value: 'due', headers: { 'flotilla-run-at': '1700000000000' } }, { value: 'plain' }]);
+    const group = { kind: 'group', name: 'keyed' } as const;
+    const becomes = (value: string) =>
+      until(async () => (await describeConfigs(client, group, ['share.key.ordering.enable']))[0]!.value === value);
+    const { jobs } = await work(t, 'keyed', { orderByKey: true });
+    await until(() => jobs.length === 2);
+    expect(jobs.map(({ runAt }) => runAt)).toEqual([new Date(1.7e12), undefined]);
+    await work(t, 'keyed');
+    await becomes('true');
+    await work(t, 'keyed', { orderByKey: false });
+    await becomes('false');
+  });
+
   test.for([
     [{ groupId: 'a' }, 'Unknown option groupId'],
     [{ group: undefined }, 'option group must be'],
