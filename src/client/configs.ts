@@ -2,7 +2,7 @@ import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { noEffectNoteIn } from '../kafka-protocol/config-note.ts';
 import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
 import { incrementalAlterConfigsApi } from '../kafka-protocol/messages/incremental-alter-configs.ts';
-import type { ClientRequest, KafkaClient } from './kafka-client.ts';
+import type { ClientRequest, Endpoint, KafkaClient } from './kafka-client.ts';
 import { expectNone, unlessRejected } from './request-error.ts';
 
 export interface ConfigResource {
@@ -62,6 +62,19 @@ export async function describeConfigs(
       noEffect: noEffectNoteIn(documentation),
     }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** A topic's configs as one broker knows them, in a single attempt. */
+export async function configsAt(
+  client: KafkaClient,
+  broker: Endpoint,
+  { topic, names, timeoutMs }: { topic: string; names: readonly string[]; timeoutMs: number },
+): Promise<Map<string, string | null>> {
+  const body = { resources: [{ ...wireForm({ kind: 'topic', name: topic }), configurationKeys: names }] };
+  const { results } = await client.askOnce(broker, { api: describeConfigsApi, body }, timeoutMs);
+  const { errorCode, errorMessage, configs } = results[0]!;
+  expectNone(`Topic ${topic}`, errorCode, errorMessage);
+  return new Map(configs.map(({ name, value }) => [name, value]));
 }
 
 /** The topic's config overrides. */

@@ -4,8 +4,6 @@
  */
 
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
-import { produceApi } from '../kafka-protocol/messages/produce.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { encodeRecordBatch, type NewRecord } from '../kafka-protocol/records.ts';
@@ -13,7 +11,8 @@ import { type Compressor, compressorOf } from './compressor.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf, type Leader } from './leaders.ts';
 import { partitionForKey } from './partition-for-key.ts';
-import { expectNone, RequestError } from './request-error.ts';
+import { IDENTITY_REQUEST, type Identity, isTooLarge, produceRequest, sequenceAfter } from './produce-requests.ts';
+import { expectNone } from './request-error.ts';
 import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './topic-partition.ts';
 
 export interface OutgoingRecord extends NewRecord {
@@ -27,11 +26,6 @@ export interface Stored {
   readonly offset: number;
 }
 
-interface Identity {
-  readonly producerId: number;
-  readonly producerEpoch: number;
-}
-
 interface Batch extends TopicPartition {
   /** The indexes of its records in the argument of `send`. */
   readonly indexes: readonly number[];
@@ -40,7 +34,6 @@ interface Batch extends TopicPartition {
 
 /** Below the default of `max.message.bytes`. */
 const BATCH_BYTES = 1_000_000;
-const SEQUENCES = 2 ** 31;
 
 export class Producer {
   readonly #client: KafkaClient;
@@ -70,11 +63,7 @@ export class Producer {
 
   static async open(client: KafkaClient, topic: string, compression?: Compressor): Promise<Producer> {
     const partitions = await partitionsOf(client, topic);
-    const { errorCode, producerId, producerEpoch } = await client.ask({
-      api: initProducerIdApi,
-      body: { transactionalId: null, transactionTimeoutMs: 0 },
-      codeOf: (response) => response.errorCode,
-    });
+    const { errorCode, producerId, producerEpoch } = await client.ask(IDENTITY_REQUEST);
     expectNone(`A producer of topic ${topic}`, errorCode);
     return new Producer(client, topic, partitions.length, { producerId, producerEpoch }, compression);
   }
@@ -108,7 +97,7 @@ export class Producer {
           continue;
         }
         for (const [delta, index] of indexes.entries()) stored[index] = { partition, offset: outcome + delta };
-        this.#sequences[partition] = (this.#sequences[partition]! + indexes.length) % SEQUENCES;
+        this.#sequences[partition] = sequenceAfter(this.#sequences[partition]!, indexes.length);
         const rest = waiting.get(partition)!.slice(indexes.length);
         if (rest.length > 0) waiting.set(partition, rest);
         else waiting.delete(partition);
@@ -148,10 +137,8 @@ export class Producer {
   }
 
   async #produce(leader: Leader, batches: readonly Batch[], timeoutMs: number): Promise<Map<string, number | Error>> {
-    const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));
-    const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ name: this.#topic, partitionData }] };
-    // Later versions name the topic by its id.
-    const { responses } = await this.#client.askOnce(leader, { api: produceApi, body, maxVersion: 12 }, timeoutMs);
+    const request = produceRequest({ name: this.#topic }, batches, timeoutMs);
+    const { responses } = await this.#client.askOnce(leader, request, timeoutMs);
     return new Map(
       responses[0]?.partitionResponses.map(({ index, errorCode, errorMessage, baseOffset }) => {
         const answered = { topic: this.#topic, partition: index };
@@ -172,11 +159,6 @@ export function fitsAlone(record: OutgoingRecord, bytesMax: number, compression?
 /** A large record may have fitted its topic only because it was compressed, so its copy must be compressed too. */
 export function compressionOfCopies(records: readonly OutgoingRecord[], bytesMax = BATCH_BYTES): Compressor {
   return compressorOf(records.every((record) => fitsAlone(record, Math.min(bytesMax, BATCH_BYTES))) ? 'none' : 'gzip');
-}
-
-function isTooLarge(error: Error): boolean {
-  const code = error instanceof RequestError ? error.code : undefined;
-  return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE;
 }
 
 /** An upper bound on the record's encoded size. */

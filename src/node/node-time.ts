@@ -33,6 +33,18 @@ export const realTimers: Timers = {
   },
 };
 
+/** Like {@link realTimers}, but a delay keeps no process alive. */
+export const backgroundTimers: Timers = {
+  ...realTimers,
+  after(delayMs, callback): TimerHandle {
+    const timer = setRealTimeout(callback, Math.min(delayMs, DELAY_MS_MAX)).unref();
+    return { cancel: () => clearRealTimeout(timer) };
+  },
+};
+
+/** Ignores a fake `Date` that is installed after this module was loaded. */
+export const realClock: Clock = { ...nodeClock, wallMs: Date.now };
+
 /** Timers that never fire after `close()`. They are not tracked, which is cheaper, and so keep no process alive. */
 export class ClosableTimers implements Timers {
   #isClosed = false;

@@ -4,22 +4,18 @@
  */
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { RequestError } from '../client/request-error.ts';
-import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
 import type { TimerHandle } from '../std/environment.ts';
 import { messageOf } from '../std/message-of.ts';
 import { clusterPrefix, DEFAULT_PREFIX, defaultName, PREFIX, prepareDeadLetterTopic } from './dead-letter-setup.ts';
 import { find, missingDefaults } from './own-configs.ts';
-import { needs, SetupError } from './permissions.ts';
+import { expectAllowed, needs, SetupError } from './permissions.ts';
 import type { WorkerOptions } from './queue.d.cts';
 
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 const COPY = 'errors.deadletterqueue.copy.record.enable';
 const LIMIT = 'share.delivery.count.limit';
 const GROUP_DEFAULTS = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' };
-const READ_BIT = 1 << 3;
 const RETRY_MS = 10_000;
 
 /** From the group's configs at the worker's start. */
@@ -47,7 +43,7 @@ export class QueueSetup {
 
   async prepare(): Promise<GroupRules> {
     const { topic, deadLetterTopic } = this.#options;
-    await expectReadable(this.#client, topic).catch(needs(`Read on topic ${topic}`));
+    await expectAllowed(this.#client, topic, 'read').catch(needs(`Read on topic ${topic}`));
     const configs = await this.#describeGroup();
     this.#changed = changesFor(this.#options, configs);
     if (deadLetterTopic) await this.#prepareChosenTopic(deadLetterTopic, configs);
@@ -141,14 +137,6 @@ export class QueueSetup {
       needs(`AlterConfigs on group ${name}`, changes),
     );
   }
-}
-
-async function expectReadable(client: KafkaClient, name: string): Promise<void> {
-  const body = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
-  const { errorCode, topicAuthorizedOperations } = (await client.ask({ api: metadataApi, body })).topics[0]!;
-  const denied = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  if (errorCode === denied || (errorCode === ErrorCode.NONE && (topicAuthorizedOperations & READ_BIT) === 0))
-    throw new RequestError(`Topic ${name}`, denied);
 }
 
 function changesFor(options: WorkerOptions, configs: readonly Config[]): ConfigChange[] {

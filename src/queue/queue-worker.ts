@@ -1,12 +1,10 @@
 /** A worker from its start to its stop. It keeps a session with each leader that has its jobs or its locks. */
-import { CLOSED } from '../client/connection.ts';
-import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
-import { parseEndpoint } from '../client/parse-endpoint.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { DISPOSE } from '../std/dispose.ts';
 import { entryOf } from '../std/entry-of.ts';
-import type { Random, TimerHandle } from '../std/environment.ts';
-import { Secret } from '../std/secret.ts';
+import type { TimerHandle } from '../std/environment.ts';
+import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from './clients.ts';
 import { divideSlots } from './divide-slots.ts';
 import { type JobMachine, JobRunner } from './job-runner.ts';
 import { type NewClient, TICK_MS } from './leader-link.ts';
@@ -19,14 +17,12 @@ import type { Handler, StopOptions, Worker, WorkerOptions, WorkerState } from '.
 import { type Print, Reporter } from './reporter.ts';
 import { Routes } from './routes.ts';
 
-const TIMEOUT_MS = 15_000;
 /** Longer than a failover. */
 const DISCONNECTED_TICKS = 50;
 /** How long a stopping worker looks for a leader that takes its last acknowledgements. */
 const STOP_TICKS = { withoutLeader: 30, afterDeadline: 10 };
 
-export interface WorkerMachine extends JobMachine, Pick<KafkaClientOptions, 'connect'> {
-  readonly random: Random;
+export interface WorkerMachine extends JobMachine, ClientMachine {
   readonly print?: Print;
 }
 
@@ -245,30 +241,4 @@ export class QueueWorker {
         this.#sessions.set(address, new LeaderSession(route!.leader, this.#host));
     }
   }
-}
-
-function bootstrapOf({ brokers }: WorkerOptions): KafkaClientOptions['bootstrap'] {
-  return brokers.map((address) => parseEndpoint(address)!);
-}
-
-function clientsFor(options: WorkerOptions, { clock, timers, connect, random }: WorkerMachine): NewClient {
-  const { sasl, clientId = 'flotilla-queue' } = options;
-  const bootstrap = bootstrapOf(options);
-  const credentials = sasl && {
-    mechanism: sasl.mechanism.toUpperCase(),
-    user: sasl.username,
-    password: new Secret(sasl.password),
-  };
-  const login = credentials && { credentials, random };
-  return (onDisconnected) =>
-    new KafkaClient({ clock, timers, connect, bootstrap, clientId, login, timeoutMs: TIMEOUT_MS, onDisconnected });
-}
-
-/** A listener closes the connection of a client without TLS or SASL, and says nothing. */
-function suggestSecurity(error: Error, { ssl, sasl }: WorkerOptions): never {
-  const hints = [
-    ssl ? [] : 'If the listener requires TLS, set the option ssl',
-    sasl ? [] : 'If the listener requires authentication, set the option sasl',
-  ].flat();
-  throw error.cause === CLOSED ? new Error([error.message, ...hints].join('. '), { cause: error.cause }) : error;
 }

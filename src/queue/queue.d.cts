@@ -27,10 +27,17 @@ export interface Job {
 /** Returning accepts the job, throwing retries it, and throwing a {@link RejectJobError} gives it up. */
 export type Handler = (job: Job) => unknown;
 
-export interface WorkerOptions {
+export interface ClientOptions {
   /** Each is `HOST:PORT`. */
   brokers: readonly string[];
   topic: string;
+  /** Default: `flotilla-queue`. */
+  clientId?: string | undefined;
+  ssl?: boolean | ConnectionOptions | undefined;
+  sasl?: { mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'; username: string; password: string } | undefined;
+}
+
+export interface WorkerOptions extends ClientOptions {
   /** The share group. Its workers divide the jobs among them. */
   group: string;
   /** How many jobs this worker runs at once. Default: 1. */
@@ -49,10 +56,6 @@ export interface WorkerOptions {
   deadLetterTopic?: string | false | undefined;
   /** Gets each error of the handler with its job, and other problems without one. Default: prints to standard error. */
   onError?: ((error: Error, job?: Job) => void) | undefined;
-  /** Default: `flotilla-queue`. */
-  clientId?: string | undefined;
-  ssl?: boolean | ConnectionOptions | undefined;
-  sasl?: { mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'; username: string; password: string } | undefined;
 }
 
 /**
@@ -105,3 +108,49 @@ export interface JobTrace {
 
 /** Resolves when the worker has joined its group. From then on it outlasts any outage, until it is stopped. */
 export declare function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker>;
+
+export interface QueueOptions extends ClientOptions {
+  /** If a partition stores nothing for this long, the jobs that wait for it fail. Default: 30 seconds. */
+  timeoutMs?: number | undefined;
+  /** `add` rejects while the waiting jobs take this much memory. One call counts as half at most. Default: 256 MiB. */
+  maxBufferBytes?: number | undefined;
+}
+
+export interface NewJob {
+  /** Chooses the partition, as in kafkajs. Jobs without a key go to the partitions in turn. */
+  key?: string | Uint8Array | null | undefined;
+  value: string | Uint8Array | null;
+  /** An array repeats the header. */
+  headers?: Readonly<Record<string, string | Uint8Array | readonly (string | Uint8Array)[] | undefined>> | undefined;
+  /** The job runs no earlier than this long after the call. With 0 or less, it is due at once. */
+  delayMs?: number | undefined;
+  /** The job runs no earlier than this. It excludes `delayMs`. */
+  runAt?: Date | undefined;
+}
+
+export interface StoredJob {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** With `unknown`, the job was sent but not confirmed, so adding it again may store it twice. */
+export type AddOutcome = StoredJob | 'not-stored' | 'unknown';
+
+/** `add` could not store all of its jobs. A malformed job causes a `TypeError` instead, and then none is stored. */
+export declare class AddJobError extends Error {
+  /** If false, no job of the call is stored or ever will be, and it is safe to repeat the call. */
+  readonly mayBeStored: boolean;
+  /** One for each job of the call. */
+  readonly outcomes: readonly AddOutcome[];
+}
+
+export interface Queue extends AsyncDisposable {
+  /** Resolves when the jobs are stored, once each. Each partition has its jobs in the order of the calls. */
+  add(jobs: readonly NewJob[]): Promise<StoredJob[]>;
+  add(job: NewJob): Promise<StoredJob>;
+  /** Waits for the calls of `add` so far, and disconnects. It may be called twice, and never rejects. */
+  close(): Promise<void>;
+}
+
+/** Creates the topic if it is missing. The queue keeps the process alive only while it has jobs to store. */
+export declare function openQueue(options: QueueOptions): Promise<Queue>;

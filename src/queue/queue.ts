@@ -1,14 +1,16 @@
-/** The entry point of `flotilla/queue`, which runs the worker on Node. */
+/** The entry point of `flotilla/queue`, which runs workers and queues on Node. */
 import { AsyncResource } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
 import { createSecureContext } from 'node:tls';
-import { connectSocket } from '../node/net/node-network.ts';
+import { type ClientTls, connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
-import { nodeClock, realTimers } from '../node/node-time.ts';
-import { checkOptions } from './options.ts';
-import type { Handler, JobTrace, Worker, WorkerOptions } from './queue.d.cts';
+import { backgroundTimers, nodeClock, realClock, realTimers } from '../node/node-time.ts';
+import { type QueueMachine, QueueWriter } from './adding/queue-writer.ts';
+import { checkOptions, checkQueueOptions } from './options.ts';
+import type { ClientOptions, Handler, JobTrace, Queue, QueueOptions, Worker, WorkerOptions } from './queue.d.cts';
 import { QueueWorker } from './queue-worker.ts';
 
+export { AddJobError } from './adding/add-call.ts';
 export { RejectJobError, RetryJobError } from './job-errors.ts';
 
 const NAME = 'flotilla.queue.job';
@@ -20,8 +22,7 @@ const newContext = (): AsyncResource => new AsyncResource(NAME);
 export async function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker> {
   checkOptions(options, handler);
   const { group } = options;
-  const ssl = options.ssl === true ? {} : options.ssl || undefined;
-  const tls = ssl && { secureContext: createSecureContext(ssl), ...(ssl as object) };
+  const tls = tlsOf(options);
   return QueueWorker.start({ ...options }, handler, {
     clock: nodeClock,
     timers: realTimers,
@@ -31,4 +32,22 @@ export async function startWorker(options: WorkerOptions, handler: Handler): Pro
     inContext: (job, attempt) =>
       cleanContext.runInAsyncScope(newContext).runInAsyncScope(() => traces.tracePromise(attempt, { group, job })),
   });
+}
+
+export async function openQueue(options: QueueOptions): Promise<Queue> {
+  checkQueueOptions(options);
+  const tls = tlsOf(options);
+  const machine: QueueMachine = {
+    clock: realClock,
+    timers: backgroundTimers,
+    random: nodeRandom,
+    connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs, tls, { keepsProcessAlive: false }),
+    keepAlive: () => realTimers.after(Number.POSITIVE_INFINITY, () => {}),
+  };
+  return QueueWriter.open({ ...options }, machine);
+}
+
+function tlsOf(options: ClientOptions): ClientTls | undefined {
+  const ssl = options.ssl === true ? {} : options.ssl || undefined;
+  return ssl && { secureContext: createSecureContext(ssl), ...(ssl as object) };
 }

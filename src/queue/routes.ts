@@ -7,7 +7,6 @@ import { RequestError } from '../client/request-error.ts';
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { groupBy } from '../std/group-by.ts';
-import type { Member } from './membership.ts';
 
 const REFRESH_MS = { urgent: 200, usual: 3000 };
 const TIMEOUT_MS = 2000;
@@ -22,10 +21,16 @@ export interface Route extends Target {
   readonly leaderEpoch: number;
 }
 
+export interface RoutesOwner {
+  readonly topic: string;
+  readonly report: (error: Error) => void;
+  readonly onLearned?: (topic: Metadata['topics'][number]) => void;
+}
+
 export class Routes {
   readonly #client: KafkaClient;
   readonly #bootstrap: readonly Endpoint[];
-  readonly #member: Member;
+  readonly #owner: RoutesOwner;
   readonly #routes = new Map<number, Route>();
   readonly #asking = new Set<string>();
   #byLeader: ReadonlyMap<string, readonly Route[]> | undefined;
@@ -34,17 +39,21 @@ export class Routes {
   #turn = 0;
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(client: KafkaClient, bootstrap: readonly Endpoint[], member: Member) {
+  constructor(client: KafkaClient, bootstrap: readonly Endpoint[], owner: RoutesOwner) {
     this.#client = client;
     this.#bootstrap = bootstrap;
     this.#servers = bootstrap;
-    this.#member = member;
+    this.#owner = owner;
   }
 
   /** The keys are addresses. */
   get byLeader(): ReadonlyMap<string, readonly Route[]> {
     this.#byLeader ??= groupBy(this.#routes.values(), ({ leader }) => addressOf(leader));
     return this.#byLeader;
+  }
+
+  of(partition: number): Route | undefined {
+    return this.#routes.get(partition);
   }
 
   /** Whether it belongs to a deleted topic that was created again. */
@@ -69,16 +78,16 @@ export class Routes {
     if (this.#asking.has(addressOf(server))) return;
     this.#askedMs = nowMs;
     this.#asking.add(addressOf(server));
-    const body = { topics: [{ name: this.#member.topic }], allowAutoTopicCreation: false };
+    const body = { topics: [{ name: this.#owner.topic }], allowAutoTopicCreation: false };
     void this.#client
       .askOnce(server, { api: metadataApi, body }, TIMEOUT_MS)
       .then((metadata) => this.learn(metadata))
-      .catch((error: Error) => isFinalError(error) && this.#member.report(error))
+      .catch((error: Error) => isFinalError(error) && this.#owner.report(error))
       .finally(() => this.#asking.delete(addressOf(server)));
   }
 
   learn({ brokers, topics }: Metadata): void {
-    const { topic, report } = this.#member;
+    const { topic, report, onLearned } = this.#owner;
     const { errorCode, topicId, partitions } = topics[0]!;
     this.#servers = [...new Map([...this.#bootstrap, ...brokers].map((each) => [addressOf(each), each])).values()];
     if (errorCode === ErrorCode.NONE) this.#partitionCount = partitions.length;
@@ -92,6 +101,7 @@ export class Routes {
       this.#routes.set(partition, { topicId, partition, leader, leaderEpoch });
       this.#byLeader = undefined;
     }
+    onLearned?.(topics[0]!);
   }
 
   close(): void {

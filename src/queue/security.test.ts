@@ -7,7 +7,7 @@ import { builtFile } from '../../test/support/build.ts';
 import { ScriptCluster } from '../../test/support/script-cluster.ts';
 import { connected } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
-import { startWorker } from './queue.ts';
+import { openQueue, startWorker } from './queue.ts';
 
 const { AclOperationTypes: OPERATION, AclResourceTypes: RESOURCE } = kafkajs;
 const rule = {
@@ -79,6 +79,23 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   onTestFinished((await startWorker({ ...as('alice'), topic: 'jobs', group: 'mailer', onError }, () => {})).stop);
   expect(warnings).toEqual([expect.stringMatching(/are dropped.*DescribeConfigs on topic dlq.mailer/)]);
   expect(await incomplete).toEqual([expect.stringMatching(/option ssl$/), expect.stringMatching(/option sasl$/)]);
+});
+
+test('a queue needs only Write, and DescribeConfigs for delays', async () => {
+  const { admin, as } = await secureQueue();
+  const allow = (operation: number) =>
+    admin.createAcls({ acl: [{ ...rule, resourceType: RESOURCE.TOPIC, resourceName: 'later', operation }] });
+  const open = (user: string) => openQueue({ ...as(user), topic: 'later' });
+  await expect(open('alice')).rejects.toThrow('The queue needs the permission Write on topic later');
+  await allow(OPERATION.WRITE);
+  await expect(open('alice')).rejects.toThrow('The queue needs the permission Create on topic later');
+  await (await open('admin')).close();
+  const { add, close } = await open('alice');
+  onTestFinished(close);
+  await add([{ value: 'first' }, { value: 'second' }]);
+  await expect(add({ value: 'third', delayMs: 1000 })).rejects.toThrow('DescribeConfigs on topic later');
+  await allow(OPERATION.DESCRIBE_CONFIGS);
+  await add({ value: 'third', delayMs: 1000 });
 });
 
 test('sending dead letters again needs each permission of the manual, and a denied run skips no letter', async () => {

@@ -69,3 +69,17 @@ test.each([
   await cluster.waitForLag('workers', 0, PATIENTLY);
   expect(tried).toContain('last 1');
 });
+
+test('on released brokers, a queue takes immediate jobs, and delays and order by key are errors', async () => {
+  const { openQueue, startWorker }: typeof Queue = load('current', 'flotilla/queue');
+  const { startBroker }: typeof Testing = load('released', 'flotilla/testing');
+  const { brokers, stop } = await startBroker();
+  onTestFinished(stop);
+  const { add, close } = await openQueue({ brokers, topic: 'jobs' });
+  onTestFinished(close);
+  await expect(add({ value: 'later', delayMs: 1000 })).rejects.toThrow('needs Flotilla at feature level 16');
+  expect(await add({ value: 'now' })).toMatchObject({ offset: 0 });
+  const start = (orderByKey: boolean) => startWorker({ brokers, topic: 'jobs', group: 'all', orderByKey }, () => {});
+  await expect(start(true)).rejects.toThrow('option orderByKey');
+  await (await start(false)).stop();
+});

@@ -12,7 +12,7 @@ import { createTopic } from '../../src/client/topics.ts';
 import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
-import { RejectJobError, startWorker } from '../../src/queue/queue.ts';
+import { openQueue, RejectJobError, startWorker } from '../../src/queue/queue.ts';
 import { QueueWorker, type WorkerMachine } from '../../src/queue/queue-worker.ts';
 import type { Socket } from '../../src/std/network.ts';
 import { ClientNetwork, pause } from '../chaos/clients/network.ts';
@@ -208,6 +208,11 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   await expect(startWorker({ ...options, deadLetterTopic: 'dlq.jobs' }, () => {})).rejects.toThrow(
     'option deadLetterTopic',
   );
+  await expect(startWorker({ ...options, orderByKey: true }, () => {})).rejects.toThrow('option orderByKey');
+  const queue = await openQueue({ brokers: [address], topic: 'added' });
+  onTestFinished(queue.close);
+  await expect(queue.add({ value: 'later', delayMs: 1000 })).rejects.toThrow('would ignore the delay');
+  expect(await queue.add({ value: 'now' })).toMatchObject({ offset: 0 });
   const tried: string[] = [];
   const problems: string[] = [];
   const start = () =>

@@ -17,7 +17,7 @@ export const produceApi = defineApi({
     acks: int16('0+'),
     timeoutMs: int32('0+'),
     topicData: array('0+', {
-      name: string('0-12'),
+      name: string('0-12', { ignorable: true }),
       topicId: uuid('13+', { ignorable: true }),
       partitionData: array('0+', {
         index: int32('0+'),

@@ -80,11 +80,13 @@ export function connectSocket(
   { host, port }: { host: string; port: number },
   timeoutMs: number,
   tls?: ClientTls,
+  { keepsProcessAlive = true } = {},
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const servername = isIP(host) === 0 ? { servername: host } : {};
     const socket = tls === undefined ? connect({ host, port }) : connectTls({ host, port, ...servername, ...tls });
     socket.setNoDelay();
+    if (!keepsProcessAlive) socket.unref();
     const giveUp = (): void => {
       socket.destroy(new Error(`Connecting to ${host}:${port} timed out`));
     };

@@ -1,0 +1,37 @@
+/** The requests of an idempotent producer. */
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
+import { produceApi } from '../kafka-protocol/messages/produce.ts';
+import type { ClientRequest } from './kafka-client.ts';
+import { RequestError } from './request-error.ts';
+
+export interface Identity {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+export const IDENTITY_REQUEST: ClientRequest<typeof initProducerIdApi> = {
+  api: initProducerIdApi,
+  body: { transactionalId: null, transactionTimeoutMs: 0 },
+  codeOf: (response) => response.errorCode,
+};
+
+/** With a `topicId`, the batches cannot end up in a later topic of the same name. */
+export function produceRequest(
+  topic: { readonly name: string; readonly topicId?: string },
+  batches: readonly { readonly partition: number; readonly bytes: Uint8Array }[],
+  timeoutMs: number,
+): ClientRequest<typeof produceApi> {
+  const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));
+  const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ ...topic, partitionData }] };
+  return { api: produceApi, body, maxVersion: topic.topicId === undefined ? 12 : 13 };
+}
+
+export function sequenceAfter(baseSequence: number, records: number): number {
+  return (baseSequence + records) % 2 ** 31;
+}
+
+export function isTooLarge(error: Error): boolean {
+  const code = error instanceof RequestError ? error.code : undefined;
+  return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE;
+}

@@ -1,0 +1,86 @@
+/** Validates the jobs that a caller adds, and copies them into records. */
+import { type OutgoingRecord, sizeOf } from '../../client/producer.ts';
+import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
+import { RUN_AT_HEADER, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+import type { NewJob } from '../queue.d.cts';
+
+const FIELDS: readonly string[] = ['key', 'value', 'headers', 'delayMs', 'runAt'] satisfies (keyof NewJob)[];
+const RUN_AT_MS_MAX = 10 ** 13 - 1;
+const NO_HEADERS: readonly RecordHeader[] = [];
+
+export interface JobRecord extends OutgoingRecord {
+  /** Undefined if the job is due at once. */
+  readonly runAtMs: number | undefined;
+}
+
+export interface AddTime {
+  readonly wallMs: number;
+  /** Where a `delayMs` starts. It does not follow the wall clock's small steps back. */
+  readonly steadyMs: number;
+}
+
+export function recordsOf(jobs: NewJob | readonly NewJob[], time: AddTime): JobRecord[] {
+  if (!Array.isArray(jobs)) return [recordOf(jobs as NewJob, time)];
+  return Array.from(jobs, (job, index) => {
+    try {
+      return recordOf(job, time);
+    } catch (error) {
+      throw new TypeError(`The job at index ${index} is invalid. ${(error as Error).message}`);
+    }
+  });
+}
+
+function recordOf(job: NewJob, time: AddTime): JobRecord {
+  if (!isA('Object', job)) throw new TypeError("A job must be an object, such as { value: 'text' }");
+  // With a misspelled delay, the job would run at once.
+  for (const name in job)
+    if (!FIELDS.includes(name)) throw new TypeError(`Unknown field ${name}. A job has ${FIELDS.join(', ')}`);
+  let headers = job.headers === undefined ? NO_HEADERS : headersOf(job.headers);
+  const dueMs = dueMsOf(job, headers, time);
+  const runAtMs = dueMs > time.wallMs ? dueMs : undefined;
+  if (dueMs > RUN_AT_MS_MAX) throw new TypeError('The fields delayMs and runAt must give a time before the year 2286');
+  if (headers.length > 0) headers = headers.filter(({ key }) => key !== RUN_AT_HEADER);
+  if (runAtMs !== undefined) headers = [...headers, { key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) }];
+  const key = copyOf(job.key ?? null, 'field key');
+  const record = { timestamp: time.wallMs, key, value: copyOf(job.value, 'field value'), headers, runAtMs };
+  if (sizeOf(record) > BATCH_BYTES_MAX) throw new TypeError(`A job must have less than ${BATCH_BYTES_MAX} bytes`);
+  return record;
+}
+
+function dueMsOf({ delayMs, runAt }: NewJob, headers: readonly RecordHeader[], { steadyMs }: AddTime): number {
+  if (delayMs !== undefined) {
+    if (runAt !== undefined) throw new TypeError('A job can have delayMs or runAt, but not both');
+    if (!Number.isFinite(delayMs)) throw new TypeError('The field delayMs must be a finite number');
+    return delayMs > 0 ? steadyMs + Math.ceil(delayMs) : 0;
+  }
+  if (runAt !== undefined) {
+    if (!isA('Date', runAt) || Number.isNaN(+runAt)) throw new TypeError('The field runAt must be a valid Date');
+    return +runAt;
+  }
+  const runAtMs = runAtIn(headers);
+  const problem = runAtProblem(runAtMs, RUN_AT_MS_MAX);
+  if (problem !== undefined) throw new TypeError(problem);
+  return runAtMs ?? 0;
+}
+
+function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {
+  if (!isA('Object', headers)) throw new TypeError("The field headers must be an object, such as { name: 'text' }");
+  return Object.entries(headers).flatMap(([key, values = []]) =>
+    [values].flat().map((value) => ({ key, value: copyOf(value, `header ${key}`) })),
+  );
+}
+
+function copyOf(data: unknown, subject: string): Uint8Array | null {
+  if (data === null) return null;
+  if (typeof data === 'string') return Buffer.from(data);
+  if (isA('Uint8Array', data)) return Buffer.from(data as Uint8Array);
+  throw new TypeError(`The ${subject} must be a string, a Buffer or null. JSON.stringify() converts other values`);
+}
+
+const TAGS = { Object: '[object Object]', Date: '[object Date]', Uint8Array: '[object Uint8Array]' };
+
+/** Unlike `instanceof`, this also works in jest's sandbox and under fake timers. */
+function isA(type: keyof typeof TAGS, value: unknown): boolean {
+  return Object.prototype.toString.call(value) === TAGS[type];
+}

@@ -1,0 +1,245 @@
+/**
+ * A queue from `openQueue` to `close`. Calls are checked against the topic and handed to the partitions in their order.
+ * From there on, no partition waits for another. A queue without jobs sends nothing.
+ */
+import { addressOf, type KafkaClient } from '../../client/kafka-client.ts';
+import { DISPOSE } from '../../std/dispose.ts';
+import { entryOf } from '../../std/entry-of.ts';
+import type { TimerHandle } from '../../std/environment.ts';
+import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from '../clients.ts';
+import { TICK_MS } from '../leader-link.ts';
+import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
+import { AddCall, AddJobError } from './add-call.ts';
+import { type AddTime, recordsOf } from './job-record.ts';
+import { PartitionWriter, type WriterHost } from './partition-writer.ts';
+import { prepareTopic } from './prepare-topic.ts';
+import { TopicLayout } from './topic-layout.ts';
+import { problemOf, readRules, type TopicRules } from './topic-rules.ts';
+
+const DEFAULTS = { timeoutMs: 30_000, maxBufferBytes: 256 * 2 ** 20 };
+/** A wall clock that steps back further was wrong before. */
+const STEP_BACK_MS_MAX = 10_000;
+/** After these, a partition may have another leader. */
+const LATE_TICKS = 3;
+
+export interface QueueMachine extends ClientMachine {
+  /** Keeps the process from ending until it is cancelled, if timers and sockets do not. */
+  readonly keepAlive?: () => TimerHandle;
+}
+
+export class QueueWriter {
+  readonly #machine: QueueMachine;
+  readonly #timeoutMs: number;
+  readonly #bufferBytesMax: number;
+  /** Its requests do not wait behind batches. */
+  readonly #lookups: KafkaClient;
+  readonly #layout: TopicLayout;
+  readonly #host: WriterHost;
+  readonly #writers = new Map<number, PartitionWriter>();
+  /** The calls that have not ended, in order. */
+  readonly #calls = new Set<AddCall>();
+  /** The last of these, which no partition has yet. */
+  #unplaced: AddCall[] = [];
+  #unplacedTicks = 0;
+  /** The topic that the writers and the rules belong to. */
+  #topicId: string | undefined;
+  #rules: TopicRules | undefined;
+  /** The calls that are older than the rules. Others may follow a change of the configs, and are not rejected yet. */
+  #judged = new WeakSet<AddCall>();
+  #isReadingRules = false;
+  #bufferBytes = 0;
+  #steadyMs = 0;
+  #isAwake = false;
+  #timer: TimerHandle | undefined;
+  #keepAlive: TimerHandle | undefined;
+  #closed: Promise<void> | undefined;
+  #onDrained: (() => void) | undefined;
+
+  /** The options must be valid. */
+  static async open(options: QueueOptions, machine: QueueMachine): Promise<Queue> {
+    const queue = new QueueWriter(options, machine);
+    const close = (): Promise<void> => (queue.#closed ??= queue.#close());
+    const keepAlive = machine.keepAlive?.();
+    try {
+      const metadata = await queue.#lookups.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
+      queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options.topic, metadata));
+      return { add: (jobs: NewJob | readonly NewJob[]) => queue.#add(jobs), close, [DISPOSE]: close } as Queue;
+    } catch (error) {
+      await close();
+      throw error;
+    } finally {
+      keepAlive?.cancel();
+    }
+  }
+
+  private constructor(options: QueueOptions, machine: QueueMachine) {
+    const { topic } = options;
+    const newClient = clientsFor(options, machine);
+    const wake = (): void => this.#wake();
+    const firstTurn = Buffer.from(machine.random.bytes(2)).readUInt16BE();
+    this.#machine = machine;
+    this.#timeoutMs = options.timeoutMs ?? DEFAULTS.timeoutMs;
+    this.#bufferBytesMax = options.maxBufferBytes ?? DEFAULTS.maxBufferBytes;
+    this.#lookups = newClient();
+    this.#layout = new TopicLayout(this.#lookups, { topic, bootstrap: bootstrapOf(options), firstTurn, wake });
+    this.#host = {
+      client: newClient(),
+      topic,
+      routes: this.#layout.routes,
+      bytesMax: () => this.#rules!.bytesMax,
+      wake,
+    };
+  }
+
+  #add(jobs: NewJob | readonly NewJob[]): Promise<StoredJob | StoredJob[]> {
+    const isArray = Array.isArray(jobs);
+    return new Promise((resolve, reject) => {
+      const records = recordsOf(jobs, this.#now());
+      if (records.length === 0) return resolve([]);
+      const call = new AddCall(records, (result) => {
+        if (result instanceof AddJobError) reject(result);
+        else resolve(isArray ? result : result[0]!);
+        if (this.#calls.delete(call)) this.#bufferBytes -= chargedBytes;
+        if (this.#calls.size === 0) this.#onDrained?.();
+      });
+      // One huge array leaves room for other callers.
+      const chargedBytes = Math.min(call.sizeBytes, Math.ceil(this.#bufferBytesMax / 2));
+      if (this.#closed !== undefined) return call.reject(new Error('The queue is closed'));
+      if (this.#bufferBytes >= this.#bufferBytesMax) {
+        const advice = `Await earlier calls of add, or raise maxBufferBytes=${this.#bufferBytesMax}`;
+        return call.reject(new Error(`The queue's buffer is full. ${advice}`));
+      }
+      this.#bufferBytes += chargedBytes;
+      this.#calls.add(call);
+      this.#unplaced.push(call);
+      this.#wake();
+    });
+  }
+
+  #now(): AddTime {
+    const wallMs = Math.ceil(this.#machine.clock.wallMs());
+    if (wallMs > this.#steadyMs || wallMs < this.#steadyMs - STEP_BACK_MS_MAX) this.#steadyMs = wallMs;
+    return { wallMs, steadyMs: this.#steadyMs };
+  }
+
+  async #close(): Promise<void> {
+    if (this.#calls.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onDrained = resolve;
+      });
+    }
+    this.#rest();
+    this.#lookups.close();
+    this.#host.client.close();
+  }
+
+  #rest(): void {
+    this.#timer?.cancel();
+    this.#keepAlive?.cancel();
+    this.#timer = undefined;
+    this.#keepAlive = undefined;
+  }
+
+  /** Calls of the same turn share a batch. */
+  #wake(): void {
+    if (this.#isAwake) return;
+    this.#isAwake = true;
+    this.#machine.timers.soon(() => {
+      this.#isAwake = false;
+      if (this.#calls.size > 0) this.#advance();
+    });
+  }
+
+  #advance(): void {
+    this.#keepAlive ??= this.#machine.keepAlive?.();
+    this.#timer ??= this.#machine.timers.after(TICK_MS, () => this.#tick());
+    if (this.#topicId !== this.#layout.topicId) {
+      if ([...this.#writers.values()].some(({ hasRequest }) => hasRequest)) return;
+      this.#changeTopic();
+    }
+    if (this.#layout.isFresh) this.#place();
+    let mayHaveMoved = this.#unplacedTicks >= LATE_TICKS;
+    for (const [partition, writer] of this.#writers) {
+      if (!writer.hasJobs) continue;
+      const route = this.#layout.routeOf(partition);
+      if (route !== undefined) writer.advance(route);
+      mayHaveMoved ||= route === undefined || writer.stalledTicks >= LATE_TICKS;
+    }
+    this.#layout.refreshIfDue(mayHaveMoved);
+  }
+
+  /** The timeout is counted in ticks, so that a blocked event loop does not use it up. */
+  #tick(): void {
+    const ticksMax = this.#timeoutMs / TICK_MS;
+    const timeout = (subject: string, problem?: Error): Error => {
+      const cause = this.#layout.problem ?? problem;
+      const reason = cause?.message ?? 'No leader has responded';
+      return new Error(`${subject} was unavailable for timeoutMs=${this.#timeoutMs}: ${reason}`, { cause });
+    };
+    for (const writer of this.#writers.values()) {
+      if (writer.hasJobs && writer.stalledTicks++ >= ticksMax)
+        writer.failAll(timeout(`Partition ${writer.name}`, writer.problem));
+    }
+    if (this.#unplaced.length > 0 && this.#unplacedTicks++ >= ticksMax) {
+      const error = timeout(`Topic ${this.#host.topic}`);
+      for (const call of this.#unplaced.splice(0)) call.reject(error);
+      this.#unplacedTicks = 0;
+    }
+    this.#timer = undefined;
+    if (this.#calls.size > 0) this.#advance();
+    else this.#rest();
+  }
+
+  /** A topic that was created again may have other partitions and configs, so the waiting jobs start over. */
+  #changeTopic(): void {
+    for (const writer of this.#writers.values())
+      writer.failDoubted(new Error(`Topic ${this.#host.topic} was deleted and created again`));
+    this.#writers.clear();
+    this.#unplaced = [...this.#calls];
+    this.#rules = undefined;
+    this.#topicId = this.#layout.topicId;
+  }
+
+  #place(): void {
+    const { topic } = this.#host;
+    let count = 0;
+    for (const call of this.#unplaced) {
+      if (this.#rules === undefined) break;
+      const problem = problemOf(call.records, this.#rules, topic, this.#steadyMs);
+      if (problem === undefined) this.#distribute(call);
+      else if (this.#judged.has(call)) call.reject(new Error(problem));
+      else break;
+      count++;
+    }
+    if (count > 0) this.#unplacedTicks = 0;
+    this.#unplaced.splice(0, count);
+    if (this.#unplaced.length > 0 && !this.#isReadingRules) void this.#readRules();
+  }
+
+  #distribute(call: AddCall): void {
+    for (let index = 0; index < call.records.length; index++) {
+      if (!call.isOpen(index)) continue;
+      const partition = this.#layout.partitionFor(call.records[index]!.key);
+      entryOf(this.#writers, partition, () => new PartitionWriter(partition, this.#host)).add(call, index);
+    }
+  }
+
+  async #readRules(): Promise<void> {
+    const [topicId, calls] = [this.#topicId, [...this.#unplaced]];
+    // Any one of them may be silent.
+    const routes = Array.from(this.#layout.routes.byLeader.values(), ([route]) => route!).slice(0, 3);
+    this.#isReadingRules = true;
+    const asked = routes.map((route) =>
+      readRules(this.#lookups, route.leader, this.#host.topic).catch((error: Error) => {
+        this.#layout.routes.forget(route, addressOf(route.leader));
+        throw error;
+      }),
+    );
+    const rules = await Promise.any(asked).catch(() => undefined);
+    this.#isReadingRules = false;
+    if (rules === undefined || topicId !== this.#topicId) return;
+    this.#rules = rules;
+    this.#judged = new WeakSet(calls);
+    this.#wake();
+  }
+}
