@@ -3,9 +3,7 @@
  * brokers are real. Their states are made up, and the bucket is a mock of S3 that computes the old objects on request.
  */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { FAKE_BUCKET, FAKE_KEYS, FakeS3 } from '../../test/fakes/fake-s3.ts';
@@ -13,13 +11,13 @@ import { createTopic, leadersOf, openConnection } from '../../test/support/clien
 import { metricTotal } from '../../test/support/metric-total.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
+import { HEAP_PROBE, heapMb } from './live-heap.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { MadeUpTopic } from './old-bucket/made-up-topic.ts';
 import { replaceStates } from './old-bucket/replace-states.ts';
 import { spreadOf } from './results.ts';
 
 const TOPIC = 'events';
-const HEAP_PROBE = fileURLToPath(new URL('old-bucket/heap-probe.cjs', import.meta.url));
 const BACKUP_ROUNDS = 8;
 const READS = 21;
 const TIERING_MS = 1_000;
@@ -155,14 +153,6 @@ async function firstReadMs(cluster: BenchCluster, objects: number): Promise<numb
     assert.equal(Number(Buffer.from(responses[0]!.partitions[0]!.records!).readBigInt64BE()), fetchOffset);
   }
   return spreadOf(times)!.median;
-}
-
-async function heapMb(cluster: BenchCluster, id: number): Promise<number> {
-  const file = cluster.fileOf(id, 'heap');
-  rmSync(file, { force: true });
-  cluster.broker(id).signal('SIGWINCH');
-  await cluster.broker(id).until(() => existsSync(file));
-  return Number(readFileSync(file, 'utf8')) / 1e6;
 }
 
 async function timed(work: () => Promise<unknown>): Promise<number> {

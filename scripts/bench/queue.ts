@@ -2,6 +2,8 @@
  * `npx tsx scripts/bench/queue.ts bullmq|backlog|backoff`: one worker with concurrency 100 and an empty handler works off jobs
  * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
  * `crowd` starts 200 workers at once in this process, on a new group with three partitions.
+ * `add` compares 100 concurrent calls of `add` with BullMQ's, `ordered` compares `orderByKey` with no order, and `baseline`
+ * compares a plain topic and group with those of another build. For `delayed` and `lateness`, see queue-delays.ts.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,15 +21,24 @@ import { createTopic } from '../../src/client/topics.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import type * as Queue from '../../src/queue/queue.d.cts';
-import { builtFile, ROOT } from '../../test/support/build.ts';
+import { ROOT } from '../../test/support/build.ts';
 import { until } from '../../test/support/until.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
+import { HEAP_PROBE } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
+import { againstDelayed, measureLateness } from './queue-delays.ts';
+import {
+  addJobs,
+  BATCH_JOBS,
+  CONCURRENCY,
+  drainRate,
+  openQueue,
+  type QueueBenchOptions,
+  startWorker,
+  VALUE,
+} from './queue-load.ts';
 
-const CONCURRENCY = 100;
-const VALUE = 'x'.repeat(200);
-const BATCH_JOBS = 1000;
 const IN_FLIGHT = 10;
 const FAILED_JOBS = 100_000;
 const CROWD = 200;
@@ -35,13 +46,34 @@ const WARM_UP_MS = 2000;
 const TOOLS = join(homedir(), '.cache/flotilla-bench/bullmq');
 
 const command = clusterCommand('queue')
-  .addArgument(new Argument('<comparison>').choices(['bullmq', 'backlog', 'backoff', 'crowd']))
+  .addArgument(
+    new Argument('<comparison>').choices([
+      'bullmq',
+      'backlog',
+      'backoff',
+      'crowd',
+      'add',
+      'ordered',
+      'baseline',
+      'delayed',
+      'lateness',
+    ]),
+  )
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
+  .option('--keys <N>', 'for ordered', Number, 1000)
+  .option('--baseline <FILE>', 'for baseline: the broker to compare with')
+  .option('--delayed <N>', 'for delayed: the jobs that wait', Number, 10_000_000)
+  .option('--rate <N>', 'for lateness: the jobs that are due each second', Number, 1000)
+  .option(
+    '--lead <S>',
+    'for lateness: the time to store --jobs jobs, among which the due ones are scattered',
+    Number,
+    60,
+  )
   .parse();
-const options = command.opts<{ rounds: number; seconds: number; jobs: number; port: number; main: string }>();
-const { startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
+const options = command.opts<QueueBenchOptions>();
 let groups = 0;
 
 async function rateOf(
@@ -58,6 +90,20 @@ async function rateOf(
   await worker.stop();
   if (done >= backlog) throw new Error('The backlog ran out. Raise --jobs');
   return { 'jobs/s': rate };
+}
+
+function addRate(add: () => Promise<unknown>): Promise<Figures> {
+  return rateOf(Number.POSITIVE_INFINITY, async (count) => {
+    let isOver = false;
+    const callers = Array.from({ length: CONCURRENCY }, async () => {
+      while (!isOver) await add().then(count);
+    });
+    const stop = async (): Promise<void> => {
+      isOver = true;
+      await Promise.all(callers);
+    };
+    return { stop };
+  });
 }
 
 function fill(cluster: BenchCluster, jobs: number): Promise<void> {
@@ -87,7 +133,7 @@ function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Pro
   );
 }
 
-async function againstBullmq(cluster: BenchCluster): Promise<void> {
+async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add'): Promise<void> {
   const program = join(TOOLS, 'redis-server');
   if (!existsSync(program)) execFileSync(join(ROOT, 'scripts/bench/install-bullmq.sh'), [TOOLS], { stdio: 'inherit' });
   const require = createRequire(program);
@@ -121,6 +167,18 @@ async function againstBullmq(cluster: BenchCluster): Promise<void> {
         return { stop: () => worker.close() };
       });
     };
+    if (measured === 'add') {
+      return await inTurns(options.rounds, {
+        BullMQ() {
+          const queue = new bullmq.Queue(`run-${groups++}`, { connection });
+          return addRate(() => queue.add('job', VALUE)).finally(() => queue.close());
+        },
+        async Flotilla() {
+          const queue = await openQueue({ brokers: cluster.bootstrap, topic: 'jobs' });
+          return addRate(() => queue.add({ value: VALUE })).finally(queue.close);
+        },
+      });
+    }
     await fill(cluster, options.jobs);
     await inTurns(options.rounds, { BullMQ: runBullmq, Flotilla: () => runFlotilla(cluster, options.jobs) });
   } finally {
@@ -146,6 +204,29 @@ function againstLargerBacklog(small: BenchCluster): Promise<void> {
       ...(await withBacklog(large, 10 * options.jobs)),
     }),
   );
+}
+
+/** The topic has no delays, so that the unordered group takes the fastest path. */
+async function againstOrdered({ endpoints, bootstrap: brokers }: BenchCluster): Promise<void> {
+  await withClient({ bootstrapServer: endpoints, timeout: 60 }, (client) => createTopic(client, 'jobs'));
+  const queue = await openQueue({ brokers, topic: 'jobs' });
+  await addJobs(queue, options.jobs, () => ({ key: `user-${Math.floor(Math.random() * options.keys)}`, value: VALUE }));
+  await queue.close();
+  const run = (orderByKey: boolean) => () =>
+    drainRate({ brokers, topic: 'jobs', group: `run-${groups++}`, orderByKey }, options.jobs);
+  await inTurns(options.rounds, { unordered: run(false), [`in order of ${options.keys} keys`]: run(true) });
+}
+
+function againstBaseline(current: BenchCluster): Promise<void> {
+  if (options.baseline === undefined) throw new Error('Name the other broker with --baseline');
+  return withCluster({ main: options.baseline, port: options.port + 10 }, async (baseline) => {
+    for (const cluster of [baseline, current]) await fill(cluster, options.jobs);
+    const run =
+      ({ bootstrap: brokers }: BenchCluster) =>
+      () =>
+        drainRate({ brokers, topic: 'jobs', group: `run-${groups++}` }, options.jobs);
+    await inTurns(options.rounds, { baseline: run(baseline), current: run(current) });
+  });
 }
 
 /** Every other one of the first jobs fails, or none does. Only the later ones are measured. */
@@ -199,10 +280,17 @@ async function startCrowd({ endpoints, bootstrap: brokers }: BenchCluster): Prom
   }
 }
 
-const COMPARISONS = {
-  bullmq: againstBullmq,
+const nodeArguments = command.args[0] === 'delayed' ? ['--expose-gc', '--require', HEAP_PROBE] : [];
+const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
+  bullmq: (cluster) => againstBullmq(cluster, 'worker'),
+  add: (cluster) => againstBullmq(cluster, 'add'),
+  ordered: againstOrdered,
+  baseline: againstBaseline,
+  delayed: (empty) =>
+    withCluster({ ...options, nodeArguments, port: options.port + 10 }, (full) => againstDelayed(empty, full, options)),
+  lateness: (cluster) => measureLateness(cluster, options),
   backlog: againstLargerBacklog,
   backoff: againstBackoff,
   crowd: startCrowd,
 };
-await withCluster(options, COMPARISONS[command.args[0] as keyof typeof COMPARISONS]);
+await withCluster({ ...options, nodeArguments }, COMPARISONS[command.args[0]!]!);
