@@ -5,7 +5,13 @@ import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } f
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { measureLag, type Position } from '../client/measure-lag.ts';
 import { unlessRejected } from '../client/request-error.ts';
-import { type GroupFailure, type SharePosition, sharePositions, shareReport } from '../client/share-offsets.ts';
+import {
+  type GroupFailure,
+  type SharePosition,
+  scheduledIn,
+  sharePositions,
+  shareReport,
+} from '../client/share-offsets.ts';
 import { shareSettings } from '../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import { flotillaCommand } from '../std/command-text.ts';
@@ -24,6 +30,12 @@ const LISTED: readonly Column<ListedGroup & Pick<Position, 'lag'>>[] = [
   { title: 'PROTOCOL', text: ({ protocol }) => protocol || '-' },
   { title: 'LAG', align: 'right', text: ({ lag }) => `${lag ?? '-'}` },
 ];
+
+const SCHEDULED: Column<Pick<SharePosition, 'scheduled'>> = {
+  title: 'SCHEDULED',
+  align: 'right',
+  text: ({ scheduled }) => `${scheduled ?? '-'}`,
+};
 
 export const POSITIONS: readonly Column<PartitionRow>[] = [
   { title: 'TOPIC', text: ({ topic }) => topic },
@@ -72,11 +84,12 @@ export async function showGroups(client: KafkaClient, options: { json: boolean }
   for (let at = 0; at < groups.length; at += CALLS_MAX)
     offsets.push(...(await Promise.all(groups.slice(at, at + CALLS_MAX).map(offsetsOf))));
   const positions = await measureLag(client, offsets.flat());
-  const rows = groups.map((group, at) => ({
-    ...group,
-    lag: totalLag(shares.get(group.group) ?? positions.splice(0, offsets[at]!.length)),
-  }));
-  show(options, rows, LISTED);
+  const rows = groups.map((group, at) => {
+    const share = shares.get(group.group);
+    const lag = totalLag(share ?? positions.splice(0, offsets[at]!.length));
+    return { ...group, lag, scheduled: share === undefined || lag === null ? null : scheduledIn(share) };
+  });
+  show<(typeof rows)[number]>(options, rows, rows.some(({ scheduled }) => scheduled) ? [...LISTED, SCHEDULED] : LISTED);
 }
 
 function totalLag(positions: readonly Pick<Position, 'lag'>[]): number | null {
@@ -140,6 +153,7 @@ export function shareTable(positions: readonly SharePosition[]): string {
     figure('start', ({ start, isOffline }) => (isOffline ? 'offline' : start)),
     figure('lag', ({ lag }) => lag),
     ...shown.map((name) => figure(name, ({ counts }) => counts?.[name])),
+    ...(scheduledIn(positions) > 0 ? [SCHEDULED] : []),
   ];
   return table(columns, positions);
 }

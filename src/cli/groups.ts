@@ -3,11 +3,12 @@ import { committedOffsets } from '../client/group-positions.ts';
 import { type DescribedGroup, deleteGroup, describeGroup, listGroups } from '../client/groups.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { measureLag } from '../client/measure-lag.ts';
-import { RequestError } from '../client/request-error.ts';
+import { RequestError, unlessRejected } from '../client/request-error.ts';
 import { applyReset, planReset, type ResetTarget } from '../client/reset-plan.ts';
-import { sharePositions } from '../client/share-offsets.ts';
+import { scheduledIn, sharePositions } from '../client/share-offsets.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { counted } from '../std/counted.ts';
 import { type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { deleteEach } from './delete-each.ts';
@@ -52,7 +53,7 @@ export function addGroupCommands(program: Command): void {
       withClient(options, (client) =>
         deleteEach(names, options, {
           contents: 'the committed offsets',
-          check: (name) => expectEmpty(client, name),
+          check: (name) => checkDeletion(client, name),
           delete: (name) => deleteGroup(client, name),
         }),
       ),
@@ -65,12 +66,15 @@ async function existingGroup(client: KafkaClient, name: string): Promise<Describ
   return group;
 }
 
-async function expectEmpty(client: KafkaClient, name: string): Promise<void> {
-  const { state, members } = await describeGroup(client, name);
+async function checkDeletion(client: KafkaClient, name: string): Promise<void> {
+  const { state, members, type } = await describeGroup(client, name);
   if (members.length > 0) throw new RequestError(`Group ${name}`, ErrorCode.NON_EMPTY_GROUP, 'stop its members first');
   // Kafka describes Streams groups as dead, but lists them.
   if (state === 'Dead' && (await listGroups(client)).every(({ group }) => group !== name))
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
+  if (type !== 'share') return;
+  const scheduled = scheduledIn((await sharePositions(client, name).catch(unlessRejected)) ?? []);
+  if (scheduled > 0) printError(`Deleting group ${name} gives up its ${counted(scheduled, 'scheduled job')}`);
 }
 
 interface ResetOptions {
@@ -84,7 +88,10 @@ async function resetOffsets(client: KafkaClient, name: string, options: ResetOpt
   if ((to === undefined) === (toDatetime === undefined)) throw new Error('Specify either --to or --to-datetime');
   const target: ResetTarget = to === undefined ? { kind: 'time', timeMs: toDatetime! } : { kind: to };
   const { state, type } = await describeGroup(client, name);
-  await applyReset(client, await planReset(client, name, { target, partitions: await partitionsOf(client, topic) }));
+  const plan = await planReset(client, name, { target, partitions: await partitionsOf(client, topic) });
+  await applyReset(client, plan);
+  if (plan.scheduledSkipped)
+    printError(`Group ${name} will skip up to ${counted(plan.scheduledSkipped, 'scheduled job')}`);
   if (state === 'Dead') printError(`Group ${name} did not exist, and was created`);
   if (type === 'share') return print(shareTable(await sharePositions(client, name)));
   print(table(POSITIONS, await measureLag(client, await committedOffsets(client, name))));

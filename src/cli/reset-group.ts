@@ -78,8 +78,11 @@ function dryRun(plan: ResetPlan): string {
   return `Dry run: ${plan.group} would ${effectOf(plan)}. ${next} --execute to do it.`;
 }
 
-function effectOf({ skipped, repeated, moves, isShareGroup }: ResetPlan): string {
-  if (isShareGroup) return 'get every record from these offsets on, finished or not';
+function effectOf({ skipped, repeated, moves, isShareGroup, scheduledSkipped }: ResetPlan): string {
+  if (isShareGroup) {
+    const loss = scheduledSkipped ? `, and skip up to ${counted(scheduledSkipped, 'scheduled job')}` : '';
+    return `get every record from these offsets on, finished or not${loss}`;
+  }
   const fresh = moves.filter(({ from }) => from === null).length;
   const effects = [
     skipped > 0 && `skip ${counted(skipped, 'record')}`,

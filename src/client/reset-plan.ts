@@ -25,6 +25,8 @@ export interface ResetPlan {
   readonly group: string;
   /** Its start offsets move, and it forgets which later records were finished. The counts leave those out. */
   readonly isShareGroup?: true;
+  /** At most this many of a share group's scheduled jobs lie before its new start offsets, and will never run. */
+  readonly scheduledSkipped?: number;
   readonly members: number;
   readonly moves: readonly Move[];
   /** How many offsets the group will skip, and how many it will read again. */
@@ -73,7 +75,13 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
   });
   const total = (sign: number): number => moves.reduce((sum, move) => sum + Math.max(0, sign * distanceOf(move)), 0);
   const plan = { group, members: members.length, moves, skipped: total(1), repeated: total(-1) };
-  return type === 'share' ? { ...plan, isShareGroup: true } : plan;
+  if (type !== 'share') return plan;
+  const shares = new Map((await sharePositions(client, group)).map((each) => [nameOf(each), each.scheduled]));
+  const scheduledSkipped = moves.reduce(
+    (sum, move) => sum + Math.min(shares.get(nameOf(move)) ?? 0, Math.max(0, distanceOf(move))),
+    0,
+  );
+  return { ...plan, isShareGroup: true, scheduledSkipped };
 }
 
 async function offsetsOf(

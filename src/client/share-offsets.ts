@@ -19,8 +19,12 @@ export interface SharePosition extends TopicPartition {
   readonly isOffline: boolean;
   /** The offset of the oldest unfinished record. Later ones may be finished. */
   readonly start: number | null;
-  /** The number of unfinished offsets. */
+  /** The number of unfinished offsets, without the scheduled jobs. */
   readonly lag: number | null;
+  /** The delayed jobs that are not due. */
+  readonly scheduled: number | null;
+  /** How long the oldest available job has waited. Only topics with delayed delivery report it. */
+  readonly waitingMs: number | null;
   /** Kafka reports no counts. */
   readonly counts: ShareCounts | null;
   /** Many of the recent records were rejected or ran out of attempts. */
@@ -66,14 +70,21 @@ async function describeOffsets(client: KafkaClient, group: string, includeFailur
 
 export function sharePositionsIn({ topics }: Described): SharePosition[] {
   const positions = topics.flatMap(({ topicName: topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, errorCode, startOffset, lag, counts, isDying }) => {
-      const isOffline = errorCode !== ErrorCode.NONE;
-      const known = (value: number): number | null => (isOffline || value < 0 ? null : value);
-      const figures = { start: known(startOffset), lag: known(lag), counts: counts.waiting < 0 ? null : counts };
-      return { topic, partition, isOffline, ...figures, isDying };
-    }),
+    partitions.map(
+      ({ partitionIndex: partition, errorCode, startOffset, lag, counts, scheduled, waitingMs, isDying }) => {
+        const isOffline = errorCode !== ErrorCode.NONE;
+        const known = (value: number): number | null => (isOffline || value < 0 ? null : value);
+        const figures = { start: known(startOffset), lag: known(lag), counts: counts.waiting < 0 ? null : counts };
+        const delays = { scheduled: figures.start === null ? null : scheduled, waitingMs: known(waitingMs) };
+        return { topic, partition, isOffline, ...figures, ...delays, isDying };
+      },
+    ),
   );
   return positions.sort(byName);
+}
+
+export function scheduledIn(positions: readonly SharePosition[]): number {
+  return positions.reduce((sum, { scheduled }) => sum + (scheduled ?? 0), 0);
 }
 
 export function startOffsetsIn(positions: readonly SharePosition[]): CommittedOffset[] {

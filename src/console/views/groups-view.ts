@@ -1,3 +1,4 @@
+import { scheduledIn } from '../../client/share-offsets.ts';
 import { sum } from '../sum.ts';
 import { LOSS_WARNING_MS } from '../watch/group-problems.ts';
 import { behindOf, type GroupTrack, type Outlook } from '../watch/group-track.ts';
@@ -25,7 +26,8 @@ export function groupRows({ groups }: History, topic?: string): GroupRow[] {
 }
 
 export function groupRow(track: GroupTrack, positions = track.positions) {
-  const { name, members, isRunning } = track.group;
+  const { name, members, isRunning, shares } = track.group;
+  const topics = new Set(positions.map(({ topic }) => topic));
   const outlook = track.outlook(positions);
   return {
     name,
@@ -33,7 +35,8 @@ export function groupRow(track: GroupTrack, positions = track.positions) {
     members: isRunning && members === 0 ? undefined : members,
     behindMs: behindOf(positions),
     lag: sum(positions, ({ lag }) => lag),
-    topics: [...new Set(positions.map(({ topic }) => topic))],
+    scheduled: scheduledIn(shares?.filter(({ topic }) => topics.has(topic)) ?? []),
+    topics: [...topics],
     spark: track.behind.spark(),
     outlook,
     level: levelOf(outlook),

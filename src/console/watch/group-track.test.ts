@@ -6,6 +6,17 @@ import type { Poll } from './poll.ts';
 import type { Head } from './position-track.ts';
 
 const START_MS = 1000 * DAY_MS;
+const SHARE = {
+  topic: 't',
+  partition: 0,
+  isOffline: false,
+  start: 9,
+  lag: 0,
+  scheduled: 0,
+  waitingMs: null,
+  counts: null,
+  isDying: false,
+};
 const anHourOld = (offset: number): Head => ({ kind: 'record', offset, timeMs: START_MS - HOUR_MS });
 
 /** Polls a group every 5 s. */
@@ -115,8 +126,17 @@ it.each([true, false])(
 
 it('does not say that a share group keeps up while its jobs die', () => {
   const { track } = watch(5, () => ({ committed: 9, end: 9 }));
-  const shares = [{ topic: 't', partition: 0, isOffline: false, start: 9, lag: 0, counts: null, isDying: true }];
+  const shares = [{ ...SHARE, isDying: true }];
   const topics = new Map([['t', { partitions: [{ end: 9 }] }]]);
   track.see({ ...track.group, shares }, { atMs: START_MS + 10_000, topics } as never);
   expect([track.outlook(), groupProblems(track)]).toMatchObject([{ kind: 'dying' }, [{ level: 'act' }]]);
+});
+
+it.each([0, 2])('does not count the delay of old jobs as time behind, when %i have just become due', (lag) => {
+  const { track } = watch(5, () => ({ committed: 9, end: 50, isRunning: false }));
+  const shares = [{ ...SHARE, lag, scheduled: 30, waitingMs: 10 * lag }];
+  const topics = new Map([['t', { partitions: [{ end: 50 }] }]]);
+  track.see({ ...track.group, shares }, { atMs: START_MS + 10_000, topics } as never);
+  track.judge({ retentions: new Map([['t', MINUTE_MS]]) }, MINUTE_MS);
+  expect([track.positions, groupProblems(track)]).toMatchObject([[{ lag, next: 9, behindMs: 10 * lag }], []]);
 });

@@ -86,8 +86,11 @@ export class GroupTrack {
       // One long job or backoff holds a share group's start offset back, so the waiting records show its pace.
       const share = shares.get(name);
       const committed = Math.max(offset, end - (share?.counts?.waiting ?? share?.lag ?? end));
-      written += Math.max(0, end - (known?.end ?? end));
-      read += Math.max(0, committed - (known?.committed ?? committed));
+      // A delayed job counts as written when it is due.
+      const scheduled = share?.scheduled ?? 0;
+      const newlyScheduled = scheduled - (before.get(name)?.share?.scheduled ?? scheduled);
+      written += Math.max(0, end - (known?.end ?? end) - newlyScheduled);
+      read += Math.max(0, committed - (known?.committed ?? committed) - newlyScheduled);
       const track = known ?? new PositionTrack();
       track.see({ committed, end, atMs });
       this.#partitions.set(name, { topic, partition, track, isCurrent, share });
@@ -124,7 +127,8 @@ export class GroupTrack {
     const limitMs = hasStuck ? stuckAfterMs / 2 : stuckAfterMs;
     this.positions = [...this.#partitions].map(([name, { topic, partition, track, isCurrent, share }]) => {
       const { committed, next, lag } = track;
-      const behindMs = this.isCurrent && isCurrent ? track.behindMs : undefined;
+      // Offsets would make a job that has just become due look as late as its delay is long.
+      const behindMs = this.isCurrent && isCurrent ? (share?.waitingMs ?? track.behindMs) : undefined;
       const isTried = this.#ranAtMs === this.#atMs || (mayRestart && wasStuck.get(name) === next);
       const retention = retentions.get(topic);
       const losesInMs = typeof retention === 'number' && behindMs ? Math.max(0, retention - behindMs) : undefined;
@@ -139,7 +143,7 @@ export class GroupTrack {
         losesInMs,
         ...(share && {
           committed: share.start!,
-          next: share.lag === 0 ? next : share.start!,
+          next: share.lag === 0 && !share.scheduled ? next : share.start!,
           lag: share.lag ?? lag,
           isStuck: false,
         }),

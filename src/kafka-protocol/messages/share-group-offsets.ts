@@ -85,6 +85,10 @@ export const describeShareGroupOffsetsApi = defineApi({
           ),
           /** Many of the recent records were rejected or ran out of attempts. */
           isDying: bool('0+', { tag: 10_002 }),
+          /** The delayed jobs that are not due. They are no part of the lag. */
+          scheduled: int64('0+', { default: 0, tag: 10_003 }),
+          /** How long the oldest available job has waited. It is sent only for topics with delayed delivery. */
+          waitingMs: int64('0+', { default: -1, tag: 10_004 }),
         }),
       }),
       ...error,

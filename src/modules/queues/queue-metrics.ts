@@ -32,6 +32,14 @@ function register(registry: Registry, sources: Sources): void {
     },
     () => samples('state', ['waiting', 'running', 'delayed', 'archiving']),
   );
+  registerGauge(
+    registry,
+    {
+      name: 'share_group_scheduled_records',
+      help: 'Delayed jobs that are not due. They are no backlog, so share_group_records leaves them out',
+    },
+    () => perShare((share) => share.progress().scheduled ?? 0),
+  );
   registerCounter(
     registry,
     {
@@ -54,7 +62,7 @@ function register(registry: Registry, sources: Sources): void {
     registry,
     {
       name: 'share_group_oldest_waiting_seconds',
-      help: 'How long the oldest available record has waited for a member. A backoff does not count, and a new leader starts from 0',
+      help: 'How long the oldest available record has waited for a member. A backoff or a delay does not count, and a new leader starts from 0',
       watch: 'growth',
     },
     () => perShare((share) => waitingMs(share) / 1000),

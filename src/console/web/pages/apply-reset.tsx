@@ -18,7 +18,7 @@ interface Props {
 
 /** The button that applies a dry run. Brokers accept an offset reset only while the group has no members. */
 export function ApplyReset({
-  plan: { group, moves, members, skipped, repeated, isExact, isShareGroup },
+  plan: { group, moves, members, skipped, repeated, isExact, isShareGroup, scheduledSkipped = 0 },
   isRunning,
   canWait,
   setBusy,
@@ -76,6 +76,12 @@ export function ApplyReset({
       : isRunning && !canWait && 'Stop its members first. This page notices when they are gone';
   return (
     <>
+      {scheduledSkipped > 0 && (
+        <p>
+          <Mark level="watch" />
+          <b>The group will skip up to {counted(scheduledSkipped, 'scheduled job')}.</b>
+        </p>
+      )}
       {isRunning && (
         <p>
           <Mark level="watch" />

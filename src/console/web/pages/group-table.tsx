@@ -51,6 +51,7 @@ const COLUMNS: readonly (Column<GroupRow> & { isDetail?: true })[] = [
         {row.level !== 'fine' && <Mark level={row.level} />}
         <Outlook {...row} />
         {row.isShareGroup && <span class="sub"> · share group</span>}
+        {row.scheduled > 0 && <span class="sub"> · {short(row.scheduled)} scheduled</span>}
       </>
     ),
   },

@@ -28,7 +28,7 @@ import { ResetOffsets } from './reset-offsets.tsx';
 import { ResendDialog, ShareDetails, ShareFailures, ShareTotals } from './share-group.tsx';
 
 export function Group({ data, query }: PageProps<'group'>) {
-  const { name, level, outlook, behindMs, lag, members, problems, share, writtenRate, readRate = 0 } = data;
+  const { name, level, outlook, behindMs, lag, scheduled, members, problems, share, writtenRate, readRate = 0 } = data;
   const canReset = !useShell().isReadOnly && data.partitions.length > 0;
   const deletion = (
     <DeleteDialog
@@ -41,6 +41,7 @@ export function Group({ data, query }: PageProps<'group'>) {
         of={{
           'Offsets deleted for': listed(data.topics) || 'no topic',
           Unread: recordsText({ records: lag, isExact: false }),
+          ...(scheduled > 0 && { 'Scheduled jobs given up': whole(scheduled) }),
           'A new consumer starts at': share ? 'share.auto.offset.reset' : 'its auto.offset.reset',
         }}
       />
@@ -57,6 +58,7 @@ export function Group({ data, query }: PageProps<'group'>) {
           </b>,
           share && 'share group',
           share ? counted(lag, 'unfinished record') : `${counted(lag, 'offset')} behind`,
+          scheduled > 0 && `${whole(scheduled)} scheduled for later`,
           members === 0 ? 'resumes when its application starts' : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
         ]}

@@ -21,15 +21,20 @@ const COUNTS = [
   { name: 'running', title: 'Running', meaning: 'locked by a worker' },
   { name: 'delayed', title: 'Delayed', meaning: 'until the next attempt' },
   { name: 'archiving', title: 'Archiving', meaning: 'dead letter pending', isRare: true },
+  { name: 'scheduled', title: 'Scheduled', meaning: 'not due yet', isRare: true },
   { name: 'accepted', title: 'Accepted', meaning: 'so far' },
   { name: 'retried', title: 'Retried', meaning: 'attempts so far' },
   { name: 'dead', title: 'Dead', meaning: 'given up so far' },
   { name: 'deleted', title: 'Deleted', meaning: 'never processed', isRare: true },
 ] as const;
 
+function countOf({ counts, scheduled }: Row, name: (typeof COUNTS)[number]['name']): number | null {
+  return name === 'scheduled' ? scheduled : (counts?.[name] ?? null);
+}
+
 function countsOf(positions: readonly Row[]) {
   if (positions.every(({ counts }) => counts === null)) return [];
-  const totals = COUNTS.map((each) => ({ ...each, total: sum(positions, ({ counts }) => counts?.[each.name] ?? 0) }));
+  const totals = COUNTS.map((each) => ({ ...each, total: sum(positions, (row) => countOf(row, each.name) ?? 0) }));
   return totals.filter((each) => each.total > 0 || !('isRare' in each));
 }
 
@@ -91,7 +96,7 @@ export function ShareDetails({ positions, members, settings }: Share) {
     { title: 'Start offset', class: 'r', width: 112, cell: startOf },
     figure('Lag', 'r', ({ lag }) => lag),
     ...countsOf(positions).map(({ name, title }, at) =>
-      figure(title, at < 3 ? 'r m' : 'r w', ({ counts }) => counts?.[name] ?? null),
+      figure(title, at < 3 ? 'r m' : 'r w', (row) => countOf(row, name)),
     ),
   ];
   const topic = settings?.deadLetterTopic;

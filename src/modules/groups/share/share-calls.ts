@@ -27,6 +27,8 @@ export interface ShareResult {
   /** Absent if the group has not started in the partition. */
   readonly progress?: ShareProgress | undefined;
   readonly isDying?: boolean;
+  /** The whole milliseconds that the oldest available job has waited, if the topic has delayed delivery. */
+  readonly waitingMs?: number;
   readonly failures?: readonly ShareFailure[];
 }
 
