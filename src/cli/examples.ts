@@ -39,6 +39,7 @@ export const EXAMPLES: readonly string[] = [
   'flotilla produce orders orders.jsonl --compression gzip',
   'flotilla produce customers customers.csv --input csv --key-column id',
   'flotilla produce images logo.png --input whole --key logo',
+  'flotilla produce emails reminders.jsonl --delay 3d',
   'flotilla consume orders --last 10',
   'flotilla consume orders --from 15m --key ada',
   'flotilla consume orders payments --follow',

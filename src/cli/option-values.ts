@@ -84,6 +84,17 @@ export function collectConfig(text: string, previous: readonly ConfigChange[] = 
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
+function durationOf(text: string): number | undefined {
+  const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
+  return unit === undefined ? undefined : Number(amount) * UNIT_MS[unit]!;
+}
+
+export function duration(text: string): number {
+  const durationMs = durationOf(text);
+  if (durationMs !== undefined) return durationMs;
+  throw new InvalidArgumentError('Expected a duration such as 90s, 15m, 2h or 7d.');
+}
+
 /** Milliseconds since 1970 have 13 digits from 2001 to 2286. */
 export function isTimestamp(text: string): boolean {
   return /^[1-9]\d{12}$/.test(text);
@@ -92,8 +103,8 @@ export function isTimestamp(text: string): boolean {
 /** A date in ISO form, local unless it names a zone, a timestamp, or an age such as `15m`. Otherwise undefined. */
 export function timeOf(text: string, nowMs: number): number | undefined {
   if (isTimestamp(text)) return Number(text);
-  const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  if (unit !== undefined) return nowMs - Number(amount) * UNIT_MS[unit]!;
+  const ageMs = durationOf(text);
+  if (ageMs !== undefined) return nowMs - ageMs;
   // Date.parse reads "12" as a month, 30 February as a day in March, and a date without a time as UTC.
   const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](.+))?$/.exec(text) ?? [];
   const timeMs = Date.parse(`${date}T${time.replace(/ ?(UTC|GMT)$/, 'Z').replace(/ (?=[+-])/, '')}`);
@@ -105,6 +116,14 @@ export function pointInTime(text: string): number {
   const timeMs = timeOf(text, nodeClock.wallMs());
   if (timeMs !== undefined) return timeMs;
   throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.');
+}
+
+/** An age is rejected, because `15m` would be in the past, and the job would run at once. */
+export function jobTime(text: string): number {
+  if (durationOf(text) !== undefined) throw new InvalidArgumentError('For a duration, use --delay.');
+  const timeMs = timeOf(text, nodeClock.wallMs());
+  if (timeMs !== undefined && isTimestamp(`${timeMs}`)) return timeMs;
+  throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, in the years 2002 to 2285.');
 }
 
 /** Scripts rely on two more rules for some options: a date alone is in UTC, and a date need not have the ISO form. */

@@ -2,6 +2,7 @@
 
 import { type CompressionName, compressorOf } from '../client/compressor.ts';
 import { visibleTopicConfigs } from '../client/configs.ts';
+import { expectDelays } from '../client/expect-delays.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { Producer } from '../client/producer.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
@@ -34,7 +35,7 @@ interface Job {
 }
 
 export async function produceInput(client: KafkaClient, options: Production): Promise<ProduceTally> {
-  const { topic, file, partition } = options;
+  const { topic, file, partition, delay, runAt } = options;
   const tally = new ProduceTally();
   const outcome = (): string => tally.describeFailure({ isWhole: options.input === 'whole' });
   // Exits at once: Ctrl-C also ends the program that feeds a pipe, and its last line may be cut off.
@@ -52,6 +53,8 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
       ? await (await import('./schemas/schema-encoding.ts')).schemaEncoding(client, options)
       : undefined;
     const job = { client, producer: await Producer.open(client, topic, compression), input, options, encode };
+    const delayMs = runAt === undefined ? delay : runAt - client.clock.wallMs();
+    if (delayMs !== undefined) await expectDelays(client, topic, delayMs);
     if (input.bytes !== undefined) await check(job);
     await write(job, tally);
     return tally;
@@ -75,7 +78,8 @@ async function check({ client, producer, input, options, encode }: Job): Promise
     if (!producer.fits(encode?.(record) ?? record, bytesMax))
       throw new Error(`The record is too large for ${topic}, which has max.message.bytes=${bytesMax}`);
   };
-  for await (const _ of mapLines(inputRecords(chunks, options, { nowMs: () => 0, onBlank() {} }), checkRecord));
+  const nowMs = Math.floor(client.clock.wallMs());
+  for await (const _ of mapLines(inputRecords(chunks, options, { nowMs: () => nowMs, onBlank() {} }), checkRecord));
 }
 
 async function write({ client, producer, input, options, encode }: Job, tally: ProduceTally): Promise<void> {

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { commaList, keyAndValue, separatorText, someText, wholeNumber } from './option-values.ts';
+import { commaList, duration, jobTime, keyAndValue, separatorText, someText, wholeNumber } from './option-values.ts';
 import type { Production } from './produce-input.ts';
 import { print } from './terminal.ts';
 
@@ -48,6 +48,12 @@ export function addProduceCommand(program: Command): void {
     .option('--key-message <NAME>', 'the same for --key-schema', someText)
     .option('-H, --header <NAME=VALUE>', 'add a header to every record (repeatable)', collectHeader)
     .option('-p, --partition <N>', 'write to this partition instead of partitioning by key', wholeNumber(0))
+    .addOption(
+      new Option('--delay <DURATION>', 'share groups get each record only after this long, such as 90s or 3d')
+        .argParser(duration)
+        .conflicts('runAt'),
+    )
+    .option('--run-at <TIME>', 'share groups get the records only from this time on (2030-01-31T12:00:00Z)', jobTime)
     .option('--encoding <NAME>', 'such as windows-1252; binary converts nothing and keeps blank lines', parseEncoding)
     .option('--skip-lines <N>', 'ignore the first N lines', wholeNumber(0))
     .addOption(

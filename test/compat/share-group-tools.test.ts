@@ -34,9 +34,10 @@ async function queueWith(values: readonly string[], configs: Record<string, stri
     values.map((value) => ({ key: 'ada', value, headers: { trace: '7' } })),
   );
   await finish();
-  const flotilla = (words: string) =>
+  const flotilla = (words: string, input = '') =>
     spawnSync(builtFile('flotilla.cjs'), [...words.split(' '), '--bootstrap-server', cluster.bootstrapServers], {
       encoding: 'utf8',
+      input,
     });
   const groups = (words: string) => flotilla(`groups ${words}`);
   const resend = (isDryRun = false) =>
@@ -168,4 +169,36 @@ test('a letter that fits its topic only with compression is sent, and the dry ru
   await limit(10_000);
   await resend();
   expect(await added()).toEqual([large, 'bad 1', large]);
+});
+
+test('delayed jobs are produced only where they wait, are no lag, and are not given up silently', async () => {
+  const { cluster, client, worker, finish, flotilla, groups } = await queueWith(['good']);
+  const produce = (words: string) => flotilla(`produce emails ${words}`, 'later\n');
+  for (const advice of [/topics alter emails \S+enable=true/, /topics alter emails \S+max.ms=\d+/])
+    expect(flotilla(advice.exec(produce('--delay 40d').stderr)![0]).status).toBe(0);
+  expect(produce('--run-at 15m').stderr).toContain('use --delay');
+  produce('--delay 40d');
+  produce(`--run-at ${new Date(Date.now() + 3_600_000).toISOString()}`);
+  await finish();
+  await worker.stop();
+  expect(groups('describe mailer').stdout).toMatch(
+    /SCHEDULED\nemails +0 +1 +0 +0 +0 +0 +1 +0 +0 +2\n.*ordering.enable +false/s,
+  );
+  expect(groups('list').stdout).toMatch(/LAG +SCHEDULED\nmailer .* 0 +2\n/);
+  expect(groups('reset mailer --to latest').stdout).toContain('skip up to 2 scheduled jobs');
+  expect(await planReset(client, 'mailer', { target: { kind: 'earliest' } })).toMatchObject({ scheduledSkipped: 0 });
+  await cluster.advanceTime('39d');
+  expect(groups('delete mailer').stderr).toContain('gives up its 1 scheduled job');
+});
+
+test('a dead letter is sent with its time only if that is still ahead', async () => {
+  const { cluster, client, worker, finish, resend } = await queueWith(['good']);
+  const times = ['tomorrow', `${Date.now() - 1}`, `${Date.now() + 3_600_000}`];
+  const jobs = times.map((time) => ({ value: 'bad', headers: { 'flotilla-run-at': time } }));
+  await cluster.produce('emails', jobs);
+  await finish();
+  await worker.stop();
+  await alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
+  await resend();
+  expect((await cluster.records('emails')).slice(4).map(({ headers }) => headers)).toEqual([{}, {}, jobs[2]!.headers]);
 });

@@ -1,7 +1,9 @@
 /** Parses the input of `flotilla produce` into batches of records, as it arrives. */
+
 import { isUtf8 } from 'node:buffer';
 import type { OutgoingRecord } from '../../client/producer.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
+import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { recordFromJson } from '../record-json.ts';
 import { asUtf8 } from './as-utf8.ts';
@@ -21,6 +23,9 @@ export interface InputFormat extends ColumnChoice {
   readonly key?: Buffer;
   readonly header?: readonly RecordHeader[];
   readonly partition?: number;
+  /** The milliseconds from the reading of each record until it is due. */
+  readonly delay?: number;
+  readonly runAt?: number;
 }
 
 export interface InputContext {
@@ -39,10 +44,13 @@ export function inputRecords(
   format: InputFormat,
   context: InputContext,
 ): AsyncGenerator<InputRecord[]> {
-  const { input, keySeparator, header = [], partition } = format;
+  const { input, keySeparator, header = [], partition, delay, runAt } = format;
   const complete = (line: number, record: Partial<OutgoingRecord>): InputRecord => {
-    const { timestamp = context.nowMs(), key, value, headers } = record;
-    return { line, timestamp, key: format.key ?? key, value, headers: headers?.concat(header) ?? header, partition };
+    const { timestamp = context.nowMs(), key, value } = record;
+    const given = record.headers?.concat(header) ?? header;
+    const runAtMs = delay === undefined ? runAt : context.nowMs() + delay;
+    const headers = runAtMs === undefined ? given : withRunAt(given, runAtMs);
+    return { line, timestamp, key: format.key ?? key, value, headers, partition };
   };
   const lines = linesOf(chunks, format, context);
   if (input === 'csv') {
@@ -60,6 +68,13 @@ export function inputRecords(
     if (!keepsBlank && isBlank(bytes)) return void context.onBlank();
     return complete(line, input === 'json' ? recordFromJson(bytes, context.nowMs()) : split(bytes, separator));
   });
+}
+
+function withRunAt(headers: readonly RecordHeader[], runAtMs: number): RecordHeader[] {
+  return [
+    ...headers.filter(({ key }) => key !== RUN_AT_HEADER),
+    { key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) },
+  ];
 }
 
 function linesOf(

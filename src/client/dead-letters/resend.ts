@@ -4,6 +4,7 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { RUN_AT_HEADER, runAtIn } from '../../kafka-protocol/run-at-header.ts';
 import { counted } from '../../std/counted.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import { messageOf } from '../../std/message-of.ts';
@@ -143,9 +144,13 @@ class Run {
     }
     const payload = await this.#payloads.of(letter);
     if (payload === undefined) return this.#skip(letter, 'is gone, and its dead letter has no copy');
-    const { key, value, headers } = payload;
+    const { key, value } = payload;
+    const timestamp = client.clock.wallMs();
+    // A past time would let the job pass the backlog, and a malformed one would have its batch rejected.
+    const isEarly = (runAtIn(payload.headers) ?? 0) > timestamp;
+    const headers = payload.headers.filter((header) => isEarly || header.key !== RUN_AT_HEADER);
     this.#batch ??= { to: origin, records: [], bytes: 0 };
-    this.#batch.records.push({ key, value, headers, partition: origin.partition, timestamp: client.clock.wallMs() });
+    this.#batch.records.push({ key, value, headers, partition: origin.partition, timestamp });
     this.#batch.bytes += sizeOf(payload);
   }
 
