@@ -135,7 +135,7 @@ export interface Cluster extends AsyncDisposable {
   waitForGroup(group: string, options?: { members?: number | undefined } & Wait): Promise<void>;
   /**
    * Waits until the group has committed all but at most `lag` records. Skipped records count as lag. Default: 0.
-   * In a share group, a record counts until it is accepted or dead.
+   * In a share group, a record counts until it is accepted or dead. A delayed job counts once it is due.
    */
   waitForLag(group: string, lag?: number, options?: Wait): Promise<void>;
   /** The id of the broker that leads a partition. Default: partition 0. */
@@ -163,7 +163,10 @@ export interface Cluster extends AsyncDisposable {
   rebalance(group: string): Promise<void>;
   /** Removes all members, or those with this client id, as if their sessions had timed out. */
   expireSession(group: string, clientId?: string): Promise<void>;
-  /** Makes everything that is stored older, and backoffs too. Resolves when retention, compaction and expiry have run. */
+  /**
+   * Makes everything that is stored older, and shortens backoffs and the delays of stored jobs.
+   * Resolves when retention, compaction and expiry have run.
+   */
   advanceTime(by: Duration): Promise<void>;
   /** Starts the web console, and returns its URL. */
   openConsole(): Promise<string>;

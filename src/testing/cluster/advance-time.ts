@@ -5,6 +5,7 @@ import type { SharePartition } from '../../modules/queues/share-partition.ts';
 import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
+import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { SkippedTime } from './skipped-time.ts';
 import type { TestBrokers } from './test-brokers.ts';
@@ -25,6 +26,7 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
   await sleep(nodeTimers, GAP_MS);
   const atMs = nodeClock.wallMs();
   skipped.add(atMs, byMs);
+  noteLogEnds(brokers, byMs);
   await sleep(nodeTimers, GAP_MS);
   for (const share of sharesOn(brokers.majority())) share.sweepNow();
   await brokers.until(async () => {
@@ -38,6 +40,15 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
     );
     return isCompacting || progressOn(side) !== before ? 'retention or compaction is still running' : undefined;
   });
+}
+
+function noteLogEnds(brokers: TestBrokers, byMs: number): void {
+  const all = brokers.active().flatMap(({ partitions }) => [...partitions.replicas()]);
+  for (const replicas of groupBy(all, ({ topicId, partition }) => `${topicId} ${partition}`).values()) {
+    const { topicId, partition } = replicas[0]!;
+    const endOffset = Math.max(...replicas.map(({ stateMachine }) => stateMachine.log.endOffset));
+    brokers.skippedOffsets.add(topicId, partition, { endOffset, byMs });
+  }
 }
 
 /** A test sees its handler fail before the broker does, and means to skip the backoff that follows. */

@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { ShareAdmin, ShareMember } from '../../../test/support/clients/share-member.ts';
 import { startMailer } from '../../../test/support/queue-workers.ts';
-import { clusterForTest } from '../../../test/support/testing-package.ts';
+import { clusterForTest, connected, kafkaOf } from '../../../test/support/testing-package.ts';
 import { createTopic } from '../../client/topics.ts';
 
 const PATIENTLY = { timeout: '60s' } as const;
@@ -33,6 +33,37 @@ test('skipped time shortens the backoffs that began before it, also under a new 
   await cluster.advanceTime('5m');
   await cluster.waitForLag('mailer', 0, PATIENTLY);
   expect(latest).toBe(3);
+});
+
+test.each([1, 3])('skipped time makes the jobs due that were stored before it, on %i brokers', async (brokers) => {
+  const emails = { partitions: 1, configs: { 'delayed.delivery.enable': 'true' } };
+  const cluster = await clusterForTest({ brokers, topics: { emails } });
+  const producer = await connected(kafkaOf(cluster).producer());
+  const add = (daysByName: Record<string, number>) => {
+    const messages = Object.entries(daysByName).map(([value, days]) => ({
+      value,
+      headers: { 'flotilla-run-at': `${Date.now() + days * 86_400_000}` },
+    }));
+    return producer.send({ topic: 'emails', messages });
+  };
+  const done: string[] = [];
+  const doneAfter = async (days: number) => {
+    if (days > 0) await cluster.advanceTime(`${days}d`);
+    await cluster.waitForLag('mailer', 0, PATIENTLY);
+    return done.splice(0);
+  };
+  await add({ 'day 20': 20, 'day 3': 3, now: 0 });
+  await startMailer(cluster, {}, ({ value }) => void done.push(`${value}`));
+  expect(await doneAfter(0)).toEqual(['now']);
+  // This passes the retention of a week.
+  expect(await doneAfter(10)).toEqual(['day 3']);
+  await add({ 'day 12': 2, 'day 25': 15 });
+  expect(await doneAfter(1)).toEqual([]);
+  await cluster.restart(await cluster.leader('emails'));
+  expect(await doneAfter(0)).toEqual([]);
+  expect(await doneAfter(1)).toEqual(['day 12']);
+  expect(await doneAfter(8)).toEqual(['day 20']);
+  expect(await doneAfter(100)).toEqual(['day 25']);
 });
 
 test('a share group can be awaited and its sessions expired, but it has no rebalances', async () => {

@@ -12,6 +12,7 @@ import { LOOPBACK } from '../machine/reserve-port.ts';
 import { TestHost } from '../machine/test-host.ts';
 import type { Configs } from '../testing.d.cts';
 import { EmbeddedCluster } from './embedded-cluster.ts';
+import { SkippedOffsets } from './skipped-offsets.ts';
 import { SkippedTime } from './skipped-time.ts';
 import { CLIENT_LISTENER, CONTROL_LISTENER, testProperties } from './test-properties.ts';
 import { isMajorityOf, unsettled } from './unsettled.ts';
@@ -32,6 +33,7 @@ export class TestBrokers {
   readonly cluster: EmbeddedCluster;
   readonly peers = new MemoryPeers();
   readonly skipped = new SkippedTime();
+  readonly skippedOffsets = new SkippedOffsets();
   readonly #options: TestBrokersOptions;
   readonly #hosts: readonly TestHost[];
   readonly #stopped = new AbortController();
@@ -50,7 +52,12 @@ export class TestBrokers {
       properties: testProperties(properties, users),
       openMachine: (config) => this.host(config['node.id']).openMachine(config),
     });
-    const shared = { peers: this.peers, isInMemory: directory === undefined, skippedMsSince: this.skipped.since };
+    const shared = {
+      peers: this.peers,
+      isInMemory: directory === undefined,
+      skippedMsSince: this.skipped.since,
+      skippedMsAt: this.skippedOffsets.at,
+    };
     const level = `${properties['log.level'] ?? 'info'}`;
     this.#hosts = this.cluster.ids.map(
       (id) =>

@@ -19,6 +19,7 @@ export interface TestHostOptions extends Required<Pick<BrokerMachine, 'log' | 'w
   readonly peers: MemoryPeers;
   readonly isInMemory: boolean;
   readonly skippedMsSince: (atMs: number) => number;
+  readonly skippedMsAt: (topicId: string, partition: number, offset: number) => number;
 }
 
 /** What outlives the starts of one broker: its disk and that disk's faults. */
@@ -34,7 +35,7 @@ export class TestHost {
   }
 
   async openMachine(config: BrokerConfig): Promise<ClosableMachine> {
-    const { log, wrapHandler, isInMemory, skippedMsSince } = this.#options;
+    const { log, wrapHandler, isInMemory, skippedMsSince, skippedMsAt } = this.#options;
     const gate = new EventGate();
     this.gate = gate;
     const registryHttp = new NodeHttpServer(undefined, log);
@@ -63,7 +64,7 @@ export class TestHost {
       raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
-      createModules: (core) => modules.createModules({ ...core, skippedMsSince }),
+      createModules: (core) => modules.createModules({ ...core, skippedMsSince, skippedMsAt }),
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
       async close() {
