@@ -61,6 +61,9 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
       'The groups that read these partitions cannot be listed now. They are rewound before new records arrive.',
     partitions.some(isLossy) && reuseNote(isDryRun),
     ...outcome.groups.map(groupNote),
+    metadata?.action === 'continue' &&
+      !metadata.isComplete &&
+      `If you set delayed.delivery.enable or share.key.ordering.enable${afterText(metadata.lastWriteMs) || ' recently'}, keep the workers stopped until you have set it again. Otherwise jobs run early or out of order.`,
     (isRetentionPaused === true || metadata?.action === 'continue') && retentionNote(isRetentionPaused),
   ].filter((note) => note !== false);
   return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows, isDryRun)].filter(

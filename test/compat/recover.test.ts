@@ -249,3 +249,30 @@ test('copies the committed records of bare partition files once, and never after
   mkdirSync(`${long}/topics/${'a'.repeat(200)}-0.99`);
   await expect(copy(long)).rejects.toThrow("only the start of its topic's name");
 }, 60_000);
+
+test('delayed jobs from bare partition files go on waiting', async () => {
+  const cluster = await startCluster({});
+  const flotilla = async (words: string) => (await runFlotilla(cluster, ...words.split(' '))).output;
+  for (const name of [topic, 'mixed', 'plain-orders']) await flotilla(`topics create ${name}`);
+  const producer = await producerOf(cluster);
+  const jobAt = (time: unknown) => ({ value: 'job', headers: { 'flotilla-run-at': `${time}` } });
+  const later = jobAt(Date.now() + 100 * 86_400_000);
+  await producer.send({ topic, messages: [later, jobAt(Date.now())] });
+  await producer.send({ topic: 'mixed', messages: [jobAt('soon'), later] });
+  await untilReplicated(cluster);
+  await cluster.stopBroker(1);
+  const files = folder();
+  cpSync(join(cluster.dataDirectory(1), 'topics'), join(files, 'topics'), { recursive: true });
+  await cluster.startBroker(1);
+
+  const copy = (prefix: string) =>
+    runFlotilla(cluster, 'recover', '--from-files', files, '--prefix', prefix, '--execute');
+  await expect(copy('plain-')).rejects.toThrow('topics alter plain-orders delayed.delivery.enable=true');
+  const { output } = await copy('old-');
+  expect(output).toContain('orders has 1 delayed job that is not due');
+  await flotilla(/topics alter old-mixed .*/.exec(output)![0]);
+  for (const name of ['old-orders', 'old-mixed']) {
+    expect(await flotilla(`configs describe --topic ${name}`)).toMatch(/delayed.delivery.enable.*true/);
+    expect(await read(cluster, name)).toHaveLength(2);
+  }
+}, 60_000);
