@@ -9,6 +9,7 @@ import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls
 import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { writeConsumerGroup } from './consumer-group-data.ts';
+import { writeDelayedJobs } from './delayed-job-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeSchemas } from './schema-data.ts';
 import { writeLeases, writeShareGroup } from './share-group-data.ts';
@@ -37,6 +38,7 @@ export const SINCE = {
   extentLists: 16,
   retentionPause: 16,
   deletionsFile: 16,
+  delayedJobs: 16,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -71,6 +73,7 @@ export async function writeLater(
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
   if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
   if (level >= SINCE.leases) await writeLeases(port, part);
+  if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 

@@ -17,6 +17,7 @@ import { builtFile } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
+import { readDelayedJobs } from './delayed-job-data.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
@@ -154,6 +155,7 @@ const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
+const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undefined;
 const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await cluster.broker(1).end('SIGTERM');
@@ -164,6 +166,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

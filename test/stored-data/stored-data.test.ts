@@ -17,6 +17,7 @@ import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-data.ts';
 import { unpackDirectory } from './data-archive.ts';
+import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
@@ -67,6 +68,7 @@ describe.each(levels)('version %i', (level) => {
     security,
     consumers,
     shares,
+    delayed,
     schemas,
     paused = [],
     deletions,
@@ -77,6 +79,7 @@ describe.each(levels)('version %i', (level) => {
     security?: string[];
     consumers?: ConsumerGroupData;
     shares?: ShareGroupData;
+    delayed?: unknown[];
     schemas?: unknown[];
     paused?: string[];
     deletions?: Deletions;
@@ -109,6 +112,7 @@ describe.each(levels)('version %i', (level) => {
     // Without its digest, the retry of a kafkajs batch would be stored again.
     for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
     if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
+    if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
@@ -140,6 +144,7 @@ describe.each(levels)('version %i', (level) => {
     const { id } = await registryAt(port).call<{ id: number }>('POST', '/subjects/new/versions', { schema: '"int"' });
     // The fixture's highest id belongs to a deleted schema.
     expect(id).toBe(schemas ? 13 : 1);
+    if (delayed) expect(await fetchFreeJobs(port)).toEqual(['4-4#1', '4-4#1']);
   });
 
   if (level >= SINCE.checkpointCopy) {
