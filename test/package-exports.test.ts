@@ -250,7 +250,7 @@ describe('the packed package', () => {
       env,
       timeout: 60_000,
     });
-    expect(stdout).toMatch(/ pass 1$/m);
+    expect(stdout).toMatch(/ pass 2$/m);
     expect(stderr).toContain(
       'Attempt 3 at offset 1 of emails-0 failed, and the job is given up: Error: The mailbox is full',
     );
@@ -281,13 +281,16 @@ describe('the packed package', () => {
     const program = `import { Kafka } from 'kafkajs';
       import { createSocketFactory } from 'flotilla/kafkajs';
       import { startCluster } from 'flotilla/testing';
-      import { startWorker } from 'flotilla/queue';
+      import { AddJobError, openQueue, startWorker } from 'flotilla/queue';
       startWorker({ brokers: [], topic: 'a', group: 'b', ssl: true }, ({ value }) => value?.readInt8());
       // @ts-expect-error
       startWorker({ brokers: [], topic: 'a' }, () => {});
       async function work() {
         await using worker = await startWorker({ brokers: [], topic: 'a', group: 'b' }, () => {});
         process.once('SIGTERM', worker.stop);
+        await using queue = await openQueue({ brokers: [], topic: 'a' });
+        (await queue.add({ value: 'a', delayMs: 1 })).offset;
+        await queue.add([{ value: null }]).catch((error) => error instanceof AddJobError && error.mayBeStored);
       }
       startCluster().then(({ brokers }) => new Kafka({ brokers }));
       // @ts-expect-error

@@ -1,5 +1,12 @@
 import { RejectJobError, startWorker } from 'flotilla/queue';
 
+export function welcome(queue, to) {
+  return queue.add([
+    { key: to, value: JSON.stringify({ to, subject: 'Welcome' }) },
+    { key: to, value: JSON.stringify({ to, subject: 'How is it going?' }), delayMs: 3 * 86_400_000 },
+  ]);
+}
+
 export function startMailer(brokers, send) {
   return startWorker(
     {
@@ -7,6 +14,7 @@ export function startMailer(brokers, send) {
       topic: 'emails',
       group: 'mailer',
       concurrency: 20,
+      orderByKey: true,
       attempts: 3,
       backoffMs: 100,
       timeoutMs: 60_000,

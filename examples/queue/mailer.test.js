@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
+import { openQueue } from 'flotilla/queue';
 import { startBroker } from 'flotilla/testing';
-import { startMailer } from './mailer.js';
+import { startMailer, welcome } from './mailer.js';
 
 test('each email is sent, or ends in the dead-letter topic', async (t) => {
   const cluster = await startBroker({ topics: { emails: 1 } });
@@ -23,4 +25,20 @@ test('each email is sent, or ends in the dead-letter topic', async (t) => {
 
   assert.deepEqual(attempts, { 'ada@example.com': 1, 'full@example.com': 3 });
   assert.deepEqual(dead.map(({ value }) => value.to).sort(), ['full@example.com', 'nobody']);
+});
+
+test('a new user gets a second email after three days', async (t) => {
+  const cluster = await startBroker();
+  const queue = await openQueue({ brokers: cluster.brokers, topic: 'emails' });
+  const inbox = new EventEmitter();
+  const mailer = await startMailer(cluster.brokers, ({ subject }) => inbox.emit('email', subject));
+  t.after(() => Promise.all([queue.close(), mailer.stop()]).then(cluster.stop));
+
+  const first = once(inbox, 'email');
+  await welcome(queue, 'ada@example.com');
+  assert.deepEqual(await first, ['Welcome']);
+
+  const second = once(inbox, 'email');
+  await cluster.advanceTime('3d');
+  assert.deepEqual(await second, ['How is it going?']);
 });
