@@ -42,6 +42,8 @@ import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 import { ProgressCheck } from './progress/progress-check.ts';
 import { canHoldFault, drawProgress } from './progress/progress-plan.ts';
+import { BrokerClocks } from './queues/broker-clocks.ts';
+import { DelayedTopic } from './queues/delayed-topic.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
@@ -168,7 +170,6 @@ export class ClusterSimulation {
     this.#schemas = plan.hasRegistry
       ? new SchemaWorkload({ ...plan, seed, client: this.#clientOptions(), fail })
       : undefined;
-    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas];
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
@@ -232,7 +233,11 @@ export class ClusterSimulation {
     );
     this.#kafkajs = this.#createKafkajs();
     this.#fleet = this.#createFleet();
-    this.#queues = this.#createQueues();
+    const clocks = new BrokerClocks(this.#time, this.#nodes, plan.voters.length);
+    const delays = plan.queues?.delays;
+    const delayed = delays && new DelayedTopic(delays, { ...this.#workloadOptions(), tier: plan.tier, clocks });
+    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, delayed];
+    this.#queues = this.#createQueues(clocks);
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -366,10 +371,10 @@ export class ClusterSimulation {
     });
   }
 
-  #createQueues(): QueueWorkload | undefined {
+  #createQueues(clocks: BrokerClocks): QueueWorkload | undefined {
     const { queues, faults, clockRates } = this.plan;
     if (queues === undefined) return undefined;
-    const options = { ...queues, ...this.#workloadOptions(), topics: queueTopicsOf(this.plan) };
+    const options = { ...queues, ...this.#workloadOptions(), clocks, topics: queueTopicsOf(this.plan) };
     const hasSteadyClocks = !faults.includes('clockJump') && clockRates.every((rate) => Math.abs(rate - 1) < 0.01);
     const oracle = new QueueOracle({ ...options, hasSteadyClocks });
     return new QueueWorkload({ ...options, oracle, image: () => newestImage(this.#nodes) });

@@ -19,6 +19,8 @@ export const FEATURES = {
   fleet: ({ fleet }) => fleet !== undefined,
   queues: ({ queues }) => queues !== undefined,
   worker: ({ queues }) => queues?.hasWorker === true,
+  delays: ({ queues }) => queues?.delays !== undefined,
+  keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,
   fetchSessions: ({ fetch }) => fetch !== undefined,

@@ -87,6 +87,7 @@ export class SimulatedNode {
   #instance: BrokerInstance | undefined;
   #isServing = false;
   #wallOffsetMs: number;
+  #wallOffsetMaxMs: number;
   /** Applies from the next start. */
   highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
   starts = 0;
@@ -114,6 +115,7 @@ export class SimulatedNode {
     this.brokerId = options.brokerId;
     this.port = CLIENT_PORT_FIRST + options.brokerId;
     this.#wallOffsetMs = options.random.between(-2_000, 2_000);
+    this.#wallOffsetMaxMs = this.#wallOffsetMs;
     this.disk = this.newDisk();
     if (options.properties['wal.dir'] !== undefined) this.walDisk = this.newDisk();
   }
@@ -121,6 +123,11 @@ export class SimulatedNode {
   /** The process was started with {@link wrongVolumes}. */
   get hasWrongVolumes(): boolean {
     return this.#hasWrongVolumes;
+  }
+
+  /** How its wall clock differs from the true time. `offsetMaxMs` is the highest offset so far. */
+  get clock(): Readonly<Record<'rate' | 'offsetMs' | 'offsetMaxMs', number>> {
+    return { rate: this.#options.clockRate, offsetMs: this.#wallOffsetMs, offsetMaxMs: this.#wallOffsetMaxMs };
   }
 
   get isReady(): boolean {
@@ -264,6 +271,7 @@ export class SimulatedNode {
   /** The wall clock jumps; monotonic time does not. */
   jumpClock(byMs: number): void {
     this.#wallOffsetMs += byMs;
+    this.#wallOffsetMaxMs = Math.max(this.#wallOffsetMaxMs, this.#wallOffsetMs);
     if (this.#machine !== undefined) this.#machine.wallOffsetMs = this.#wallOffsetMs;
   }
 

@@ -116,7 +116,7 @@ export class CombinedTopic implements Workload {
     while (this.#isActive && !(await this.#create(client))) await client.rest(RETRY_MS);
     client.close();
     if (!this.isCreated) return;
-    const producers = new KeyedProducers(this.#plan, () => this.#isActive);
+    const producers = new KeyedProducers({ ...this.#plan, topic: COMBINED }, () => this.#isActive);
     await Promise.all([
       producers.writePlain(this.#newClient()),
       this.#plan.hasTransactions && producers.writeTransactions(this.#newClient()),

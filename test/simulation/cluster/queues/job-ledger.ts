@@ -1,8 +1,11 @@
 /** What the share group has done with each record of one partition, by its log and by what the members saw. */
+import { spanOf } from '../../../../src/broker/partition/shares/offset-ranges.ts';
 import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/settlement.ts';
 import type { ShareState } from '../../../../src/broker/partition/shares/share-state.ts';
 import type { LogRecord } from '../../../../src/kafka-protocol/records.ts';
 import { KeyedHistory } from '../combined/keyed-history.ts';
+import { type BrokerClocks, DAY_MS } from './broker-clocks.ts';
+import { JobTimetable } from './job-timetable.ts';
 import type { AcknowledgeType, Job } from './member-session.ts';
 import type { QueueRules } from './queue-plan.ts';
 
@@ -20,16 +23,19 @@ export type Position = Pick<Moment, 'index' | 'term'>;
 
 const FINISHED: readonly (ShareOutcome | undefined)[] = ['accepted', 'skipped', 'archived'];
 const DEAD: readonly (ShareOutcome | undefined)[] = ['rejected', 'exhausted'];
+const DUE_KEPT_MS = 7 * DAY_MS;
 
 /** The methods that return a string describe a violation with it. */
 export class JobLedger {
   readonly history = new KeyedHistory();
+  readonly timetable = new JobTimetable();
   /** The last entry that any replica has applied, and the log's offsets after it. */
   position: Position = { index: 0, term: 0 };
   log = { start: 0, stable: 0, end: 0 };
   /** Undefined until the group has started. All records below it are finished. */
   #startOffset: number | undefined;
   readonly #rules: () => QueueRules;
+  readonly #clocks: BrokerClocks;
   readonly #settled = new Map<number, Settlement & Moment>();
   /** `offset type` for each acknowledgement that a member has sent. */
   readonly #sent = new Set<string>();
@@ -37,7 +43,8 @@ export class JobLedger {
   readonly #locks = new Set<string>();
   readonly #letters = new Set<number>();
 
-  constructor(rules: () => QueueRules) {
+  constructor(rules: () => QueueRules, clocks: BrokerClocks) {
+    this.#clocks = clocks;
     this.#rules = rules;
   }
 
@@ -46,8 +53,13 @@ export class JobLedger {
     return this.#startOffset;
   }
 
-  get isDrained(): boolean {
-    return (this.startOffset ?? -1) >= (this.#rules().readsCommitted ? this.log.stable : this.log.end);
+  /** The first unfinished record that is due by this time. It is -1 if the group has not started. */
+  firstDue(timeMs: number): number | undefined {
+    if (this.startOffset === undefined) return -1;
+    const end = this.#rules().readsCommitted ? this.log.stable : this.log.end;
+    for (let offset = this.startOffset; offset < end; offset++)
+      if (!this.#isFinished(offset) && (this.timetable.runAtMs.get(offset) ?? 0) <= timeMs) return offset;
+    return undefined;
   }
 
   restart(offset: number | undefined): void {
@@ -75,7 +87,8 @@ export class JobLedger {
       if (delayMs > 0 && next.atMs - last.atMs < delayMs)
         return `has attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
     }
-    if (outcome === 'leased' || outcome === 'returned') return undefined;
+    if (outcome === 'leased') return this.#checkTime(offset) ?? this.#checkKey(offset, last === undefined);
+    if (outcome === 'returned') return undefined;
     if (outcome === 'accepted' || outcome === 'rejected') {
       const isAskedFor = this.#sent.has(`${offset} ${outcome === 'accepted' ? 'accept' : 'reject'}`);
       return isAskedFor ? undefined : `is ${outcome}, but not by a member`;
@@ -104,6 +117,9 @@ export class JobLedger {
       if (this.#locks.has(lock) || isEarly) return `has two lock holders in term ${asked.term}`;
       this.#locks.add(lock);
     }
+    const problem = this.#checkTime(offset);
+    if (problem !== undefined) return problem;
+    if (this.#rules().ordersByKey && last === undefined) return 'is delivered to an ordered group without a lease';
     if (record === undefined) return this.#mayLack(offset) ? undefined : 'is acquired, but missing in the response';
     if (this.history.flawOfRecords([record]) !== undefined) return 'is delivered with other content than the log has';
     return this.history.has(offset, this.#rules().readsCommitted) ? undefined : 'is delivered, but not committed';
@@ -126,14 +142,59 @@ export class JobLedger {
     return isStored ? undefined : `has a successful ${type} that no replica has applied`;
   }
 
+  /** Retention is about to delete the record. */
+  expire(offset: number): string | undefined {
+    const runAtMs = this.timetable.runAtMs.get(offset);
+    if (runAtMs === undefined || !this.history.has(offset, true)) return undefined;
+    const keptMs = this.#isOwed(offset) ? DUE_KEPT_MS : 0;
+    return this.#clocks.latestMs < runAtMs + keptMs ? 'is a delayed job that retention deletes too soon' : undefined;
+  }
+
+  /** An unfinished delayed job that a copy of the group's state would never deliver. */
+  lostIn(state: ShareState, logStartOffset: number): number | undefined {
+    for (const offset of this.timetable.runAtMs.keys())
+      if (offset >= logStartOffset && this.#isOwed(offset) && !this.#isOwedIn(state, offset)) return offset;
+    return undefined;
+  }
+
   /** The latest acceptance or archiving that a copy of the group's state reflects. */
-  lastFinishedIn({ nextOffset, unfinished }: ShareState, logStartOffset: number): (Settlement & Moment) | undefined {
+  lastFinishedIn(state: ShareState, logStartOffset: number): (Settlement & Moment) | undefined {
     let latest: (Settlement & Moment) | undefined;
     for (const [from, each] of this.#settled) {
-      if (from < logStartOffset || from >= nextOffset || unfinished.within({ from, to: from + 1 }).length > 0) continue;
+      if (from < logStartOffset || this.#isOwedIn(state, from)) continue;
       if (['accepted', 'archived'].includes(each.outcome) && each.index > (latest?.index ?? 0)) latest = each;
     }
     return latest;
+  }
+
+  #checkTime(offset: number): string | undefined {
+    const runAtMs = this.timetable.runAtMs.get(offset);
+    const earlyMs = runAtMs === undefined ? 0 : runAtMs - this.#clocks.latestMs;
+    return earlyMs > 0 ? `is delivered ${earlyMs} ms early` : undefined;
+  }
+
+  #checkKey(offset: number, isFirstLease: boolean): string | undefined {
+    // Replicas compact at different times, so a replaced job can return with the next leader.
+    if (!this.#rules().ordersByKey || (!isFirstLease && this.#mayLack(offset))) return undefined;
+    for (const other of this.timetable.othersWithKeyOf(offset)) {
+      const outcome = this.#settled.get(other)?.outcome;
+      if (outcome === 'leased') return `starts while offset ${other} of its key runs`;
+      if (!this.#isOwed(other) || DEAD.includes(outcome)) continue;
+      const isAhead = outcome !== undefined || (isFirstLease && this.timetable.mustPrecede(other, offset));
+      if (isAhead && !this.#mayLack(other)) return `starts before offset ${other} of its key has ended`;
+    }
+    return undefined;
+  }
+
+  #isOwed(offset: number): boolean {
+    return offset >= (this.#startOffset ?? 0) && !this.#isFinished(offset);
+  }
+
+  #isOwedIn({ nextOffset, unfinished, blocks }: ShareState, offset: number): boolean {
+    if (offset >= nextOffset || unfinished.overlaps(spanOf(offset))) return true;
+    const runAtMs = this.timetable.runAtMs.get(offset);
+    const first = blocks.within(spanOf(offset))[0]?.value.first;
+    return runAtMs !== undefined && first !== undefined && (runAtMs - first.runAtMs || offset - first.offset) >= 0;
   }
 
   #mayLack(offset: number): boolean {

@@ -2,6 +2,7 @@
 
 import type { PartitionState } from '../../../../src/broker/partition/partition-checkpoint.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
+import { sizeOf } from '../../../../src/broker/partition/shares/offset-ranges.ts';
 import { PartitionShares } from '../../../../src/broker/partition/shares/partition-shares.ts';
 import type { Settlement } from '../../../../src/broker/partition/shares/settlement.ts';
 import { decodeShareChange, type ShareChange } from '../../../../src/broker/partition/shares/share-command.ts';
@@ -12,8 +13,9 @@ import { readRecords } from '../../../../src/kafka-protocol/records.ts';
 import { crc32c } from '../../../../src/std/crc32c.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { Coverage } from '../coverage.ts';
+import { type BrokerClocks, HOUR_MS } from './broker-clocks.ts';
 import { JobLedger, type Position } from './job-ledger.ts';
-import { DEAD_LETTERS, QUEUE_GROUP, type QueueRules } from './queue-plan.ts';
+import { DEAD_LETTERS, DELAYED, QUEUE_GROUP, type QueueRules } from './queue-plan.ts';
 
 const OUTCOMES = ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted', 'leased', 'returned'];
 const DIRECTORY = /^topics\/((.+)-\d+)\.\d+$/;
@@ -23,6 +25,7 @@ export interface QueueOracleOptions {
   readonly rules: QueueRules;
   /** The backoff can only be checked if no leader's clock is ever set back. */
   readonly hasSteadyClocks: boolean;
+  readonly clocks: BrokerClocks;
   readonly fail: (error: unknown) => void;
 }
 
@@ -42,14 +45,14 @@ export class QueueOracle {
   constructor(options: QueueOracleOptions) {
     this.#options = options;
     this.rules = options.rules;
-    for (const name of [...OUTCOMES, 'letters', 'points']) this.coverage[`queues.${name}`] = 0;
+    for (const name of [...OUTCOMES, 'letters', 'points', 'deferred', 'promoted']) this.coverage[`queues.${name}`] = 0;
   }
 
   /** To be called for every replica that a broker opens. */
   watch(groupId: number, machine: PartitionStateMachine): void {
     const [, name = '', topic = ''] = DIRECTORY.exec(machine.log.directory) ?? [];
     if (topic !== DEAD_LETTERS && !this.#options.topics.includes(topic)) return;
-    const ledger = this.#ledgers.get(name) ?? new JobLedger(() => this.rules);
+    const ledger = this.#ledgers.get(name) ?? new JobLedger(() => this.rules, this.#options.clocks);
     const { apply, advance } = machine;
     this.#ledgers.set(name, ledger);
     this.#names.set(groupId, name);
@@ -78,7 +81,13 @@ export class QueueOracle {
   appended(groupId: number, baseOffset: number, bytes: Uint8Array): void {
     const name = this.#names.get(groupId);
     if (name === undefined) return;
-    if (!name.startsWith(DEAD_LETTERS)) return this.#ledgers.get(name)!.history.add(baseOffset, bytes);
+    if (!name.startsWith(DEAD_LETTERS)) {
+      const { clocks, hasSteadyClocks } = this.#options;
+      const { history, timetable } = this.#ledgers.get(name)!;
+      history.add(baseOffset, bytes);
+      // A heartbeat that was held up sets a broker's time back.
+      return timetable.add(baseOffset, bytes, hasSteadyClocks ? clocks.slowestMs - HOUR_MS / 2 : 0);
+    }
     for (const letter of readRecords(RecordBatch.at(bytes)!)) {
       const header = (field: keyof typeof DEAD_LETTER_HEADER): string =>
         `${Buffer.from(letter.headers.find(({ key }) => key === DEAD_LETTER_HEADER[field])!.value!)}`;
@@ -104,11 +113,12 @@ export class QueueOracle {
     if (problem !== undefined) this.#fail(`Offset ${offset} of ${name} ${problem}`);
   }
 
-  /** Undefined once every record is finished. */
-  backlog(): string | undefined {
-    for (const [name, { isDrained, startOffset, log }] of this.#ledgers) {
-      if (!isDrained && !name.startsWith(DEAD_LETTERS))
-        return `the share group is at offset ${startOffset} of ${name}, which ends at ${log.end}`;
+  /** Undefined once every record is finished, apart from the jobs that are due after `horizonMs`. */
+  backlog(horizonMs: number): string | undefined {
+    for (const [name, ledger] of this.#ledgers) {
+      const offset = ledger.firstDue(horizonMs);
+      if (offset !== undefined && !name.startsWith(DEAD_LETTERS))
+        return `the share group is at offset ${offset} of ${name}, which ends at ${ledger.log.end}`;
     }
     return undefined;
   }
@@ -120,6 +130,8 @@ export class QueueOracle {
   checkPoint(number: number, states: ReadonlyMap<string, PartitionState>): void {
     for (const [name, { shares, logStartOffset }] of states) {
       const state = PartitionShares.decode(shares).groups.get(QUEUE_GROUP);
+      const lost = state && this.#ledgers.get(name)?.lostIn(state, logStartOffset);
+      if (lost !== undefined) this.#fail(`Point ${number} has lost the delayed job at offset ${lost} of ${name}`);
       const last = state && this.#ledgers.get(name)?.lastFinishedIn(state, logStartOffset);
       if (last === undefined) continue;
       this.coverage['queues.points']!++;
@@ -135,15 +147,26 @@ export class QueueOracle {
   #applied(name: string, machine: PartitionStateMachine, change: ShareChange | undefined): void {
     const ledger = this.#ledgers.get(name)!;
     const { log, lastStableOffset, compaction, shares } = machine;
-    const startOffset = shares.groups.get(QUEUE_GROUP)?.startOffset;
+    const state = shares.groups.get(QUEUE_GROUP);
+    const startOffset = state?.startOffset;
+    // Only retention deletes records of this topic.
+    if (name.startsWith(DELAYED))
+      for (let offset = ledger.log.start; offset < log.startOffset; offset++)
+        this.check(name, offset, () => ledger.expire(offset));
     ledger.log = { start: log.startOffset, stable: lastStableOffset, end: log.endOffset };
     ledger.history.compactedTo = compaction.to;
     if (change?.kind === 'settle') this.#settled(name, change);
+    else if (change?.kind === 'reschedule')
+      for (const way of ['deferred', 'promoted'] as const) this.coverage[`queues.${way}`]! += sizeOf(change[way]);
     else if (change?.kind === 'reset' || change?.kind === 'delete') ledger.restart(startOffset);
     else if (change?.kind === 'start' && ledger.startOffset === undefined)
       ledger.restart(this.rules.start === 'earliest' ? log.startOffset : startOffset);
-    if (startOffset !== ledger.startOffset)
-      this.#fail(`The share group's start offset in ${name} is ${startOffset} instead of ${ledger.startOffset}`);
+    const lost = state && ledger.lostIn(state, log.startOffset);
+    if (lost !== undefined) this.#fail(`The share group has lost the delayed job at offset ${lost} of ${name}`);
+    // A block keeps its span until its last job leaves.
+    const expected = ledger.startOffset && Math.min(ledger.startOffset, state?.blocks.first?.from ?? Infinity);
+    if (startOffset !== expected)
+      this.#fail(`The share group's start offset in ${name} is ${startOffset} instead of ${expected}`);
   }
 
   #settled(name: string, { settlements, atMs }: Extract<ShareChange, { kind: 'settle' }>): void {

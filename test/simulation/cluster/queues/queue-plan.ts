@@ -3,6 +3,9 @@ import type { Draw } from '../draw.ts';
 
 export const QUEUE_GROUP = 'workers';
 export const DEAD_LETTERS = 'dlq.jobs';
+export const DELAYED = 'delayed';
+/** The longest delay of a job that becomes due during the run. */
+export const DELAY_MAX_MS = 8_000;
 
 export interface QueueRules {
   readonly start: 'earliest' | 'latest';
@@ -11,6 +14,16 @@ export interface QueueRules {
   readonly backoffMs: number;
   readonly lockMs: number;
   readonly deadLetters: 'none' | 'headers' | 'copies';
+  readonly ordersByKey?: boolean;
+}
+
+export interface DelaysPlan {
+  readonly seed: number;
+  readonly hasTransactions: boolean;
+  readonly compresses: boolean;
+  /** Some jobs wait for weeks, and so meet the recovery and the last backup of a run. */
+  readonly hasDistantJobs: boolean;
+  readonly retention: Readonly<Record<string, string>>;
 }
 
 export interface QueuePlan {
@@ -20,6 +33,7 @@ export interface QueuePlan {
   readonly hasWorker: boolean;
   readonly waitingMax: number;
   readonly rules: QueueRules;
+  readonly delays: DelaysPlan | undefined;
 }
 
 export function drawQueues(draw: Draw): QueuePlan | undefined {
@@ -36,7 +50,20 @@ export function drawQueues(draw: Draw): QueuePlan | undefined {
       backoffMs: draw('queues.backoffMs').pick([0, 50, 200]),
       lockMs: draw('queues.lockMs').pick([1_000, 2_000]),
       deadLetters: draw('queues.deadLetters').pick(['none', 'headers', 'copies', 'copies'] as const),
+      ...(draw('queues.ordersByKey').chance(0.4) && { ordersByKey: true }),
     },
+    delays: drawDelays(draw),
+  };
+}
+
+function drawDelays(draw: Draw): DelaysPlan | undefined {
+  if (!draw('delays').chance(0.5)) return undefined;
+  return {
+    seed: draw('delays.seed').uint32(),
+    hasTransactions: draw('delays.hasTransactions').chance(0.6),
+    compresses: draw('delays.compresses').chance(0.3),
+    hasDistantJobs: draw('delays.hasDistantJobs').chance(0.5),
+    retention: draw('delays.retention').pick([{}, { 'retention.bytes': '4000' }, { 'retention.ms': '1000' }]),
   };
 }
 
@@ -51,6 +78,7 @@ export function configRequest(rules: QueueRules) {
     'share.partition.max.record.locks': 100,
     'errors.deadletterqueue.topic.name': rules.deadLetters === 'none' ? '' : DEAD_LETTERS,
     'errors.deadletterqueue.copy.record.enable': rules.deadLetters === 'copies',
+    ...(rules.ordersByKey !== undefined && { 'share.key.ordering.enable': rules.ordersByKey }),
   }).map(([name, value]) => ({ name, configOperation: 0, value: `${value}` }));
   return { resources: [{ resourceType: 32, resourceName: QUEUE_GROUP, configs }], validateOnly: false };
 }

@@ -10,10 +10,11 @@ import { COMBINED } from '../combined/combined-plan.ts';
 import type { Coverage } from '../coverage.ts';
 import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import type { BrokerClocks } from './broker-clocks.ts';
 import { DeployedWorker } from './deployed-worker.ts';
 import { ModelShareConsumer } from './model-share-consumer.ts';
 import type { QueueOracle } from './queue-oracle.ts';
-import { configRequest, DEAD_LETTERS, type QueuePlan } from './queue-plan.ts';
+import { configRequest, DEAD_LETTERS, DELAY_MAX_MS, DELAYED, type QueuePlan } from './queue-plan.ts';
 
 const RETRY_MS = 100;
 const ADMIN_MS = 2_000;
@@ -21,15 +22,20 @@ const ADMIN_MS = 2_000;
 export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker'> {
   readonly topics: readonly string[];
   readonly oracle: QueueOracle;
+  readonly clocks: BrokerClocks;
   readonly replicationFactor: number;
   readonly client: Omit<VirtualClientOptions, 'random'>;
   readonly image: () => MetadataImage | undefined;
 }
 
-export function queueTopicsOf({ combined, transactions, trims }: ClusterPlan): string[] {
-  return [TOPIC_NAMES[0], combined && COMBINED, transactions && TRANSACTIONAL, trims && TRIMMED].flatMap(
-    (name) => name || [],
-  );
+export function queueTopicsOf({ combined, transactions, trims, queues }: ClusterPlan): string[] {
+  return [
+    TOPIC_NAMES[0],
+    combined && COMBINED,
+    transactions && TRANSACTIONAL,
+    trims && TRIMMED,
+    queues?.delays && DELAYED,
+  ].flatMap((name) => name || []);
 }
 
 export class QueueWorkload {
@@ -38,6 +44,8 @@ export class QueueWorkload {
   readonly #random: SeededRandom;
   readonly #members: (ModelShareConsumer | DeployedWorker)[] = [];
   #isDraining = false;
+  /** Jobs with a later time need not run before the end. */
+  #horizonMs = 0;
   #ended: Promise<unknown> = Promise.resolve();
 
   constructor(options: QueueWorkloadOptions) {
@@ -51,13 +59,15 @@ export class QueueWorkload {
   }
 
   drain(): void {
+    const { mustAgree, slowestMs } = this.#options.clocks;
+    this.#horizonMs = mustAgree ? slowestMs + DELAY_MAX_MS : 0;
     this.#isDraining = true;
     for (const member of this.#members) member.phase = 'draining';
   }
 
   /** There are no members if the feature level stayed too low, or the faults lasted through the setup. */
   backlog(): string | undefined {
-    return this.#members.length === 0 ? undefined : this.oracle.backlog();
+    return this.#members.length === 0 ? undefined : this.oracle.backlog(this.#horizonMs);
   }
 
   async stop(): Promise<void> {

@@ -9,6 +9,7 @@ import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { txnOffsetCommitApi } from '../../../../src/kafka-protocol/messages/txn-offset-commit.ts';
 import { type BatchOptions, encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
+import { RUN_AT_HEADER } from '../../../../src/kafka-protocol/run-at-header.ts';
 import type { ProducerIdentity } from '../../../../src/modules/transactions/transaction-command.ts';
 import { isWorthAnotherTry } from '../../../chaos/clients/outcome.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
@@ -222,15 +223,17 @@ export class TransactionalProducer {
 }
 
 export interface TextRecord {
-  readonly key: string;
+  readonly key: string | null;
   readonly value: string | null;
+  readonly runAtMs?: number | undefined;
 }
 
 export function toRecords(texts: readonly TextRecord[], timestamp: number): Parameters<typeof encodeRecordBatch>[0] {
-  return texts.map(({ key, value }) => ({
+  return texts.map(({ key, value, runAtMs }) => ({
     timestamp,
-    key: Buffer.from(key),
+    key: key === null ? null : Buffer.from(key),
     value: value === null ? null : Buffer.from(value),
+    headers: runAtMs === undefined ? [] : [{ key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) }],
   }));
 }
 

@@ -5,7 +5,6 @@ import { START_SHARE } from '../../../../src/modules/groups/share/share-calls.ts
 import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import { DEAD_LETTERS } from '../../cluster/queues/queue-plan.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
-import { TransactionalProducer } from '../../cluster/transactions/transactional-producer.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { expectSame } from '../recovery/recovery-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
@@ -103,19 +102,8 @@ export async function outdatedQueueSuccessor(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, TRANSACTION_PROPERTIES);
   const stage = await QueueStage.form(cluster);
   const { controller, outdated, third } = pinController(cluster);
-  const { client } = cluster;
-  const producer = new TransactionalProducer({
-    client,
-    transactionalId: JOBS,
-    topic: JOBS,
-    timeoutMs: STEP_MS,
-    isRenewing: false,
-  });
   await stage.add(1);
-  await cluster.step(producer.init(STEP_MS));
-  await cluster.step(producer.write(0, [{ key: 'key', value: 'aborted' }]));
-  await cluster.step(producer.end(false));
-  await cluster.until(() => cluster.machinesOf(JOBS)[0]!.lastStableOffset === 3, STEP_MS, 'The transaction stays open');
+  await stage.addTransaction('abort', { key: 'key', value: 'aborted' });
   await stage.add(1);
   await cluster.moveLeader(JOBS, third);
   cluster.cut(controller, outdated);

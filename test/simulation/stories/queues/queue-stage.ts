@@ -2,6 +2,7 @@
 
 import type { Finding } from '../../../../src/admin-api/finding.ts';
 import { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
+import { deleteRecords } from '../../../../src/client/topics.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../../src/kafka-protocol/api.ts';
 import { DEAD_LETTER_HEADER } from '../../../../src/kafka-protocol/dead-letter-headers.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
@@ -15,19 +16,26 @@ import {
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { readCommitted } from '../../cluster/combined/read-committed.ts';
 import { newestImage } from '../../cluster/node-image.ts';
+import { BrokerClocks } from '../../cluster/queues/broker-clocks.ts';
 import { type AcknowledgeType, type Job, MemberSession, type Source } from '../../cluster/queues/member-session.ts';
 import { QueueOracle } from '../../cluster/queues/queue-oracle.ts';
 import { configRequest, DEAD_LETTERS, QUEUE_GROUP, type QueueRules } from '../../cluster/queues/queue-plan.ts';
 import { findingsOf } from '../../cluster/recovery-operator.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
+import {
+  type TextRecord,
+  TransactionalProducer,
+  toRecords,
+} from '../../cluster/transactions/transactional-producer.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { growTopic } from '../groups/group-stage.ts';
-import { expectSame } from '../recovery/recovery-stage.ts';
+import { clientOf, expectSame } from '../recovery/recovery-stage.ts';
 import type { StoryCluster } from '../story-cluster.ts';
 
 export const JOBS = 'jobs';
 export const STEP_MS = 30_000;
 export const ENABLED = { name: 'errors.deadletterqueue.group.enable', value: 'true' };
+export const DELAYS = { 'delayed.delivery.enable': 'true' };
 export const RULES: QueueRules = {
   start: 'earliest',
   readsCommitted: false,
@@ -38,32 +46,58 @@ export const RULES: QueueRules = {
 };
 const WAIT_MS = 200;
 
+type TopicConfigs = Readonly<Record<string, string>>;
+
 export class QueueStage {
   readonly cluster: StoryCluster;
   /** Undefined in scenarios that give up committed entries. */
   readonly oracle: QueueOracle | undefined;
+  readonly #clocks: BrokerClocks;
   #members = 0;
 
-  static async form(cluster: StoryCluster, rules: Partial<QueueRules> = {}): Promise<QueueStage> {
+  static async form(
+    cluster: StoryCluster,
+    rules: Partial<QueueRules> = {},
+    configs: TopicConfigs = {},
+  ): Promise<QueueStage> {
     await cluster.form();
-    const stage = new QueueStage(cluster, [JOBS]);
-    await cluster.createTopic(JOBS);
-    await stage.configure(rules);
-    await stage.heartbeat('join');
-    return stage;
+    return new QueueStage(cluster, [JOBS]).open(rules, configs);
   }
 
   /** The oracle checks the `watched` topics, which must not exist yet. */
   constructor(cluster: StoryCluster, watched?: readonly string[]) {
     this.cluster = cluster;
+    this.#clocks = new BrokerClocks(cluster.time, cluster.nodes, cluster.nodes.length);
     if (watched === undefined) return;
     const fail = (error: unknown): void => cluster.fail(error);
-    const oracle = new QueueOracle({ topics: watched, rules: RULES, hasSteadyClocks: true, fail });
+    const oracle = new QueueOracle({
+      topics: watched,
+      rules: RULES,
+      hasSteadyClocks: true,
+      clocks: this.#clocks,
+      fail,
+    });
     this.oracle = oracle;
     cluster.oracle.onAppended = (groupId, baseOffset, bytes) => oracle.appended(groupId, baseOffset, bytes);
     cluster.onReplica = (_, { groupId }, machine) => {
       if (machine instanceof PartitionStateMachine) oracle.watch(groupId, machine);
     };
+  }
+
+  /** Creates the topic and the group. */
+  async open(rules: Partial<QueueRules>, configs: TopicConfigs): Promise<this> {
+    await this.cluster.createTopic(
+      JOBS,
+      Object.entries(configs).map(([name, value]) => ({ name, value })),
+    );
+    await this.configure(rules);
+    await this.heartbeat('join');
+    return this;
+  }
+
+  /** The median of the brokers' clocks, unless one was set back. */
+  get nowMs(): number {
+    return this.#clocks.latestMs;
   }
 
   get leader(): SimulatedNode {
@@ -114,6 +148,28 @@ export class QueueStage {
       value: random.bytes(valueBytes),
     }));
     return this.cluster.appendBatch(JOBS, encodeRecordBatch(records), STEP_MS, 'A job is not acknowledged');
+  }
+
+  /** Appends one batch. */
+  addJobs(...jobs: readonly Partial<TextRecord>[]): Promise<void> {
+    const records = toRecords(jobs.map(completed), this.cluster.time.wallMs());
+    return this.cluster.appendBatch(JOBS, encodeRecordBatch(records), STEP_MS, 'A job is not acknowledged');
+  }
+
+  /** Appends the jobs and a marker. */
+  async addTransaction(ending: 'commit' | 'abort', ...jobs: readonly Partial<TextRecord>[]): Promise<void> {
+    const { cluster } = this;
+    const options = { transactionalId: JOBS, topic: JOBS, timeoutMs: STEP_MS, isRenewing: false };
+    const producer = new TransactionalProducer({ client: cluster.client, ...options });
+    await cluster.step(producer.init(STEP_MS));
+    const { baseOffset } = await cluster.step(producer.write(0, jobs.map(completed)));
+    await cluster.step(producer.end(ending === 'commit'));
+    const hasEnded = (): boolean => cluster.machinesOf(JOBS)[0]!.lastStableOffset > baseOffset;
+    await cluster.until(hasEnded, STEP_MS, 'The transaction stays open');
+  }
+
+  async deleteBelow(offset: number): Promise<void> {
+    await this.cluster.step(deleteRecords(clientOf(this.cluster), [{ topic: JOBS, partition: 0, offset }]));
   }
 
   /** Adds partition 1 with `count` jobs, and returns its leader. */
@@ -237,4 +293,8 @@ export class QueueStage {
   async #finding(code: string): Promise<Finding | undefined> {
     return (await findingsOf(this.cluster.client, this.leader.port)).find((each) => each.code === code);
   }
+}
+
+function completed(job: Partial<TextRecord>): TextRecord {
+  return { key: null, value: 'job', ...job };
 }
