@@ -1,4 +1,6 @@
 import { grownQueue, resetQueue } from './administered-queues.ts';
+import * as delayedJobs from './delayed-jobs.ts';
+import * as orderedJobs from './ordered-jobs.ts';
 import {
   backoffAcrossFailover,
   deposedQueueLeader,
@@ -22,6 +24,8 @@ import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalled
 import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
+  ...delayedJobs,
+  ...orderedJobs,
   backoffAcrossFailover,
   blockedWorker,
   brokenWorker,

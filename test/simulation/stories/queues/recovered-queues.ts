@@ -5,6 +5,7 @@ import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-
 import { imageOf } from '../../cluster/node-image.ts';
 import { DEAD_LETTERS } from '../../cluster/queues/queue-plan.ts';
 import { recover } from '../../cluster/recovery-operator.ts';
+import type { SimulatedBackup } from '../../cluster/simulated-backup.ts';
 import { askRestore, formBackedUpCluster, newestPoint } from '../backed-up-stage.ts';
 import { expectSame, recoverAll } from '../recovery/recovery-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
@@ -81,14 +82,7 @@ export async function restoredQueue(seed: number): Promise<void> {
   await cluster.until(() => newestPoint(backup).point.number > number, STEP_MS, 'There is no new recovery point');
   expectSame('The gaps of the point', newestPoint(backup).point.gaps, []);
 
-  const heir = new QueueStage(new StoryCluster(seed + 1));
-  heir.cluster.ignoreHistory();
-  for (const [key, content] of backup.snapshot()!) heir.cluster.backups.change(key, content);
-  await heir.cluster.form();
-  await askRestore(heir.cluster, 'start', { from: 's3://backups' });
-  const isComplete = (): boolean => heir.cluster.nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
-  await heir.cluster.until(isComplete, STEP_MS, 'The restore does not end');
-  await heir.heartbeat('join');
+  const heir = await restoreInto(new StoryCluster(seed + 1), backup);
   const jobs = await heir.work([2, 3], 'reject');
   expectSame(
     'The attempts',
@@ -97,4 +91,16 @@ export async function restoredQueue(seed: number): Promise<void> {
   );
   await heir.untilFinished(4);
   await heir.expectLetters([1, 2, 3]);
+}
+
+export async function restoreInto(cluster: StoryCluster, backup: SimulatedBackup): Promise<QueueStage> {
+  const heir = new QueueStage(cluster);
+  cluster.ignoreHistory();
+  for (const [key, content] of backup.snapshot()!) cluster.backups.change(key, content);
+  await cluster.form();
+  await askRestore(cluster, 'start', { from: 's3://backups' });
+  const isComplete = (): boolean => cluster.nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
+  await cluster.until(isComplete, STEP_MS, 'The restore does not end');
+  await heir.heartbeat('join');
+  return heir;
 }
