@@ -133,10 +133,15 @@ export class PartitionRetention {
   }
 
   async #sparingDelayed(wanted: number, nowMs = Number.NEGATIVE_INFINITY): Promise<number> {
-    const { log, settings } = this.#options;
+    const { log, settings, restored } = this.#options;
     const before = { settings: settings(), term: log.leaderEpoch, finishedTo: this.#finishedTo ?? 0 };
     this.#delayHold ??= new DelayHold(log);
-    const rules = { nowMs, finishedTo: before.finishedTo, unfinishedMs: this.#unfinishedMs };
+    const rules = {
+      nowMs,
+      finishedTo: before.finishedTo,
+      unfinishedMs: this.#unfinishedMs,
+      pauseMs: restored?.pauseMs ?? 0,
+    };
     const freeTo = await this.#delayHold.freeTo(wanted, rules);
     const isOutdated = settings() !== before.settings || (this.#finishedTo ?? 0) < before.finishedTo;
     if (isOutdated || !log.isReady || log.leaderEpoch !== before.term) return 0;

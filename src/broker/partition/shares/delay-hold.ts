@@ -17,6 +17,8 @@ export interface HoldRules {
   readonly finishedTo: number;
   /** How long the topic keeps unfinished records. */
   readonly unfinishedMs: number;
+  /** The time between a recovery point and its restore, in which no worker could run the jobs. */
+  readonly pauseMs: number;
 }
 
 export class DelayHold {
@@ -56,6 +58,6 @@ export class DelayHold {
   }
 }
 
-function isNeeded({ runAtMs, offset }: DelayedJob, { nowMs, finishedTo, unfinishedMs }: HoldRules): boolean {
-  return nowMs < runAtMs + (offset < finishedTo ? 0 : Math.max(unfinishedMs, DUE_KEPT_MIN_MS));
+function isNeeded({ runAtMs, offset }: DelayedJob, { nowMs, finishedTo, unfinishedMs, pauseMs }: HoldRules): boolean {
+  return nowMs < runAtMs + (offset < finishedTo ? 0 : Math.max(unfinishedMs, DUE_KEPT_MIN_MS) + pauseMs);
 }

@@ -1,4 +1,5 @@
 /** A delayed job is neither early nor lost, whatever happens while it waits. */
+import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { DAY_MS, HOUR_MS } from '../../cluster/queues/broker-clocks.ts';
 import { formBackedUpCluster } from '../backed-up-stage.ts';
 import { expectSame, recoverAll } from '../recovery/recovery-stage.ts';
@@ -168,4 +169,18 @@ export async function delaysTurnedOn(seed: number): Promise<void> {
   await stage.addJobs({ runAtMs: stage.nowMs + 4_000 });
   expectSame('The jobs of the waiting fetch', (await cluster.step(fetched)).jobs, []);
   await stage.work([0, 1], 'accept');
+}
+
+/** The job is older than the retention when it is backed up, and has been due for weeks when it is restored. */
+export async function delaysRestoredLate(seed: number): Promise<void> {
+  const { cluster, backup } = await formBackedUpCluster(seed);
+  const stage = await new QueueStage(cluster, [JOBS]).open({}, { ...DELAYS, 'retention.ms': '1000' });
+  await stage.addJobs({ runAtMs: stage.nowMs + DAY_MS });
+  await stage.takeNothing(await stage.newMember(), 5_000);
+  const later = new StoryCluster(seed + 1, undefined, OFTEN_RETAINED);
+  later.time.leap(30 * DAY_MS);
+  const heir = await restoreInto(later, backup);
+  await later.step(confirmRetention(later.client));
+  await later.time.runFor(5_000);
+  await heir.work([0], 'accept');
 }
