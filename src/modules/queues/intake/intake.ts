@@ -209,8 +209,11 @@ export class Intake implements NewJobs {
   /** The jobs that have started come first, because they hold their keys whatever their offsets are. */
   async #readInherited(): Promise<void> {
     for (const clusters = clustersOf(this.#inherited.started.splice(0)); clusters.length > 0; ) {
-      for (const { offset, key } of await this.#reader.readClusters(clusters.splice(0, READS_AT_ONCE)))
-        if (key !== undefined) this.#lines.addStarted(offset, key);
+      const some = clusters.splice(0, READS_AT_ONCE);
+      const jobs = await this.#reader.readClusters(some);
+      for (const { offset, key } of jobs) if (key !== undefined) this.#lines.addStarted(offset, key);
+      // A running job whose record was compacted or deleted could have any key.
+      for (const gap of gapsIn(some.flat(), jobs)) await this.#until(() => !this.#hasLeaseIn(gap));
     }
     for (const clusters = clustersOf(this.#inherited.unstarted.splice(0)); clusters.length > 0; ) {
       const some = clusters.splice(0, READS_AT_ONCE);
@@ -303,6 +306,10 @@ export class Intake implements NewJobs {
       else this.#lines.add(job.offset, job.key, offsets);
     }
     for (const span of spansOf(keyless)) offsets.set(span, 0);
+  }
+
+  #hasLeaseIn(span: OffsetSpan): boolean {
+    return this.#host.state.unfinished.within(span).some(({ value }) => value.outcome === 'leased');
   }
 
   #mayRunAgain(offset: number): boolean {

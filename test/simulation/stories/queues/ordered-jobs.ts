@@ -82,3 +82,17 @@ export async function orderTurnedOnAndOff(seed: number): Promise<void> {
   await stage.configure({ ...rules, ordersByKey: false });
   await stage.work([3, 4], 'accept');
 }
+
+/** A running job is compacted away with odd seeds, and deleted with even ones, so the next leader cannot read its key. */
+export async function keyOfRemovedJob(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed, undefined, { 'log.cleaner.backoff.ms': '300' });
+  const isCompacted = seed % 2 === 1;
+  const configs = isCompacted ? { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1000' } : {};
+  const stage = await QueueStage.form(cluster, { ...ORDERED, lockMs: 10_000 }, configs);
+  await stage.addJobs(A);
+  await stage.take(await stage.newMember(), [0]);
+  await stage.addJobs(A);
+  await (isCompacted ? cluster.time.runFor(8_000) : stage.deleteBelow(1));
+  await stage.failOver();
+  await stage.work([1], 'accept');
+}
