@@ -99,7 +99,7 @@ export class ShareRequest {
     ]);
     for (const [at, each] of acquired.entries()) {
       responseMemory.release(each.sizeBytes);
-      if (isConfirmed[at] && this.#mayDeliver(each.share)) this.#deliver(each);
+      if (isConfirmed[at] && this.#mayDeliver(each)) this.#deliver(each);
       else this.#giveBack(each);
     }
     if (!this.#session.isWorker) return;
@@ -148,7 +148,9 @@ export class ShareRequest {
     return (await this.#verdicts.get(share))?.errorCode === ErrorCode.NONE || confirmed(share.host.log);
   }
 
-  #mayDeliver({ host }: SharePartition): boolean {
+  #mayDeliver({ share: { host, intake }, delivery }: Acquired): boolean {
+    // A job that was deleted before its lease was stored no longer holds its key.
+    if (intake?.mode.isOrdered && delivery.ranges[0]!.from < host.log.logStartOffset) return false;
     return host.isCurrent() && !this.#context.isClosed && this.#services.sessions.isOpen(this.#session);
   }
 

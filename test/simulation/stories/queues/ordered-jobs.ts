@@ -1,4 +1,5 @@
 /** The jobs of a key run one at a time and in order. The members are plain share consumers, unless a worker is named. */
+import { deleteRecordsApi } from '../../../../src/kafka-protocol/messages/delete-records.ts';
 import { DEAD_LETTERS } from '../../cluster/queues/queue-plan.ts';
 import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
 import { expectSame } from '../recovery/recovery-stage.ts';
@@ -95,4 +96,20 @@ export async function keyOfRemovedJob(seed: number): Promise<void> {
   await (isCompacted ? cluster.time.runFor(8_000) : stage.deleteBelow(1));
   await stage.failOver();
   await stage.work([1], 'accept');
+}
+
+/** A fetch takes a job whose deletion is being committed, so its lease has no effect and its key is passed on. */
+export async function jobDeletedBeforeLease(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const stage = await QueueStage.form(cluster, ORDERED);
+  await stage.addJobs(B, A, A);
+  await stage.work([0], 'accept');
+  const member = await stage.newMember();
+  const topics = [{ name: JOBS, partitions: [{ partitionIndex: 0, offset: 2 }] }];
+  const { connection } = await stage.newMember();
+  const group = cluster.replicaOf(stage.leader, JOBS)!;
+  const { lastIndex } = group;
+  void connection.request(deleteRecordsApi, 1, { topics, timeoutMs: STEP_MS });
+  await cluster.until(() => group.lastIndex > lastIndex, STEP_MS, 'The deletion is not proposed');
+  await stage.take(member, [2]);
 }
