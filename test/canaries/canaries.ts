@@ -11,6 +11,7 @@ import { CONFIG_CANARIES } from './config-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
+import { INTAKE_CANARIES } from './intake-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
@@ -1830,6 +1831,7 @@ export const CANARIES: readonly Canary[] = [
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
+  ...INTAKE_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,
