@@ -520,6 +520,11 @@ export const SCENARIOS: readonly Scenario[] = [
     act: killWorkersAndBrokers,
   },
   {
+    name: 'queue-scheduled',
+    proves: 'kill -9 of workers and brokers: no delayed job is early or lost, and the jobs of a key run in order',
+    act: (context) => killWorkersAndBrokers(context, true),
+  },
+  {
     name: 'txn-steps',
     proves: 'kill -9 of one or all brokers at each step of a transaction: it stays atomic and is not duplicated',
     act: killAtSteps,

@@ -5,7 +5,7 @@ const WORKERS = 4;
 const READY_TIMEOUT_MS = 30_000;
 
 /** Kills workers, and the queue's leader, its coordinator or the leader of its dead letters, while jobs arrive. */
-export async function killWorkersAndBrokers(context: NemesisContext): Promise<void> {
+export async function killWorkersAndBrokers(context: NemesisContext, isScheduled = false): Promise<void> {
   const { cluster, network, random } = context;
   const queue = new JobQueue(cluster);
   const victims = [
@@ -15,6 +15,7 @@ export async function killWorkersAndBrokers(context: NemesisContext): Promise<vo
   ];
   try {
     await queue.start(WORKERS);
+    if (isScheduled) await queue.schedule();
     for (let turn = 0; context.hasTime; turn++) {
       await queue.add(5_000);
       await context.sleepBetween(1_000, 2_500);

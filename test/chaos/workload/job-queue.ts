@@ -1,17 +1,21 @@
 /**
  * Worker processes of `flotilla/queue` that share one partition. Jobs are numbered, and every hundredth always throws.
+ * In a scheduled queue, the jobs run in the order of their keys, and every seventh is delayed.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { createClient } from '../../../src/cli/connection-options.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { type OutgoingRecord, Producer } from '../../../src/client/producer.ts';
 import { readPartitions } from '../../../src/client/read-partitions.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { describeShareGroupOffsetsApi } from '../../../src/kafka-protocol/messages/share-group-offsets.ts';
+import { RUN_AT_HEADER } from '../../../src/kafka-protocol/run-at-header.ts';
 import type { ClusterLayout } from '../../support/cluster-layout.ts';
 import { until } from '../../support/until.ts';
+import { checkJobRuns, type JobRun, type ScheduledJob } from '../checker/check-job-runs.ts';
 
 export const QUEUE = {
   topic: 'jobs',
@@ -22,13 +26,18 @@ export const QUEUE = {
   deadLetterTopic: 'dlq.jobs',
 };
 const TIMEOUT_MS = 120_000;
-/** A job is done when its number has reached the pipe. The worker stops when its input ends. */
+/** A prime, so that the failing and the delayed jobs are spread over all keys. */
+const KEYS = 499;
+const DELAY_MAX_MS = 8_000;
+/** A job is done when its run has reached the pipe. The worker stops when its input ends. */
 const PROGRAM = `
   const { startWorker } = require('node:module').createRequire(process.cwd() + '/app.js')('flotilla/queue');
   startWorker({ ...JSON.parse(process.argv[1]), onError() {} }, async ({ value }) => {
+    const startMs = Date.now();
     await new Promise((resolve) => setTimeout(resolve, 50));
     if (Number(value) % 100 === 0) throw new Error('This job always fails');
-    await new Promise((resolve) => process.stdout.write(Number(value) + '\\n', resolve));
+    const run = JSON.stringify({ job: Number(value), startMs, endMs: Date.now() });
+    await new Promise((resolve) => process.stdout.write(run + '\\n', resolve));
   }).then((worker) => process.stdin.resume().on('end', worker.stop));`;
 
 export class JobQueue {
@@ -40,6 +49,9 @@ export class JobQueue {
   readonly #client: KafkaClient;
   readonly #workers: ChildProcess[] = [];
   readonly #failures: string[] = [];
+  readonly #runs: JobRun[] = [];
+  /** By number. Undefined unless the queue is scheduled. */
+  #scheduled: ScheduledJob[] | undefined;
   #producer: Producer | undefined;
 
   /** The workers import the package from the folder `project`. */
@@ -55,10 +67,16 @@ export class JobQueue {
     while (this.#workers.length < workers) this.#spawn();
   }
 
+  /** Turns on delays and order by key. To be called before the first job is added. */
+  async schedule(): Promise<void> {
+    const enabled = (name: string) => [{ name, value: 'true' }];
+    await alterConfigs(this.#client, { kind: 'topic', name: QUEUE.topic }, enabled('delayed.delivery.enable'));
+    await alterConfigs(this.#client, { kind: 'group', name: QUEUE.group }, enabled('share.key.ordering.enable'));
+    this.#scheduled = [];
+  }
+
   async add(length: number): Promise<void> {
-    await this.#producer!.send(
-      Array.from({ length }, () => ({ timestamp: Date.now(), value: Buffer.from(`${this.added++}`.padEnd(200)) })),
-    );
+    await this.#producer!.send(Array.from({ length }, () => this.#nextRecord()));
   }
 
   /** Kills the oldest worker, and starts another. */
@@ -82,6 +100,7 @@ export class JobQueue {
       'good jobs were not done': jobs.filter((job) => job % 100 !== 0 && !this.done.has(job)),
       'good jobs have a dead letter': jobs.filter((job) => job % 100 !== 0 && dead.has(job)),
       'bad jobs have no dead letter': jobs.filter((job) => job % 100 === 0 && !dead.has(job)),
+      ...(this.#scheduled && checkJobRuns(this.#scheduled, this.#runs)),
     };
     for (const [what, found] of Object.entries(wrong))
       if (found.length > 0) this.#failures.push(`${found.length} ${what}, such as ${found[0]}`);
@@ -91,6 +110,17 @@ export class JobQueue {
   close(): void {
     for (const worker of this.#workers) worker.kill('SIGKILL');
     this.#client.close();
+  }
+
+  #nextRecord(): OutgoingRecord {
+    const job = this.added++;
+    const record = { timestamp: Date.now(), value: Buffer.from(`${job}`.padEnd(200)) };
+    if (this.#scheduled === undefined) return record;
+    const [key, isDelayed] = [`${job % KEYS}`, job % 7 === 0];
+    const dueMs = record.timestamp + (isDelayed ? (job * KEYS) % DELAY_MAX_MS : 0);
+    this.#scheduled.push({ key, dueMs });
+    const headers = isDelayed ? [{ key: RUN_AT_HEADER, value: Buffer.from(`${dueMs}`) }] : [];
+    return { ...record, key: Buffer.from(key), headers };
   }
 
   async #startOffset(): Promise<number | undefined> {
@@ -110,8 +140,10 @@ export class JobQueue {
     });
     worker.on('close', (code) => code && this.#failures.push(`A worker has exited with code ${code}: ${errors}`));
     createInterface({ input: worker.stdout }).on('line', (line) => {
-      if (this.done.has(Number(line))) this.repeated++;
-      this.done.add(Number(line));
+      const run = JSON.parse(line) as JobRun;
+      this.#runs.push(run);
+      if (this.done.has(run.job)) this.repeated++;
+      this.done.add(run.job);
     });
     this.#workers.push(worker);
   }
