@@ -1,10 +1,11 @@
 /** Creates a queue's topic if it is missing. An existing one is never changed. */
+
+import { DELAYS } from '../../client/expect-delays.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { createTopic } from '../../client/topics.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { missingDefaults } from '../own-configs.ts';
 import { expectAllowed, hasCode, needs } from '../permissions.ts';
-import { DELAYS } from './topic-rules.ts';
 
 const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${30 * 86_400_000}` };
 /** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
