@@ -385,9 +385,14 @@ export class Partitions {
   /** Runs retention and compaction once with other age limits, for a test cluster that skips time. */
   async maintainNow(
     nowMs: number,
-    adjust: { retention(retentionMs: number): number; compaction: AdjustLimits },
+    adjust: {
+      retention(retentionMs: number): number;
+      skippedMsAt(topicId: string, partition: number, offset: number): number;
+      compaction: AdjustLimits;
+    },
   ): Promise<void> {
-    for (const { retention } of this.#open) retention.maintain(nowMs, adjust.retention);
+    for (const { retention, topicId, partition } of this.#open)
+      retention.maintain(nowMs, adjust.retention, (offset) => adjust.skippedMsAt(topicId, partition, offset));
     for (const { retention } of this.#open) await retention.searched();
     await this.#cleaner?.run(nowMs, adjust.compaction);
   }

@@ -24,6 +24,7 @@ import { sleep } from '../../std/sleep.ts';
 import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
+import { waitingMs } from './health/job-ages.ts';
 import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
 import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
@@ -163,6 +164,7 @@ export class LedShares {
       errorCode,
       progress: share?.progress(),
       ...(share?.health.dying && { isDying: true }),
+      ...(share?.intake?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
       ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),
     };
   }

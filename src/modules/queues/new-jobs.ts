@@ -19,7 +19,7 @@ export interface NewJobs {
   readonly supplies: readonly Supply[];
   /** This leader has touched no record from here on. */
   readonly nextOffset: number;
-  /** The oldest job without a delay that waits only for a member. */
+  /** The oldest job that waits for its key, or has no delay and waits for a member. */
   readonly backlogOffset: number;
   /** Configs have changed that were fixed at the start. */
   readonly isOutdated: boolean;

@@ -7,7 +7,6 @@ import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
-import type { SkippedTime } from './skipped-time.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { PATIENCE_MS } from './wait-until.ts';
 
@@ -32,7 +31,7 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
   await brokers.until(async () => {
     const side = brokers.majority();
     const before = progressOn(side);
-    await Promise.all(side.map((broker) => keepHouse(broker, skipped, atMs)));
+    await Promise.all(side.map((broker) => keepHouse(broker, brokers, atMs)));
     await Promise.all(side.map(untilProposed));
     await brokers.caughtUp();
     const isCompacting = replicasOn(side.filter(({ driver }) => !driver.diskFull)).some(
@@ -63,7 +62,11 @@ function sharesOn(side: readonly Assembly[]): SharePartition[] {
   return side.flatMap(({ modules }) => modules.find((each): each is QueuesModule => 'shares' in each)!.shares.all());
 }
 
-async function keepHouse({ partitions, coordinators }: Assembly, skipped: SkippedTime, atMs: number): Promise<void> {
+async function keepHouse(
+  { partitions, coordinators }: Assembly,
+  { skipped, skippedOffsets }: TestBrokers,
+  atMs: number,
+): Promise<void> {
   const nowMs = nodeClock.wallMs();
   const shorten = (limitMs: number): number => skipped.shorten(limitMs, nowMs);
   const timeFor = (limitMs: number): number => nowMs + (limitMs - shorten(limitMs));
@@ -76,6 +79,7 @@ async function keepHouse({ partitions, coordinators }: Assembly, skipped: Skippe
   }
   await partitions.maintainNow(nowMs, {
     retention: shorten,
+    skippedMsAt: skippedOffsets.at,
     compaction: (limits) => ({
       ...limits,
       lagMinMs: shorten(limits.lagMinMs),

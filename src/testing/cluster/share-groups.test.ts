@@ -64,6 +64,9 @@ test.each([1, 3])('skipped time makes the jobs due that were stored before it, o
   expect(await doneAfter(1)).toEqual(['day 12']);
   expect(await doneAfter(8)).toEqual(['day 20']);
   expect(await doneAfter(100)).toEqual(['day 25']);
+  await cluster.advanceTime('1d');
+  const admin = await connected(kafkaOf(cluster).admin());
+  expect(await admin.fetchTopicOffsets('emails')).toMatchObject([{ low: '5', high: '5' }]);
 });
 
 test('a share group can be awaited and its sessions expired, but it has no rebalances', async () => {

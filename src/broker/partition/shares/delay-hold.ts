@@ -19,6 +19,8 @@ export interface HoldRules {
   readonly unfinishedMs: number;
   /** The time between a recovery point and its restore, in which no worker could run the jobs. */
   readonly pauseMs: number;
+  /** The time that a test has skipped since a record was stored. */
+  readonly skippedMsAt: ((offset: number) => number) | undefined;
 }
 
 export class DelayHold {
@@ -58,6 +60,9 @@ export class DelayHold {
   }
 }
 
-function isNeeded({ runAtMs, offset }: DelayedJob, { nowMs, finishedTo, unfinishedMs, pauseMs }: HoldRules): boolean {
-  return nowMs < runAtMs + (offset < finishedTo ? 0 : Math.max(unfinishedMs, DUE_KEPT_MIN_MS) + pauseMs);
+function isNeeded({ runAtMs, offset }: DelayedJob, rules: HoldRules): boolean {
+  const { nowMs, finishedTo, unfinishedMs, pauseMs, skippedMsAt } = rules;
+  // No worker can run a job during a skip, so skipped time counts only for finished ones.
+  if (offset < finishedTo) return nowMs < runAtMs - (skippedMsAt?.(offset) ?? 0);
+  return nowMs < runAtMs + Math.max(unfinishedMs, DUE_KEPT_MIN_MS) + pauseMs;
 }

@@ -18,6 +18,7 @@ import { sleep } from '../../../std/sleep.ts';
 import { WindowBudget } from '../batch-source.ts';
 import { Allowance, type Delivery } from '../delivery.ts';
 import { intakeFindings } from '../health/intake-findings.ts';
+import { waitingMs } from '../health/job-ages.ts';
 import { SharePartition } from '../share-partition.ts';
 
 const DAY_MS = 86_400_000;
@@ -270,10 +271,20 @@ test('doctor names the key that holds up a partition, and a dead job frees its k
       cause: expect.stringContaining('"user\\n7" has 19 jobs waiting for the one at offset 0'),
     },
   ]);
+  expect(waitingMs(queue.share)).toBe(500);
   void queue.share.acknowledge('worker', [{ ...spanOf(0), value: 'reject', failure: FAILURE }]);
   expect(await queue.work(500, false)).toEqual([1]);
   expect(await queue.work(5_000)).toHaveLength(28);
   expect([...intakeFindings([queue.share])]).toEqual([]);
+});
+
+test('a job that waits for its key ages, and one that waits for its time does not', async () => {
+  const queue = new Queue({ isOrdered: true });
+  queue.add(2, (at) => ({ key: 'user', delayMs: at === 0 ? DAY_MS : undefined }));
+  await queue.work(500, false);
+  queue.add(1, () => ({ key: 'user' }));
+  await queue.work(1_000, false);
+  expect(waitingMs(queue.share)).toBe(1_000);
 });
 
 test('doctor reports due jobs that cannot be read, and they are delivered afterwards', async () => {

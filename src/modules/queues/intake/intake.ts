@@ -104,13 +104,12 @@ export class Intake implements NewJobs {
   }
 
   get backlogOffset(): number {
-    return this.#immediate.offsets.first?.from ?? this.nextOffset;
+    return this.#oldestWith(this.#lines.parked.first);
   }
 
   /** The oldest job without a delay that has not started. */
   get oldestImmediateOffset(): number {
-    const parked = this.#lines.parked.all.find(({ value }) => value === this.#immediate.offsets);
-    return Math.min(this.backlogOffset, parked?.from ?? this.nextOffset);
+    return this.#oldestWith(this.#lines.parked.all.find(({ value }) => value === this.#immediate.offsets));
   }
 
   /** The due jobs that have been read and have not started. */
@@ -306,6 +305,10 @@ export class Intake implements NewJobs {
       else this.#lines.add(job.offset, job.key, offsets);
     }
     for (const span of spansOf(keyless)) offsets.set(span, 0);
+  }
+
+  #oldestWith(parked: OffsetSpan | undefined): number {
+    return Math.min(this.#immediate.offsets.first?.from ?? this.nextOffset, parked?.from ?? this.nextOffset);
   }
 
   #hasLeaseIn(span: OffsetSpan): boolean {
