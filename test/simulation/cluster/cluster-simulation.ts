@@ -235,8 +235,8 @@ export class ClusterSimulation {
     this.#fleet = this.#createFleet();
     const clocks = new BrokerClocks(this.#time, this.#nodes, plan.voters.length);
     const delays = plan.queues?.delays;
-    const delayed = delays && new DelayedTopic(delays, { ...this.#workloadOptions(), tier: plan.tier, clocks });
-    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, delayed];
+    const delayed = delays ? [new DelayedTopic(delays, { ...this.#workloadOptions(), tier: plan.tier, clocks })] : [];
+    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, ...delayed];
     this.#queues = this.#createQueues(clocks);
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
