@@ -126,8 +126,8 @@ export const INTAKE_CANARIES: readonly Canary[] = [
   {
     name: 'backoff-frees-key',
     bug: 'A job gives up its key while it waits for another attempt',
-    harness: 'cluster',
-    requires: ['delays', 'keyOrder'],
+    harness: 'story',
+    story: 'keyHeldInBackoff',
     file: `${INTAKE}/intake.ts`,
     find: ' || awaitsAttempt(last)',
     replace: '',
