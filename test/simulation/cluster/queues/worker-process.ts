@@ -1,6 +1,6 @@
 /** The production worker in a process of its own, which can block, die, or lose its network. */
 import type { Job, Worker, WorkerOptions } from '../../../../src/queue/queue.d.cts';
-import { QueueWorker } from '../../../../src/queue/queue-worker.ts';
+import { QueueWorker, type WorkerMachine } from '../../../../src/queue/queue-worker.ts';
 import type { Socket } from '../../../../src/std/network.ts';
 import { sleep } from '../../../../src/std/sleep.ts';
 import type { SimulatedMachineTime } from '../../simulated-clock.ts';
@@ -32,25 +32,31 @@ export class WorkerProcess {
     return this.#eventLoop.state;
   }
 
+  get brokers(): string[] {
+    return this.#client.bootstrap.map((port, at) => `broker-${at + 1}:${port}`);
+  }
+
+  newMachine(): WorkerMachine {
+    return {
+      clock: this.#eventLoop,
+      timers: this.#eventLoop,
+      random: this.#client.random.fork(),
+      connect: ({ port }, timeoutMs) => this.#connect(port, timeoutMs),
+    };
+  }
+
   async start(options: ProcessOptions, handler: ProcessHandler): Promise<this> {
-    const { bootstrap, network, random } = this.#client;
-    const { login } = network;
+    const { login } = this.#client.network;
     const sasl = login && {
       mechanism: login.mechanism as 'plain',
       username: login.user,
       password: login.password.reveal(),
     };
-    const brokers = bootstrap.map((port, at) => `broker-${at + 1}:${port}`);
     const onError = ({ message }: Error, job?: Job): unknown => job ?? this.problems.push(message);
     this.worker = await QueueWorker.start(
-      { brokers, group: QUEUE_GROUP, sasl, onError, ...options },
+      { brokers: this.brokers, group: QUEUE_GROUP, sasl, onError, ...options },
       (job) => handler(job, this),
-      {
-        clock: this.#eventLoop,
-        timers: this.#eventLoop,
-        random: random.fork(),
-        connect: ({ port }, timeoutMs) => this.#connect(port, timeoutMs),
-      },
+      this.newMachine(),
     );
     return this;
   }

@@ -1,3 +1,4 @@
+import { jobsAddedOnce } from './added-jobs.ts';
 import { grownQueue, resetQueue } from './administered-queues.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as orderedJobs from './ordered-jobs.ts';
@@ -38,6 +39,7 @@ export const QUEUE_STORIES = {
   grownQueue,
   idleWorker,
   jobEndsInOutage,
+  jobsAddedOnce,
   longJob,
   lostLeaseResponse,
   offlineDeadLetterTopic,
