@@ -200,7 +200,8 @@ export function drawPlan(seed: number): ClusterPlan {
   const fleet = drawFleet(draw, isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
   const fetch = drawFetch(draw, brokers);
   const queues = drawQueues(draw);
-  const busyMs = draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
+  // Delayed jobs must become due while the faults last.
+  const busyMs = queues?.delays ? 6_000 : draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
   // An old leader's responses only become stale once a new one is elected.
   const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;
   const holdsFault = draw('holdsFault').chance(0.4);
