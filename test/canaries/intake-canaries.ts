@@ -12,7 +12,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'delaysWithFastClock',
     file: `${FOLDER}/module.ts`,
-    find: 'time.agreedMs() ?? Number.NEGATIVE_INFINITY',
+    find: 'time.reachedMs()',
     replace: 'time.stampNowMs()',
   },
   {
@@ -111,7 +111,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'delayedJobInBucket',
     file: `${INTAKE}/intake.ts`,
-    find: 'this.#firstDueMs > Math.min(readMs, host.agreedMs())',
+    find: 'this.#firstDueMs > Math.min(readMs, host.reachedMs())',
     replace: 'true',
   },
   {

@@ -24,7 +24,7 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   const shares = new LedShares({
     ...broker.services,
     stampMs: () => 0,
-    agreedMs: () => 0,
+    reachedMs: () => 0,
     coordinatorOf: unused,
     onDeadRecords: unused,
     fail: unused,

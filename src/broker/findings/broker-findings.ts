@@ -196,7 +196,7 @@ function* disagreeingClocks({ time }: Sources): Generator<Finding> {
       severity: 'warning',
       problem: 'The clocks of the brokers disagree',
       cause: 'No majority of the metadata voters agrees on the time, or too few of them are online',
-      consequence: 'Time-based retention is paused, so disks fill up',
+      consequence: 'Time-based retention is paused, so disks fill up. Delayed jobs may be late',
       remedy: 'Start time synchronization on all machines, and start any offline brokers',
     };
   }

@@ -42,7 +42,7 @@ export interface LedSharesOptions {
   readonly stampMs: () => number;
   readonly skippedMsSince?: ((atMs: number) => number) | undefined;
   readonly skippedMsAt?: BrokerCore['skippedMsAt'];
-  readonly agreedMs: () => number;
+  readonly reachedMs: () => number;
   readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
   readonly onDeadRecords: (share: SharePartition) => void;
   readonly fail: (error: unknown) => void;
@@ -170,7 +170,7 @@ export class LedShares {
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
-    const { clock, timers, stampMs, agreedMs, skippedMsAt, onDeadRecords, fail } = this.#options;
+    const { clock, timers, stampMs, reachedMs, skippedMsAt, onDeadRecords, fail } = this.#options;
     const term = log.leaderEpoch;
     const isCurrent = (): boolean =>
       this.#running.get(state) === running &&
@@ -184,7 +184,7 @@ export class LedShares {
       clock,
       timers,
       stampMs,
-      agreedMs,
+      reachedMs,
       isCurrent,
       fail,
       budget: this.budget,

@@ -31,7 +31,7 @@ export function queuesModule(
     clock: environment.clock,
     timers: environment.timers,
     stampMs: () => time.stampNowMs(),
-    agreedMs: () => time.agreedMs() ?? Number.NEGATIVE_INFINITY,
+    reachedMs: () => time.reachedMs(),
     skippedMsSince: core.skippedMsSince,
     skippedMsAt: core.skippedMsAt,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),

@@ -21,8 +21,8 @@ export interface ShareHost {
   readonly metadataIndex: () => number;
   /** The cluster's time. */
   readonly stampMs: () => number;
-  /** The time by which jobs are due. No minority of clocks can advance it. It is -Infinity while the clocks disagree. */
-  readonly agreedMs: () => number;
+  /** The time by which jobs are due. No minority of clocks can advance it. It is -Infinity while it is unknown. */
+  readonly reachedMs: () => number;
   /** Only a test cluster skips time. */
   readonly skippedMsSince?: ((atMs: number) => number) | undefined;
   /** The time that it has skipped since this record was stored. */

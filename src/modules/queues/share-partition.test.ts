@@ -173,7 +173,7 @@ class Queue {
       configs: () => CONFIGS,
       metadataIndex: () => 0,
       stampMs: () => this.time.now,
-      agreedMs: () => this.time.now,
+      reachedMs: () => this.time.now,
       restart: expect.unreachable,
       isCurrent: () => true,
       wake: () => undefined,

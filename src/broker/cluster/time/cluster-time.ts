@@ -14,6 +14,8 @@ const AGREEMENT_SPREAD_MAX_MS = 30 * 60_000;
 const OWN_CLOCK_OFF_MAX_MS = 60_000;
 /** Several heartbeats. After a suspend, the local clock is right and the last heartbeats are stale. */
 const DOUBT_MS = 1_000;
+/** Running brokers would have connected within this time. */
+const ALONE_MS = 10_000;
 
 export interface ClusterTimeOptions {
   readonly brokerId: BrokerId;
@@ -43,6 +45,20 @@ export class ClusterTime {
     if (medianMs === undefined || !this.#isConfirmed(medianMs, AGREEMENT_SPREAD_MAX_MS)) return undefined;
     this.#agreedAtMs = this.#options.clock.monotonicMs();
     return Math.floor(medianMs);
+  }
+
+  /**
+   * A time that has been reached even if one clock is wrong, for work that must be neither early nor paused for long.
+   * It is -Infinity while this broker has only its own clock, unless a recovery has left it alone.
+   */
+  reachedMs(): number {
+    const agreedMs = this.agreedMs();
+    if (agreedMs !== undefined) return agreedMs;
+    const clocks = this.#clocks();
+    const { brokerId, raft } = this.#options;
+    const voters = raft.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+    const isAlone = voters.length === 1 && voters[0]!.brokerId === brokerId && this.disagreementMs() > ALONE_MS;
+    return clocks.length >= (isAlone ? 1 : 2) ? Math.floor(Math.min(...clocks)) : Number.NEGATIVE_INFINITY;
   }
 
   /** For how long there has been no agreement. */

@@ -70,9 +70,9 @@ export class DelaySchedule {
   }
 
   get needsIndexing(): boolean {
-    const { state, log, agreedMs } = this.#host;
+    const { state, log, reachedMs } = this.#host;
     if ((state.blocks.first?.from ?? Number.POSITIVE_INFINITY) < log.logStartOffset) return true;
-    return this.#firstUnindexed !== undefined && this.dueMsOf(this.#firstUnindexed) <= agreedMs() + INDEX_AHEAD_MS;
+    return this.#firstUnindexed !== undefined && this.dueMsOf(this.#firstUnindexed) <= reachedMs() + INDEX_AHEAD_MS;
   }
 
   /** Infinite without a job. */
@@ -111,8 +111,8 @@ export class DelaySchedule {
 
   /** Reads the blocks that are needed soonest. */
   async index(): Promise<void> {
-    const { log, agreedMs } = this.#host;
-    const nowMs = agreedMs();
+    const { log, reachedMs } = this.#host;
+    const nowMs = reachedMs();
     const neededMs = (block: DelayBlock): number =>
       block.from < log.logStartOffset ? nowMs : this.dueMsOf(block.first);
     const wanted = this.#blocks()
@@ -126,7 +126,7 @@ export class DelaySchedule {
   /** Takes the next jobs out of their blocks. They count as the schedule's until {@link didHandOver}. */
   promote(): Promise<readonly OffsetSpan[]> {
     return this.#inTurn(async () => {
-      const { jobs, taken } = this.#nextJobs(this.#host.agreedMs() + AHEAD_MS);
+      const { jobs, taken } = this.#nextJobs(this.#host.reachedMs() + AHEAD_MS);
       if (jobs.length === 0) return [];
       const changed = Array.from(taken, ([block, count]) => this.#without(block, count));
       const promoted = spansOf(jobs.toSorted((some, other) => some.offset - other.offset));
@@ -150,12 +150,12 @@ export class DelaySchedule {
 
   /** Undefined if it has to be tried again. */
   async #tryDefer(jobs: readonly Job[]): Promise<readonly Job[] | undefined> {
-    const { log, agreedMs } = this.#host;
+    const { log, reachedMs } = this.#host;
     const skippedMs = this.#skippedMsAt(jobs[0]!.offset);
     const present = jobs.filter(({ offset }) => offset >= log.logStartOffset);
     let known = this.#extensible(skippedMs);
     // Whatever follows the open block's first job would count as owed once the block is extended over it.
-    const fromMs = Math.min(agreedMs() + skippedMs + AHEAD_MS, known?.block.first.runAtMs ?? Number.POSITIVE_INFINITY);
+    const fromMs = Math.min(reachedMs() + skippedMs + AHEAD_MS, known?.block.first.runAtMs ?? Number.POSITIVE_INFINITY);
     const isDeferred = (job: Job): job is Job & DelayedJob => isDelayed(job) && job.runAtMs >= fromMs;
     const deferred = present.filter(isDeferred);
     const rest = present.filter((job) => !isDeferred(job));

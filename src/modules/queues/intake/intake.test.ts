@@ -158,7 +158,7 @@ class Queue {
       configs: () => this.configs as never,
       metadataIndex: () => 0,
       stampMs: () => time.wallMs(),
-      agreedMs: () => time.wallMs(),
+      reachedMs: () => time.wallMs(),
       isCurrent: () => state === this.state,
       restart: () => expect(state).not.toBe(this.state),
       wake: () => undefined,

@@ -6,6 +6,7 @@
  *
  * Only the blocks are stored. To the replicated state the others are just unfinished, so a new leader reads them again.
  */
+
 import TinyQueue from 'tinyqueue';
 import type { DelayedJob } from '../../../broker/partition/shares/delay-block.ts';
 import {
@@ -16,11 +17,12 @@ import {
   spansOf,
 } from '../../../broker/partition/shares/offset-ranges.ts';
 import { awaitsAttempt, type LastAttempt } from '../../../broker/partition/shares/share-state.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { BatchSource } from '../batch-source.ts';
 import { endOffsetOf, isolationOf, type NewJobs, type Supply } from '../new-jobs.ts';
 import type { Settler } from '../settler.ts';
 import type { ShareHost } from '../share-host.ts';
-import { SweepTimer } from '../sweep-timer.ts';
+import { SWEEP_MS, SweepTimer } from '../sweep-timer.ts';
 import { AHEAD_MS, DelaySchedule, isDelayed } from './delay-schedule.ts';
 import { IntakeEndedError } from './intake-ended-error.ts';
 import { clustersOf, type IntakeMode, type Job, JobReader, READS_AT_ONCE, type ReadStall } from './job-reader.ts';
@@ -119,7 +121,7 @@ export class Intake implements NewJobs {
 
   /** The jobs that are known not to be due. */
   get scheduledCount(): number {
-    return this.#schedule.countAfter(this.#host.agreedMs()) + this.#nearlyDue.length;
+    return this.#schedule.countAfter(this.#host.reachedMs()) + this.#nearlyDue.length;
   }
 
   get dueSinceMs(): number | undefined {
@@ -136,7 +138,7 @@ export class Intake implements NewJobs {
 
   /** Whether jobs wait in the log because the group holds too many. */
   get isHeldUp(): boolean {
-    const isOverdue = this.#firstDueMs <= this.#host.agreedMs();
+    const isOverdue = this.#firstDueMs <= this.#host.reachedMs();
     return !this.#owner.hasRoom() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
   }
 
@@ -155,10 +157,13 @@ export class Intake implements NewJobs {
 
   /** To be called once the group's configs are confirmed. */
   start(): void {
-    const inherited = this.#readInherited();
+    const { hasDelays, isOrdered } = this.mode;
+    // Without the time, an overdue job could not take its place before the later ones of its key.
+    const inherited =
+      hasDelays && isOrdered ? this.#untilTimeIsKnown().then(() => this.#readInherited()) : this.#readInherited();
     const tasks = [
       inherited.then(() => this.#promoteDue()),
-      this.mode.isOrdered ? inherited.then(() => this.#readNew()) : this.#readNew(),
+      isOrdered ? inherited.then(() => this.#readNew()) : this.#readNew(),
     ];
     for (const task of tasks)
       task.catch((error: unknown) =>
@@ -184,7 +189,7 @@ export class Intake implements NewJobs {
 
   review(): void {
     if (!this.#host.isCurrent()) return;
-    if (this.#nearlyDue.length > 0 || this.#schedule.first !== undefined) this.#passDue(this.#host.agreedMs());
+    if (this.#nearlyDue.length > 0 || this.#schedule.first !== undefined) this.#passDue(this.#host.reachedMs());
     this.#dueSinceMs = this.#due.offsets.size === 0 ? undefined : (this.#dueSinceMs ?? this.#host.clock.monotonicMs());
     const parkedFrom = this.#lines.parked.first?.from ?? this.nextOffset;
     for (const { offsets, source } of this.supplies) {
@@ -203,6 +208,14 @@ export class Intake implements NewJobs {
 
   get #firstDueMs(): number {
     return this.#schedule.dueMsOf(this.#schedule.first);
+  }
+
+  async #untilTimeIsKnown(): Promise<void> {
+    const { timers, reachedMs, isCurrent } = this.#host;
+    while (!Number.isFinite(reachedMs())) {
+      await sleep(timers, SWEEP_MS.max);
+      if (!isCurrent()) throw new IntakeEndedError();
+    }
   }
 
   /** The jobs that have started come first, because they hold their keys whatever their offsets are. */
@@ -234,8 +247,8 @@ export class Intake implements NewJobs {
       );
       if (this.mode.isOrdered) {
         // A job that was due before these arrived must be ahead of them.
-        const readMs = host.agreedMs();
-        await this.#until(() => this.#firstDueMs > Math.min(readMs, host.agreedMs()));
+        const readMs = host.reachedMs();
+        await this.#until(() => this.#firstDueMs > Math.min(readMs, host.reachedMs()));
       }
       const rest = await this.#schedule.defer(jobs, sizeBytes);
       this.nextOffset = to;
@@ -265,7 +278,7 @@ export class Intake implements NewJobs {
   #wantsDue(): boolean {
     const { offsets, source } = this.#due;
     if (this.#schedule.first === undefined) return false;
-    const leftMs = this.#firstDueMs - this.#host.agreedMs();
+    const leftMs = this.#firstDueMs - this.#host.reachedMs();
     if (leftMs > (this.#nearlyDue.length < LOOKAHEAD ? PROMOTE_MS : 0)) return false;
     return (offsets.size === 0 || (offsets.size < LOOKAHEAD && source.hasRoomForSingles)) && this.#owner.hasRoom();
   }

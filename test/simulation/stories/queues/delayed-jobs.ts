@@ -100,6 +100,25 @@ export async function recoveredDelays(seed: number): Promise<void> {
   await workOffRestOfBlock(stage);
 }
 
+/** After its restart, the only survivor of a recovery knows no other clock. */
+export async function delaysOfLoneSurvivor(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  cluster.ignoreHistory();
+  await cluster.form();
+  const stage = await new QueueStage(cluster).open({ ordersByKey: true }, DELAYS);
+  const [survivor, ...lost] = cluster.nodes;
+  for (const node of lost) node.wipe(cluster.random);
+  await cluster.time.runFor(3_000);
+  await recoverAll(cluster, [2, 3]);
+  await stage.addJobs({ key: 'a', runAtMs: stage.nowMs - 10_000 }, { key: 'a' });
+  survivor!.crash(cluster.random, false);
+  survivor!.start();
+  await cluster.time.runFor(5_000);
+  await stage.heartbeat('join');
+  await stage.work([0], 'accept');
+  await stage.work([1], 'accept');
+}
+
 /** The leader's clock jumps ahead by 30 s, which is too little to be noticed, and then by 40 days. */
 export async function delaysWithFastClock(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, OFTEN_RETAINED);
