@@ -110,6 +110,7 @@ describe.concurrent('a queue', () => {
     await cluster.createTopic('plain', 3);
     const { add } = await open(t, 'plain');
     const delayed = () => add(many(3).map((job) => ({ ...job, delayMs: 60_000 })));
+    await expect(Reflect.apply(add, undefined, [{ value: 'x' }, { delay: 1 }])).rejects.toThrow('one argument');
     const advice = 'Run flotilla topics alter plain delayed.delivery.enable=true';
     await expect(delayed()).rejects.toThrow(advice);
     await alterConfigs(client, { kind: 'topic', name: 'plain' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);

@@ -63,7 +63,7 @@ export class QueueWriter {
     try {
       const metadata = await queue.#lookups.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options.topic, metadata));
-      return { add: (jobs: NewJob | readonly NewJob[]) => queue.#add(jobs), close, [DISPOSE]: close } as Queue;
+      return { add: queue.#add.bind(queue), close, [DISPOSE]: close } as Queue;
     } catch (error) {
       await close();
       throw error;
@@ -91,9 +91,12 @@ export class QueueWriter {
     };
   }
 
-  #add(jobs: NewJob | readonly NewJob[]): Promise<StoredJob | StoredJob[]> {
+  #add(jobs: NewJob | readonly NewJob[], extra?: unknown): Promise<StoredJob | StoredJob[]> {
     const isArray = Array.isArray(jobs);
     return new Promise((resolve, reject) => {
+      // BullMQ takes the delay in a further argument. A number comes from `jobs.map(queue.add)`.
+      if (typeof extra === 'object' && extra !== null)
+        throw new TypeError('add takes one argument: a job such as { value, delayMs }, or an array of jobs');
       const records = recordsOf(jobs, this.#now());
       if (records.length === 0) return resolve([]);
       const call = new AddCall(records, (result) => {
