@@ -290,7 +290,7 @@ export class SharePartition {
   #createIntake(): Intake {
     return new Intake(this.host, {
       settler: this.#settler,
-      hasRoom: () => this.heldCount < this.waitingMax,
+      room: () => this.waitingMax - this.heldCount,
       skip: (spans) => void this.#finish(spans, 'skipped'),
       review: () => this.review(),
     });

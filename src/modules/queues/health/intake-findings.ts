@@ -22,7 +22,7 @@ export function* intakeFindings(shares: readonly SharePartition[]): Generator<Fi
       code: 'queue-held-up-by-key',
       severity: 'warning',
       ...about('is held up by one key'),
-      cause: `The key ${name} has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, and the partition can hold ${first.waitingMax} waiting jobs`,
+      cause: `The key ${name} has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records`,
       consequence: 'Later jobs of other keys start only as fast as this key moves on',
       ...adviseDescribing(
         'Fix that job if it fails or hangs, or spread the jobs over more keys. To see the failures',

@@ -105,7 +105,7 @@ class Queue {
   fetch(count = 2_000): number[] {
     const { share } = this;
     const delivery = share.acquire(WORKER, new Allowance(count, 1e9, true));
-    void delivery?.lease!.then(() => share === this.share && share.deliver(delivery));
+    void delivery?.lease?.then(() => share === this.share && share.deliver(delivery));
     return delivery === undefined ? [] : this.#check(delivery);
   }
 
@@ -276,6 +276,21 @@ test('doctor names the key that holds up a partition, and a dead job frees its k
   expect(await queue.work(500, false)).toEqual([1]);
   expect(await queue.work(5_000)).toHaveLength(28);
   expect([...intakeFindings([queue.share])]).toEqual([]);
+});
+
+test('a key that fills the limit does not hold up an earlier delayed job', async () => {
+  const queue = new Queue({ isOrdered: true, waitingMax: 100 });
+  queue.add(500, (at) => (at === 0 ? { key: 'other', delayMs: 3_000 } : { key: 'hot' }));
+  expect(await queue.work(3_200, false)).toEqual([1, 0]);
+});
+
+test('jobs that became due during an outage start in the order of their offsets', async () => {
+  const queue = new Queue({ isOrdered: true });
+  queue.add(600, (at) => ({ key: `${at % 200}`, delayMs: [6_000, 5_000, undefined][Math.floor(at / 200)] }));
+  await queue.time.runFor(100);
+  queue.time.leap(DAY_MS);
+  queue.failOver();
+  expect(await queue.work(1_000, false)).toEqual(Array.from({ length: 200 }, (_, offset) => offset));
 });
 
 test('a job that waits for its key ages, and one that waits for its time does not', async () => {

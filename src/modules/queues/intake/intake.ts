@@ -31,7 +31,9 @@ import { KeyLines, type LongestLine } from './key-lines.ts';
 /** How many jobs are read before members need them. Delayed ones that lie further back count as backlog. */
 const LOOKAHEAD = 10_000;
 const NEARLY_DUE_MAX = 5 * LOOKAHEAD;
-const JOBS_IN_A_READ_MAX = 4096;
+const JOBS_IN_A_READ = { min: 64, max: 4096 };
+/** How long a new leader delivers no new jobs to an ordered group, while overdue ones take their places. */
+const SORTING_MS_MAX = 2000;
 /** Less than {@link AHEAD_MS}, so that each promotion takes the jobs of half a second. */
 const PROMOTE_MS = AHEAD_MS - 500;
 const WINDOWS = 64;
@@ -42,8 +44,8 @@ interface IntakeSupply extends Supply {
 
 export interface IntakeOwner {
   readonly settler: Pick<Settler, 'reschedule'>;
-  /** Whether the group may hold more records in memory. */
-  hasRoom(): boolean;
+  /** How many more records the group may hold in memory. */
+  room(): number;
   /** Finishes offsets that have no job. */
   skip(spans: readonly OffsetSpan[]): void;
   /** Calls {@link Intake.review}, and then wakes the fetches. */
@@ -52,13 +54,13 @@ export interface IntakeOwner {
 
 export class Intake implements NewJobs {
   readonly mode: IntakeMode;
-  readonly supplies: readonly IntakeSupply[];
   nextOffset: number;
   readonly #host: ShareHost;
   readonly #owner: IntakeOwner;
   /** These two are apart, so that due jobs pass a backlog, and a slow read of old records holds up no new ones. */
   readonly #due: IntakeSupply;
   readonly #immediate: IntakeSupply;
+  readonly #supplies: readonly IntakeSupply[];
   readonly #reader: JobReader;
   readonly #schedule: DelaySchedule;
   readonly #nearlyDue: TinyQueue<Job & DelayedJob>;
@@ -67,6 +69,8 @@ export class Intake implements NewJobs {
   /** The conditions that the background work waits for. */
   readonly #waits = new Map<() => boolean, () => void>();
   #inherited: { readonly started: OffsetSpan[]; readonly unstarted: OffsetSpan[] } = { started: [], unstarted: [] };
+  /** On the monotonic clock. Undefined once the wait is over. */
+  #sortingUntilMs: number | undefined;
   #deletedTo: number;
   /** The monotonic time since which due jobs have been deliverable without a break. */
   #dueSinceMs: number | undefined;
@@ -86,13 +90,17 @@ export class Intake implements NewJobs {
     };
     this.#due = createSupply();
     this.#immediate = createSupply();
-    this.supplies = [this.#due, this.#immediate];
+    this.#supplies = [this.#due, this.#immediate];
     this.nextOffset = state.nextOffset;
     this.#deletedTo = log.logStartOffset;
     this.#reader = new JobReader(host, this.mode);
     this.#schedule = new DelaySchedule(host, owner.settler, this.#reader);
     this.#nearlyDue = new TinyQueue<Job & DelayedJob>([], this.#schedule.compare);
     this.#timer = new SweepTimer(host, () => owner.review());
+  }
+
+  get supplies(): readonly Supply[] {
+    return this.#sortingUntilMs === undefined ? this.#supplies : [];
   }
 
   get isOutdated(): boolean {
@@ -139,11 +147,11 @@ export class Intake implements NewJobs {
   /** Whether jobs wait in the log because the group holds too many. */
   get isHeldUp(): boolean {
     const isOverdue = this.#firstDueMs <= this.#host.reachedMs();
-    return !this.#owner.hasRoom() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
+    return this.#owner.room() <= 0 && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
   }
 
   overlaps(span: OffsetSpan): boolean {
-    return this.#lines.parked.overlaps(span) || this.supplies.some(({ offsets }) => offsets.overlaps(span));
+    return this.#lines.parked.overlaps(span) || this.#supplies.some(({ offsets }) => offsets.overlaps(span));
   }
 
   /** Takes the unfinished records that no leader has delivered, and returns the others. */
@@ -158,6 +166,7 @@ export class Intake implements NewJobs {
   /** To be called once the group's configs are confirmed. */
   start(): void {
     const { hasDelays, isOrdered } = this.mode;
+    if (isOrdered) this.#sortingUntilMs = this.#host.clock.monotonicMs() + SORTING_MS_MAX;
     // Without the time, an overdue job could not take its place before the later ones of its key.
     const inherited =
       hasDelays && isOrdered ? this.#untilTimeIsKnown().then(() => this.#readInherited()) : this.#readInherited();
@@ -180,7 +189,7 @@ export class Intake implements NewJobs {
     const deleted = { from: 0, to: this.#host.log.logStartOffset };
     if (deleted.to === this.#deletedTo) return;
     this.#deletedTo = deleted.to;
-    for (const { offsets } of this.supplies) offsets.take(deleted);
+    for (const { offsets } of this.#supplies) offsets.take(deleted);
     this.#lines.parked.take(deleted);
     this.#lines.free(deleted);
     this.#due.source.dropSinglesBelow(deleted.to);
@@ -191,8 +200,9 @@ export class Intake implements NewJobs {
     if (!this.#host.isCurrent()) return;
     if (this.#nearlyDue.length > 0 || this.#schedule.first !== undefined) this.#passDue(this.#host.reachedMs());
     this.#dueSinceMs = this.#due.offsets.size === 0 ? undefined : (this.#dueSinceMs ?? this.#host.clock.monotonicMs());
+    if (this.#isSorted()) this.#sortingUntilMs = undefined;
     const parkedFrom = this.#lines.parked.first?.from ?? this.nextOffset;
-    for (const { offsets, source } of this.supplies) {
+    for (const { offsets, source } of this.#supplies) {
       // The next due job is probably in the window of the last one.
       if (offsets === this.#due.offsets && this.#nearlyDue.length > 0) continue;
       source.dropWindowsBelow(Math.min(parkedFrom, offsets.first?.from ?? parkedFrom));
@@ -203,7 +213,7 @@ export class Intake implements NewJobs {
   close(): void {
     this.#timer.cancel();
     this.#waits.clear();
-    for (const { source } of this.supplies) source.clear();
+    for (const { source } of this.#supplies) source.clear();
   }
 
   get #firstDueMs(): number {
@@ -240,7 +250,7 @@ export class Intake implements NewJobs {
     for (;;) {
       await this.#until(() => this.#wantsNew());
       const from = this.nextOffset;
-      const jobsMax = Math.min(JOBS_IN_A_READ_MAX, host.waitingMax());
+      const jobsMax = Math.min(Math.max(this.#owner.room(), JOBS_IN_A_READ.min), JOBS_IN_A_READ.max, host.waitingMax());
       const { jobs, to, sizeBytes } = await this.#reader.readFirst(
         { from, to: Math.max(from + 1, endOffsetOf(host)) },
         jobsMax,
@@ -256,10 +266,19 @@ export class Intake implements NewJobs {
     }
   }
 
+  #isSorted(): boolean {
+    const { clock, reachedMs } = this.#host;
+    return (
+      this.#sortingUntilMs === undefined ||
+      this.#firstDueMs > reachedMs() ||
+      clock.monotonicMs() >= this.#sortingUntilMs
+    );
+  }
+
   #wantsNew(): boolean {
     const { size } = this.#immediate.offsets;
     if (this.nextOffset >= endOffsetOf(this.#host) || this.#nearlyDue.length >= NEARLY_DUE_MAX) return false;
-    return (size === 0 || size + this.#lines.parked.size < LOOKAHEAD) && this.#owner.hasRoom();
+    return (size === 0 || size + this.#lines.parked.size < LOOKAHEAD) && this.#owner.room() > 0;
   }
 
   async #promoteDue(): Promise<never> {
@@ -280,7 +299,9 @@ export class Intake implements NewJobs {
     if (this.#schedule.first === undefined) return false;
     const leftMs = this.#firstDueMs - this.#host.reachedMs();
     if (leftMs > (this.#nearlyDue.length < LOOKAHEAD ? PROMOTE_MS : 0)) return false;
-    return (offsets.size === 0 || (offsets.size < LOOKAHEAD && source.hasRoomForSingles)) && this.#owner.hasRoom();
+    // Due jobs have room of their own, or a key that fills the limit would hold up jobs from before its own.
+    if (this.#owner.room() + LOOKAHEAD <= 0) return false;
+    return offsets.size === 0 || (offsets.size < LOOKAHEAD && source.hasRoomForSingles);
   }
 
   #admit(jobs: readonly Job[], gaps: readonly OffsetSpan[]): void {

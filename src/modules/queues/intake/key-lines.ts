@@ -43,7 +43,7 @@ export class KeyLines {
 
   get longest(): LongestLine | undefined {
     let line: Line | undefined;
-    for (const each of this.#lines.values()) if ((each.parked?.length ?? 0) > (line?.parked!.length ?? 0)) line = each;
+    for (const each of this.#lines.values()) if ((each.parked?.length ?? 0) > (line?.parked?.length ?? 0)) line = each;
     return (
       line && {
         key: Buffer.from(line.key.slice(0, KEY_BYTES_MAX), 'latin1'),
