@@ -33,6 +33,8 @@ import { WaitingFetches } from './waiting-fetches.ts';
 
 const START_RETRY_MS = 200;
 const RECOUNT_MS = 100;
+/** A job that is read ahead takes up to 300 bytes, so the partitions share a limit. */
+const LOOKAHEAD = { broker: 250_000, min: 250, max: 10_000 };
 
 export interface LedSharesOptions {
   readonly cluster: Cluster;
@@ -192,6 +194,7 @@ export class LedShares {
       skippedMsAt: skippedMsAt && ((offset) => skippedMsAt(log.topicId, log.partition, offset)),
       restart: () => this.#restart(running),
       waitingMax: () => this.#waitingMaxOf(share),
+      lookahead: () => Math.min(Math.max(LOOKAHEAD.broker / this.#running.size, LOOKAHEAD.min), LOOKAHEAD.max),
       hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,

@@ -14,6 +14,8 @@ export interface ShareHost {
   readonly budget: WindowBudget;
   /** group.share.partition.max.waiting.records, or less if many records wait in the broker's other partitions. */
   readonly waitingMax: () => number;
+  /** How many jobs an intake reads before members need them. Delayed ones that lie further back count as backlog. */
+  readonly lookahead: () => number;
   /** Whether the feature level allows leases, and details in settlements. */
   readonly hasLeases: () => boolean;
   readonly configs: () => ShareConfigs;

@@ -169,6 +169,7 @@ class Queue {
       timers: this.time,
       budget: new WindowBudget(),
       waitingMax: () => 10,
+      lookahead: () => 10,
       hasLeases: () => true,
       configs: () => CONFIGS,
       metadataIndex: () => 0,

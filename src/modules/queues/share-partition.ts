@@ -133,9 +133,9 @@ export class SharePartition {
     return this.#retryCount + this.#delayed.size + this.#dead.size;
   }
 
-  /** Also counts the new jobs that wait in memory. */
+  /** Also counts the jobs that wait for their keys. */
   get heldCount(): number {
-    return this.waitingCount + (this.intake?.size ?? 0);
+    return this.waitingCount + (this.intake?.parkedCount ?? 0);
   }
 
   /** Fewer may wait for their dead letters, because each is stored with its reason. */

@@ -154,6 +154,7 @@ class Queue {
       timers: time,
       budget: new WindowBudget(),
       waitingMax: () => this.#waitingMax,
+      lookahead: () => Math.min(this.#waitingMax, 10_000),
       hasLeases: () => true,
       configs: () => this.configs as never,
       metadataIndex: () => 0,

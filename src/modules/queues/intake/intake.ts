@@ -28,9 +28,8 @@ import { IntakeEndedError } from './intake-ended-error.ts';
 import { clustersOf, type IntakeMode, type Job, JobReader, READS_AT_ONCE, type ReadStall } from './job-reader.ts';
 import { KeyLines, type LongestLine } from './key-lines.ts';
 
-/** How many jobs are read before members need them. Delayed ones that lie further back count as backlog. */
-const LOOKAHEAD = 10_000;
-const NEARLY_DUE_MAX = 5 * LOOKAHEAD;
+/** In multiples of the lookahead. Beyond it, no new records are read. */
+const NEARLY_DUE_MAX = 5;
 const JOBS_IN_A_READ = { min: 64, max: 4096 };
 /** How long a new leader delivers no new jobs to an ordered group, while overdue ones take their places. */
 const SORTING_MS_MAX = 2000;
@@ -122,9 +121,9 @@ export class Intake implements NewJobs {
     return this.#oldestWith(this.#lines.parked.all.find(({ value }) => value === this.#immediate.offsets));
   }
 
-  /** The due jobs that have been read and have not started. */
-  get size(): number {
-    return this.#due.offsets.size + this.#immediate.offsets.size + this.#lines.parked.size;
+  /** The jobs that wait for their keys. */
+  get parkedCount(): number {
+    return this.#lines.parked.size;
   }
 
   /** The jobs that are known not to be due. */
@@ -250,7 +249,12 @@ export class Intake implements NewJobs {
     for (;;) {
       await this.#until(() => this.#wantsNew());
       const from = this.nextOffset;
-      const jobsMax = Math.min(Math.max(this.#owner.room(), JOBS_IN_A_READ.min), JOBS_IN_A_READ.max, host.waitingMax());
+      const jobsMax = Math.min(
+        Math.max(this.#owner.room(), JOBS_IN_A_READ.min),
+        JOBS_IN_A_READ.max,
+        host.lookahead(),
+        host.waitingMax(),
+      );
       const { jobs, to, sizeBytes } = await this.#reader.readFirst(
         { from, to: Math.max(from + 1, endOffsetOf(host)) },
         jobsMax,
@@ -277,8 +281,10 @@ export class Intake implements NewJobs {
 
   #wantsNew(): boolean {
     const { size } = this.#immediate.offsets;
-    if (this.nextOffset >= endOffsetOf(this.#host) || this.#nearlyDue.length >= NEARLY_DUE_MAX) return false;
-    return (size === 0 || size + this.#lines.parked.size < LOOKAHEAD) && this.#owner.room() > 0;
+    const lookahead = this.#host.lookahead();
+    if (this.nextOffset >= endOffsetOf(this.#host) || this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead)
+      return false;
+    return (size === 0 || size + this.#lines.parked.size < lookahead) && this.#owner.room() > 0;
   }
 
   async #promoteDue(): Promise<never> {
@@ -297,11 +303,12 @@ export class Intake implements NewJobs {
   #wantsDue(): boolean {
     const { offsets, source } = this.#due;
     if (this.#schedule.first === undefined) return false;
+    const lookahead = this.#host.lookahead();
     const leftMs = this.#firstDueMs - this.#host.reachedMs();
-    if (leftMs > (this.#nearlyDue.length < LOOKAHEAD ? PROMOTE_MS : 0)) return false;
+    if (leftMs > (this.#nearlyDue.length < lookahead ? PROMOTE_MS : 0)) return false;
     // Due jobs have room of their own, or a key that fills the limit would hold up jobs from before its own.
-    if (this.#owner.room() + LOOKAHEAD <= 0) return false;
-    return offsets.size === 0 || (offsets.size < LOOKAHEAD && source.hasRoomForSingles);
+    if (this.#owner.room() + lookahead <= 0) return false;
+    return offsets.size === 0 || (offsets.size < lookahead && source.hasRoomForSingles);
   }
 
   #admit(jobs: readonly Job[], gaps: readonly OffsetSpan[]): void {
