@@ -31,7 +31,7 @@ const LISTED: readonly Column<ListedGroup & Pick<Position, 'lag'>>[] = [
   { title: 'LAG', align: 'right', text: ({ lag }) => `${lag ?? '-'}` },
 ];
 
-const SCHEDULED: Column<Pick<SharePosition, 'scheduled'>> = {
+const SCHEDULED: Column<Partial<Pick<SharePosition, 'scheduled'>>> = {
   title: 'SCHEDULED',
   align: 'right',
   text: ({ scheduled }) => `${scheduled ?? '-'}`,
@@ -87,7 +87,7 @@ export async function showGroups(client: KafkaClient, options: { json: boolean }
   const rows = groups.map((group, at) => {
     const share = shares.get(group.group);
     const lag = totalLag(share ?? positions.splice(0, offsets[at]!.length));
-    return { ...group, lag, scheduled: share === undefined || lag === null ? null : scheduledIn(share) };
+    return { ...group, lag, ...(share && { scheduled: lag === null ? null : scheduledIn(share) }) };
   });
   show<(typeof rows)[number]>(options, rows, rows.some(({ scheduled }) => scheduled) ? [...LISTED, SCHEDULED] : LISTED);
 }
