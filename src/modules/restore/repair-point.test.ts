@@ -26,8 +26,10 @@ it.each([
   const point = { number: 1, featureLevel: 10, objects, rows: [row] } as unknown as Point;
   const environment = { timers: new SimulatedTime(), random: new SeededRandom(1) };
 
-  const repaired = await repairPoint({ folder, point }, { environment, isCheck: false });
-
-  const { compaction } = decodePartitionState(await folder.readPlace(repaired.point.rows[0]!.state));
-  expect(compaction.to).toBe(compactedTo);
+  // A dry run stores nothing, but also reads the state to estimate the disk space.
+  for (const isCheck of [true, false]) {
+    const { state } = (await repairPoint({ folder, point }, { environment, isCheck })).point.rows[0]!;
+    expect(decodePartitionState(await folder.readPlace(state)).compaction.to).toBe(compactedTo);
+    expect(await folder.store.sizeOf(folder.keyOf(state.key))).toBe(isCheck ? undefined : state.sizeBytes);
+  }
 });

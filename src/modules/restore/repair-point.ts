@@ -79,7 +79,8 @@ export async function repairPoint(
   const sizes = new Map(point.objects);
   const key = packKey(point.number, 0, environment.random.bytes(NONCE_BYTES));
   if (states.length > 0) {
-    if (!isCheck) await createObject({ ...environment, store: folder.store }, folder.keyOf(key), states);
+    if (isCheck) folder.rebuiltStates.set(key, Buffer.concat(states));
+    else await createObject({ ...environment, store: folder.store }, folder.keyOf(key), states);
     sizes.set(
       key,
       states.reduce((sum, { length }) => sum + length, 0),

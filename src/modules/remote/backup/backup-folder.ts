@@ -28,6 +28,8 @@ export class BackupFolder {
   readonly store: ObjectStore;
   /** The extents of lost lists that a dry run has rebuilt without storing them, by key. */
   readonly rebuiltLists = new Map<string, readonly ListedExtent[]>();
+  /** The same for the objects with rebuilt states. */
+  readonly rebuiltStates = new Map<string, Uint8Array>();
   readonly #prefix: string;
 
   /** `prefix` is shared by all backups at an address. It is empty or ends with a slash. */
@@ -103,12 +105,13 @@ export class BackupFolder {
 
   /** Rejects with a {@link BackupDamageError} if the bytes are missing or corrupt. */
   async readPlace({ key, position, sizeBytes, checksum }: ObjectRange): Promise<Uint8Array> {
-    const bytes = await this.store.read(this.keyOf(key), { from: position, to: position + sizeBytes });
+    const to = position + sizeBytes;
+    const bytes =
+      this.rebuiltStates.get(key)?.subarray(position, to) ??
+      (await this.store.read(this.keyOf(key), { from: position, to }));
     if (bytes === undefined) throw new BackupDamageError(`${this.addressOf(key)} is missing`);
     if (bytes.length === sizeBytes && crc32c(bytes) === checksum) return bytes;
-    throw new BackupDamageError(
-      `${this.addressOf(key)} is corrupt between bytes ${position} and ${position + sizeBytes}`,
-    );
+    throw new BackupDamageError(`${this.addressOf(key)} is corrupt between bytes ${position} and ${to}`);
   }
 }
 
