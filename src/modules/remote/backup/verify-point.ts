@@ -25,7 +25,7 @@ export const SCHEMAS_PART = { topicId: 'schema registry', partition: -1 } as con
 
 type Part = Pick<PointRow, 'topicId' | 'partition' | 'state' | 'extents'>;
 
-/** The listings of all parts can arrive in one turn of the event loop, and each takes about 20 ms to parse. */
+/** The listings of all parts can arrive, and be parsed, in one turn of the event loop. */
 const PARTS_AT_ONCE = 4;
 /** A bucket that was emptied could otherwise fill the heap. */
 const FLAWS_MAX = 10_000;
