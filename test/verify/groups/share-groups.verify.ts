@@ -2,7 +2,9 @@
  * Share groups with unchanged clients. Each program reads the topic NAME in the group NAME, prints every value with its
  * delivery count, and acknowledges it as the value's first word says.
  */
+
 import { expect, onTestFinished, test } from 'vitest';
+import { openQueue } from '../../../src/queue/queue.ts';
 import { ShareAdmin } from '../../support/clients/share-member.ts';
 import { installedLibraries } from '../install-programs.ts';
 import { KillableCluster, PATIENTLY } from '../killable-cluster.ts';
@@ -77,3 +79,29 @@ test.each(installedLibraries('share', SHARE_LIBRARIES))(
     );
   },
 );
+
+test.each(installedLibraries('share', SHARE_LIBRARIES))('%s obeys delays and the order of a key', async (library) => {
+  const [name, brokers] = [`${library}-later`, cluster.bootstrap.split(',')];
+  const admin = new ShareAdmin(brokers, name);
+  onTestFinished(() => admin.client.close());
+  const queue = await openQueue({ brokers, topic: name });
+  onTestFinished(queue.close);
+  await admin.configure({
+    'share.auto.offset.reset': 'earliest',
+    'share.delivery.count.limit': 2,
+    'share.key.ordering.enable': true,
+  });
+  const program = new RunningProgram(`share-${library}`, [cluster.bootstrap, name]);
+  await queue.add({ value: 'accept-0' });
+  expect(await program.nextLine()).toBe('accept-0 1');
+
+  const runAt = new Date(Date.now() + 8000);
+  await queue.add([
+    { key: 'user', value: 'release-1' },
+    { key: 'user', value: 'accept-2', runAt },
+    { key: 'user', value: 'accept-3' },
+  ]);
+  for (const line of ['release-1 1', 'release-1 2', 'accept-3 1', 'accept-2 1'])
+    expect(await program.nextLine()).toBe(line);
+  expect(Date.now()).toBeGreaterThanOrEqual(+runAt);
+});
