@@ -1,6 +1,6 @@
 /** The records that wait for their first attempt. */
 import type { Isolation } from '../../broker/partition/partition-log.ts';
-import type { OffsetRange, OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
+import type { OffsetRange, OffsetRanges, OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
 import { BatchSource } from './batch-source.ts';
 import type { ShareHost } from './share-host.ts';
 
@@ -12,6 +12,11 @@ export interface Supply {
     take(span: OffsetSpan): unknown;
   };
   readonly source: BatchSource;
+}
+
+/** A supply that offsets are added to. */
+export interface ListedSupply extends Supply {
+  readonly offsets: OffsetRanges<number>;
 }
 
 export interface NewJobs {

@@ -27,7 +27,15 @@ import { BatchSource } from './batch-source.ts';
 import { type Allowance, Delivery } from './delivery.ts';
 import { ShareHealth } from './health/share-health.ts';
 import { Intake } from './intake/intake.ts';
-import { endOffsetOf, isolationOf, type NewJobs, needsIntake, RestOfLog, type Supply } from './new-jobs.ts';
+import {
+  endOffsetOf,
+  isolationOf,
+  type ListedSupply,
+  type NewJobs,
+  needsIntake,
+  RestOfLog,
+  type Supply,
+} from './new-jobs.ts';
 import { type Departure, leased, type NewLock, RecordLocks, returned } from './record-locks.ts';
 import { lotSize } from './retry-rules.ts';
 import { Settler } from './settler.ts';
@@ -46,10 +54,6 @@ export interface Taker {
   readonly takesSuspect: boolean;
 }
 
-interface Retries extends Supply {
-  readonly offsets: OffsetRanges<number>;
-}
-
 export class SharePartition {
   readonly host: ShareHost;
   readonly locks: RecordLocks;
@@ -58,9 +62,9 @@ export class SharePartition {
   /** The same, if the group has delays or order by key. */
   readonly intake: Intake | undefined;
   /** The records that are due for another attempt, with the number of deliveries so far. */
-  readonly #ready: Retries;
+  readonly #ready: ListedSupply;
   /** The same for suspects, which a member gets one at a time. */
-  readonly #suspects: Retries;
+  readonly #suspects: ListedSupply;
   /** The records that a fetch has acquired, and has neither delivered nor given back. */
   readonly #inDelivery = new OffsetRanges<true>();
   readonly #delayed: Backoffs;

@@ -46,6 +46,7 @@ class Queue {
   shares = new PartitionShares();
   share!: SharePartition;
   isReadable = true;
+  knowsTime = true;
   /** After the clock was set back, a job can have been due already, and arrivals are not in the order of time. */
   wasSetBack = false;
   readonly #latestMs: number[] = [];
@@ -159,7 +160,7 @@ class Queue {
       configs: () => this.configs as never,
       metadataIndex: () => 0,
       stampMs: () => time.wallMs(),
-      reachedMs: () => time.wallMs(),
+      reachedMs: () => (this.knowsTime ? time.wallMs() : Number.NEGATIVE_INFINITY),
       isCurrent: () => state === this.state,
       restart: () => expect(state).not.toBe(this.state),
       wake: () => undefined,
@@ -285,14 +286,21 @@ test('a key that fills the limit does not hold up an earlier delayed job', async
   expect(await queue.work(3_200, false)).toEqual([1, 0]);
 });
 
-test('jobs that became due during an outage start in the order of their offsets', async () => {
-  const queue = new Queue({ isOrdered: true });
-  queue.add(600, (at) => ({ key: `${at % 200}`, delayMs: [6_000, 5_000, undefined][Math.floor(at / 200)] }));
-  await queue.time.runFor(100);
-  queue.time.leap(DAY_MS);
-  queue.failOver();
-  expect(await queue.work(1_000, false)).toEqual(Array.from({ length: 200 }, (_, offset) => offset));
-});
+test.each([0, 3_000])(
+  'jobs that became due in an outage start in order, if the time is unknown for %i ms',
+  async (ms) => {
+    const queue = new Queue({ isOrdered: true });
+    for (let round = 0; round <= 20; round++)
+      queue.add(200, (at) => ({ key: `${at}`, delayMs: round < 20 ? 9_000 - round : undefined }));
+    await queue.time.runFor(1_000);
+    queue.time.leap(DAY_MS);
+    queue.knowsTime = ms === 0;
+    queue.failOver();
+    expect(await queue.work(ms)).toEqual([]);
+    queue.knowsTime = true;
+    expect(await queue.work(2_000, false)).toEqual(Array.from({ length: 200 }, (_, offset) => offset));
+  },
+);
 
 test('a job that waits for its key ages, and one that waits for its time does not', async () => {
   const queue = new Queue({ isOrdered: true });

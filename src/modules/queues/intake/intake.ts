@@ -19,7 +19,7 @@ import {
 import { awaitsAttempt, type LastAttempt } from '../../../broker/partition/shares/share-state.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { BatchSource } from '../batch-source.ts';
-import { endOffsetOf, isolationOf, type NewJobs, type Supply } from '../new-jobs.ts';
+import { endOffsetOf, isolationOf, type ListedSupply, type NewJobs, type Supply } from '../new-jobs.ts';
 import type { Settler } from '../settler.ts';
 import type { ShareHost } from '../share-host.ts';
 import { SWEEP_MS, SweepTimer } from '../sweep-timer.ts';
@@ -37,10 +37,6 @@ const SORTING_MS_MAX = 2000;
 const PROMOTE_MS = AHEAD_MS - 500;
 const WINDOWS = 64;
 
-interface IntakeSupply extends Supply {
-  readonly offsets: OffsetRanges<number>;
-}
-
 export interface IntakeOwner {
   readonly settler: Pick<Settler, 'reschedule'>;
   /** How many more records the group may hold in memory. */
@@ -57,9 +53,9 @@ export class Intake implements NewJobs {
   readonly #host: ShareHost;
   readonly #owner: IntakeOwner;
   /** These two are apart, so that due jobs pass a backlog, and a slow read of old records holds up no new ones. */
-  readonly #due: IntakeSupply;
-  readonly #immediate: IntakeSupply;
-  readonly #supplies: readonly IntakeSupply[];
+  readonly #due: ListedSupply;
+  readonly #immediate: ListedSupply;
+  readonly #supplies: readonly ListedSupply[];
   readonly #reader: JobReader;
   readonly #schedule: DelaySchedule;
   readonly #nearlyDue: TinyQueue<Job & DelayedJob>;
@@ -76,7 +72,7 @@ export class Intake implements NewJobs {
 
   constructor(host: ShareHost, owner: IntakeOwner) {
     const { log, state, configs } = host;
-    const createSupply = (): IntakeSupply => ({
+    const createSupply = (): ListedSupply => ({
       offsets: new OffsetRanges(),
       source: new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: WINDOWS, isScattered: true }),
     });
@@ -165,10 +161,8 @@ export class Intake implements NewJobs {
   /** To be called once the group's configs are confirmed. */
   start(): void {
     const { hasDelays, isOrdered } = this.mode;
-    if (isOrdered) this.#sortingUntilMs = this.#host.clock.monotonicMs() + SORTING_MS_MAX;
-    // Without the time, an overdue job could not take its place before the later ones of its key.
     const inherited =
-      hasDelays && isOrdered ? this.#untilTimeIsKnown().then(() => this.#readInherited()) : this.#readInherited();
+      hasDelays && isOrdered ? this.#beginSorting().then(() => this.#readInherited()) : this.#readInherited();
     const tasks = [
       inherited.then(() => this.#promoteDue()),
       isOrdered ? inherited.then(() => this.#readNew()) : this.#readNew(),
@@ -219,12 +213,14 @@ export class Intake implements NewJobs {
     return this.#schedule.dueMsOf(this.#schedule.first);
   }
 
-  async #untilTimeIsKnown(): Promise<void> {
-    const { timers, reachedMs, isCurrent } = this.#host;
+  /** Without the time, an overdue job could not take its place before the later ones of its key. */
+  async #beginSorting(): Promise<void> {
+    const { clock, timers, reachedMs, isCurrent } = this.#host;
     while (!Number.isFinite(reachedMs())) {
       await sleep(timers, SWEEP_MS.max);
       if (!isCurrent()) throw new IntakeEndedError();
     }
+    this.#sortingUntilMs = clock.monotonicMs() + SORTING_MS_MAX;
   }
 
   /** The jobs that have started come first, because they hold their keys whatever their offsets are. */
@@ -338,7 +334,7 @@ export class Intake implements NewJobs {
     this.#timer.within(Math.min(...timesMs) - nowMs);
   }
 
-  #offer(jobs: readonly Job[], { offsets }: IntakeSupply): void {
+  #offer(jobs: readonly Job[], { offsets }: ListedSupply): void {
     const keyless: Job[] = [];
     for (const job of jobs) {
       if (job.offset < this.#deletedTo) continue;
