@@ -62,6 +62,8 @@ export class LedShares {
   readonly #groupMeter: LimitMeter;
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
+  /** Those with delays or order by key, which divide the lookahead among them. */
+  readonly #intakes = new Set<Running>();
   readonly #starting = new Set<string>();
   /** The groups that start again once their earlier proposals have ended. */
   readonly #restarting = new Map<ShareState | undefined, Promise<SharePartition | undefined>>();
@@ -194,7 +196,7 @@ export class LedShares {
       skippedMsAt: skippedMsAt && ((offset) => skippedMsAt(log.topicId, log.partition, offset)),
       restart: () => this.#restart(running),
       waitingMax: () => this.#waitingMaxOf(share),
-      lookahead: () => Math.min(Math.max(LOOKAHEAD.broker / this.#running.size, LOOKAHEAD.min), LOOKAHEAD.max),
+      lookahead: () => Math.min(Math.max(LOOKAHEAD.broker / this.#intakes.size, LOOKAHEAD.min), LOOKAHEAD.max),
       hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
@@ -206,6 +208,7 @@ export class LedShares {
       unsubscribe: log.onChange(() => (isCurrent() ? this.find(log, groupId)?.review() : this.#close(running))),
     };
     this.#running.set(state, running);
+    if (share.intake !== undefined) this.#intakes.add(running);
     share.start();
     this.#confirmConfigs(share).catch(fail);
     return share;
@@ -238,6 +241,7 @@ export class LedShares {
     running.unsubscribe();
     running.share.close();
     if (this.#running.get(state) === running) this.#running.delete(state);
+    this.#intakes.delete(running);
     this.fetches.wake(log, groupId);
   }
 
