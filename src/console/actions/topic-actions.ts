@@ -71,6 +71,7 @@ export const TOPIC_ACTIONS = {
       );
     const [atOnce, later] = await Promise.all([count(true), count(false)]);
     const config = (wanted: string) => configs.find((each) => each.name === wanted)?.value;
+    const hasDelays = config('delayed.delivery.enable') === 'true';
     const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) =>
       positions.some((each) => each.topic === topic && each.next < cuts[each.partition]!),
     );
@@ -79,12 +80,13 @@ export const TOPIC_ACTIONS = {
         cutMs,
         records: atOnce.records + later.records,
         isExact: atOnce.isExact && later.isExact,
-        atOnce: atOnce.records,
+        atOnce: hasDelays ? 0 : atOnce.records,
         share:
           sum(expired, ({ from, to }) => Math.max(0, to - from)) /
           (sum(ends.entries(), ([i, end]) => end - starts[i]!) || 1),
         segmentMs: Number(config('segment.ms')),
         isExported: config('iceberg.enable') === 'true',
+        hasDelays,
         unreadBy: unread.map(([group]) => group),
       },
     };

@@ -158,6 +158,7 @@ function ChangeSetting({ topic, offsets, sizeBytes, setting }: Props & { setting
           {loss.atOnce < loss.records &&
             `Brokers delete whole segments. An expired record stays readable until all of its segment has expired, which can take ${duration(loss.segmentMs)} more (segment.ms). To delete records at once, empty the topic or use flotilla topics trim. `}
           {loss.isExported && 'Records stay until they are exported, and their rows stay in the table. '}
+          {loss.hasDelays && 'A delayed job that has not run stays, and so do the records after it. '}
           Deleted records do not come back. A backup keeps its copies for backup.keep.deleted.ms.
         </p>
       )}

@@ -30,9 +30,11 @@ async function retainDelayed(seed: number, limit: Readonly<Record<string, string
     cluster.time.leap(days * DAY_MS);
     await cluster.time.runFor(2_000);
     expectSame(`The start of the log ${when} the job is due`, logStart(), 1);
+    if (when === 'before' && 'retention.bytes' in limit) await stage.untilFinding('retention-waits-for-jobs');
   }
   await stage.work(hasStarted ? [1] : [1, 2, 3], 'accept');
   await cluster.until(() => logStart() > 1, STEP_MS, 'Retention keeps a finished job');
+  await stage.expectNoFinding('retention-waits-for-jobs');
 }
 
 export const delayBeyondRetentionMs = (seed: number) => retainDelayed(seed, { 'retention.ms': '1000' });
