@@ -7,6 +7,7 @@ import { levelRefusal } from '../../config/config-effects.ts';
 import { remoteStorageFlaw } from '../../config/remote-storage-rules.ts';
 import { tableLayoutFlaw } from '../../config/table-configs.ts';
 import { resolveTopicSettings, TOPIC_CONFIGS } from '../../config/topic-config.ts';
+import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { refuse } from '../controller/change-outcomes.ts';
 import type { PlanContext } from './plan.ts';
@@ -39,13 +40,12 @@ export function unsupportedConfig(
 }
 
 function unservedDelays(
-  { state, defaults }: Context,
+  context: Context,
   topic: ChangedTopic,
   configs: ReadonlyMap<string, string>,
 ): string | undefined {
-  const settingsOf = (own: ReadonlyMap<string, string>) => resolveTopicSettings(own, state.brokerConfigs, defaults);
-  const settings = settingsOf(configs);
-  const before = topic.configs && settingsOf(topic.configs);
+  const settings = settingsOf(context, configs);
+  const before = topic.configs && settingsOf(context, topic.configs);
   if (settings.delayMaxMs === undefined) {
     if (before?.delayMaxMs === undefined) return undefined;
     return 'Config delayed.delivery.enable must stay true, because waiting jobs would run early. To reject new delays, set delayed.delivery.max.ms=0';
@@ -62,7 +62,7 @@ function unservedTable(
   topic: ChangedTopic,
   configs: ReadonlyMap<string, string>,
 ): string | undefined {
-  const { isExported, icebergExport } = resolveTopicSettings(configs, context.state.brokerConfigs, context.defaults);
+  const { isExported, icebergExport } = settingsOf(context, configs);
   if (!isExported) return undefined;
   if (!context.hasLake) {
     return 'Config iceberg.enable requires a table location: set iceberg.warehouse or iceberg.catalog.uri in the properties of all brokers';
@@ -94,16 +94,19 @@ function takenTable({ state, defaults }: Context, topic: Required<ChangedTopic>)
 
 /** Tiered objects are never rewritten, so tiering and compaction exclude each other. */
 function unservedCompaction(
-  { state, defaults }: Context,
+  context: Context,
   topic: ChangedTopic,
   configs: ReadonlyMap<string, string>,
 ): string | undefined {
-  const settingsOf = (own: ReadonlyMap<string, string>) => resolveTopicSettings(own, state.brokerConfigs, defaults);
-  const { remoteStorage } = settingsOf(configs);
-  const wasTiered = topic.configs !== undefined && settingsOf(topic.configs).remoteStorage.isEnabled;
+  const { remoteStorage } = settingsOf(context, configs);
+  const wasTiered = topic.configs !== undefined && settingsOf(context, topic.configs).remoteStorage.isEnabled;
   // A tiered topic does not inherit compaction, so one that becomes tiered would silently lose that policy.
-  const { cleanupPolicy } = settingsOf(wasTiered ? configs : new Map([...configs, ['remote.storage.enable', 'false']]));
+  const { cleanupPolicy } = settingsOf(
+    context,
+    wasTiered ? configs : new Map([...configs, ['remote.storage.enable', 'false']]),
+  );
   if (cleanupPolicy === 'delete' || (isInternalTopic(topic.name) && !configs.has('cleanup.policy'))) return undefined;
+  const { state } = context;
   if (state.featureLevel < LEVEL.compaction) {
     return needsLevel('Config cleanup.policy=compact', LEVEL.compaction, state.featureLevel);
   }
@@ -112,18 +115,21 @@ function unservedCompaction(
 }
 
 function unservedRemoteStorage(
-  { state, hasBucket, defaults }: Context,
+  context: Context,
   topic: ChangedTopic,
   configs: ReadonlyMap<string, string>,
 ): string | undefined {
-  const settingsOf = (own: ReadonlyMap<string, string>) => resolveTopicSettings(own, state.brokerConfigs, defaults);
-  const settings = settingsOf(configs);
-  const before = topic.configs === undefined ? undefined : settingsOf(topic.configs);
+  const settings = settingsOf(context, configs);
+  const before = topic.configs === undefined ? undefined : settingsOf(context, topic.configs);
   if (settings.remoteStorage.isEnabled && before?.remoteStorage.isEnabled !== true) {
     if (isInternalTopic(topic.name)) return 'Config remote.storage.enable is not supported for internal topics';
-    if (!hasBucket) {
+    if (!context.hasBucket) {
       return 'Config remote.storage.enable requires an object store: set remote.storage.url in the properties of all brokers';
     }
   }
   return remoteStorageFlaw(settings, before);
+}
+
+function settingsOf({ state, defaults }: Context, configs: ReadonlyMap<string, string>): TopicSettings {
+  return resolveTopicSettings(configs, state.brokerConfigs, defaults);
 }
