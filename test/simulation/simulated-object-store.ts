@@ -65,6 +65,8 @@ export class SimulatedBucket {
   readonly location: string;
   readonly faults: BucketFaults = { ...HEALTHY_BUCKET };
   calls = 0;
+  /** A key for each creation, replacement and removal so far, so that oracles need not search the whole bucket. */
+  readonly changedKeys: string[] = [];
   /** Called for each call before it takes effect. */
   onCall: (operation: Operation, key: string) => void = () => undefined;
   /** Whether the creation of a key is answered with success although nothing is stored. */
@@ -75,8 +77,7 @@ export class SimulatedBucket {
   readonly #random: SeededRandom;
   readonly #latencyMs: (random: SeededRandom) => number;
   readonly #objects = new Map<string, StoredContent>();
-  /** Cached, because the oracles list the keys at every step. */
-  #sortedKeys: readonly string[] | undefined;
+  readonly #sortedKeys: string[] = [];
   readonly #hash = new EventHash();
 
   constructor(time: SimulatedTime, options: SimulatedBucketOptions = {}) {
@@ -99,7 +100,6 @@ export class SimulatedBucket {
   // Direct access for tests.
 
   keys(): string[] {
-    this.#sortedKeys ??= [...this.#objects.keys()].sort(compareObjectKeys);
     return [...this.#sortedKeys];
   }
 
@@ -109,9 +109,9 @@ export class SimulatedBucket {
 
   /** Creates, replaces or, without content, removes an object at once. */
   change(key: string, content: Uint8Array | undefined): void {
-    this.#sortedKeys = undefined;
-    if (content === undefined) this.#objects.delete(key);
-    else this.store(key, content);
+    if (content !== undefined) return this.store(key, content);
+    if (this.#objects.delete(key)) this.#sortedKeys.splice(this.#positionOf(key), 1);
+    this.changedKeys.push(key);
   }
 
   // Called by the clients.
@@ -156,9 +156,28 @@ export class SimulatedBucket {
   }
 
   store(key: string, content: Uint8Array): void {
-    this.#sortedKeys = undefined;
+    if (!this.#objects.has(key)) this.#sortedKeys.splice(this.#positionOf(key), 0, key);
+    this.changedKeys.push(key);
     this.#objects.set(key, { content, modifiedMs: this.#time.wallMs() });
     this.onStored(key, content);
+  }
+
+  keysWith(prefix: string): string[] {
+    const from = this.#positionOf(prefix);
+    let to = from;
+    while (this.#sortedKeys[to]?.startsWith(prefix)) to++;
+    return this.#sortedKeys.slice(from, to);
+  }
+
+  /** Where the key is, or would be. */
+  #positionOf(key: string): number {
+    let low = 0;
+    for (let high = this.#sortedKeys.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (compareObjectKeys(this.#sortedKeys[middle]!, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 
@@ -203,9 +222,7 @@ class SimulatedObjectStore implements ObjectStore {
 
   async list(prefix: string, after = ''): Promise<ObjectPage> {
     return this.#bucket.run(this.#machine, { operation: 'list', key: prefix }, (objects) => {
-      const keys = [...objects.keys()]
-        .filter((key) => key.startsWith(prefix) && compareObjectKeys(key, after) > 0)
-        .sort(compareObjectKeys);
+      const keys = this.#bucket.keysWith(prefix).filter((key) => compareObjectKeys(key, after) > 0);
       const page = keys.slice(0, OBJECTS_PER_PAGE).map((key) => {
         const { content, modifiedMs } = objects.get(key)!;
         return { key, sizeBytes: content.length, modifiedMs };

@@ -16,6 +16,7 @@ import {
   isPack,
   isTiered,
   type PartitionId,
+  POINTS,
   pointKey,
   pointNumberOf,
 } from '../../../src/modules/remote/backup/backup-keys.ts';
@@ -55,7 +56,7 @@ export class BackupOracle {
   #prefix: string | undefined;
   /** The numbers of points that have lists. */
   readonly #listing = new Set<number>();
-  #keys = 0;
+  #seenChanges = 0;
   #even = 0;
   #removed = 0;
   #incomplete = 0;
@@ -93,28 +94,20 @@ export class BackupOracle {
   /** Throws a {@link Violation} if a recovery point is incomplete or has wrong data. */
   look(): void {
     const { bucket } = this.#backup;
-    // Nothing can have changed without a call to the bucket.
-    if (bucket.calls === this.#keys) return;
-    this.#keys = bucket.calls;
-    const present = new Set<number>();
-    for (const key of bucket.keys()) {
-      const [, prefix, rest] = /^(prod\/[^/]+\/)(points\/.*)$/.exec(key) ?? [];
-      const number = rest === undefined ? undefined : pointNumberOf(rest);
+    const changed = bucket.changedKeys.slice(this.#seenChanges).sort();
+    this.#seenChanges += changed.length;
+    const keys: string[] = [];
+    for (const each of changed) {
+      const [, prefix, key] = /^(prod\/[^/]+\/)(.*)$/.exec(each) ?? [];
+      if (key === undefined) continue;
+      keys.push(key);
+      const number = key.startsWith(POINTS) ? pointNumberOf(key) : undefined;
       if (number === undefined || number === 0) continue;
       this.#prefix = prefix;
-      present.add(number);
-      if (!this.#points.has(number)) this.#check(this.#read(number));
+      if (bucket.contentOf(each) === undefined) this.#removed += Number(this.#points.delete(number));
+      else if (!this.#points.has(number)) this.#check(this.#read(number));
     }
-    for (const [number, { objects }] of this.#points) {
-      if (!present.has(number)) {
-        this.#points.delete(number);
-        this.#removed++;
-        continue;
-      }
-      for (const [key, sizeBytes] of objects) {
-        if (this.#contentOf(key)?.length !== sizeBytes) throw new Violation(`Point ${number} lacks ${key}`);
-      }
-    }
+    for (const point of this.#points.values()) this.#checkSizes(point, keys);
   }
 
   /** What the newest point lacks; undefined if nothing. */
@@ -182,7 +175,15 @@ export class BackupOracle {
     return expandPoint(point, (key) => this.#contentOf(key));
   }
 
+  #checkSizes({ number, objects }: Point, keys: Iterable<string>): void {
+    for (const key of keys) {
+      if (objects.has(key) && this.#contentOf(key)?.length !== objects.get(key))
+        throw new Violation(`Point ${number} lacks ${key}`);
+    }
+  }
+
   #check(point: Point): void {
+    this.#checkSizes(point, point.objects.keys());
     const image = decodeMetadataState(point.metadata);
     this.#learnCopies(image);
     for (const row of point.rows) {

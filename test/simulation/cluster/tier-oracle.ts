@@ -37,7 +37,11 @@ export class TierOracle {
   readonly #compared = new Set<string>();
   /** The extents of each list, by its nonce. */
   readonly #lists = new Map<string, readonly TieredExtent[]>();
-  #calls = 0;
+  /** The keys of the tiered objects in the bucket, by nonce. */
+  readonly #keys = new Map<string, string>();
+  /** The entries whose objects were found. It starts again whenever a tiered object is removed. */
+  #found = new WeakSet<TierEntry>();
+  #seenChanges = 0;
   #dropped = 0;
   #released = 0;
 
@@ -58,13 +62,14 @@ export class TierOracle {
 
   /** Throws a {@link Violation} if something is missing in the bucket. */
   look(image: Image | undefined): void {
-    if (image === undefined || this.#bucket.calls === this.#calls) return;
-    this.#calls = this.#bucket.calls;
-    const names = new Map(this.#bucket.keys().map((key) => [nonceOf(key), key]));
+    if (image === undefined) return;
+    this.#followBucket();
     for (const { name, topicId, partitions } of image.topics.values()) {
       for (const { partition, groupId } of partitions) {
-        for (const extent of this.#withListed(this.#states.get(groupId)?.extents ?? [])) {
-          const key = names.get(extent.nonce);
+        const entries = this.#states.get(groupId)?.extents.filter((entry) => !this.#found.has(entry)) ?? [];
+        for (const entry of entries) this.#found.add(entry);
+        for (const extent of this.#withListed(entries)) {
+          const key = this.#keys.get(extent.nonce);
           const who = `${name}-${partition} from ${extent.base} to ${extent.next}`;
           if (key?.endsWith(tieredKey({ topicId, partition }, extent)) !== true) {
             throw new Violation(`${who} is tiered, but its object is missing`);
@@ -128,8 +133,18 @@ export class TierOracle {
     });
   }
 
+  #followBucket(): void {
+    const changed = this.#bucket.changedKeys.slice(this.#seenChanges);
+    this.#seenChanges += changed.length;
+    for (const key of changed.filter((each) => each.includes(`/${TIER}`))) {
+      if (this.#bucket.contentOf(key) !== undefined) this.#keys.set(nonceOf(key), key);
+      else if (this.#keys.delete(nonceOf(key))) this.#found = new WeakSet();
+    }
+  }
+
   #learnList(list: ExtentList): void {
-    const key = this.#bucket.keys().find((each) => each.endsWith(list.nonce));
+    this.#followBucket();
+    const key = this.#keys.get(list.nonce);
     // `look` reports a missing list, unless its topic is deleted.
     if (key === undefined) return;
     const extents = decodeTieredList(this.#bucket.contentOf(key)!, list);
