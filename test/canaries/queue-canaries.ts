@@ -125,7 +125,7 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     file: PARTITION,
     find: 'this.#sweep.within(SWEEP_MS.max);',
     replace:
-      'this.#sweep.within(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#ready.set(range, range.value);',
+      'this.#sweep.within(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#ready.offsets.set(range, range.value);',
   },
   {
     name: 'lease-not-inherited',
