@@ -2,7 +2,10 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
+import { SimulatedDisk } from '../../test/simulation/simulated-disk.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
+import { SeededRandom } from '../std/seeded-random.ts';
 import { moveWal } from './move-wal.ts';
 
 let root: string;
@@ -42,6 +45,23 @@ test.each([
   rmSync(join(root, removed), { recursive: true });
   await move({});
   expect(names('volume')).toHaveLength(2);
+});
+
+test('resumes after a power loss, although a killed broker had not synced its last write', async () => {
+  const time = new SimulatedTime();
+  const [data, wal] = [new SimulatedDisk(time), new SimulatedDisk(time).mount()];
+  const disk = data.mount();
+  const moveUntil = (commit: () => Promise<void>) =>
+    time.settle(moveWal({ data: data.mount(), wal, beforeCopy: async () => undefined, commit }));
+  await time.settle(disk.makeDirectory('wal'));
+  const file = await time.settle(disk.openFile('wal/1.wal', { create: true }));
+  await time.settle(file.write(0, [Buffer.from('old')]));
+  await time.settle(Promise.all([file.sync(), disk.syncDirectory('wal'), disk.syncDirectory('.')]));
+  await time.settle(file.write(0, [Buffer.from('new')]));
+  data.kill(new SeededRandom(1));
+  await expect(moveUntil(() => Promise.reject(new Error('The power is lost')))).rejects.toThrow('power');
+  data.crashChoosing(() => false);
+  expect(await moveUntil(async () => void (await wal.openFile('wal.properties', { create: true })))).toBe(1);
 });
 
 test('deletes no segment if both directories are one', async () => {

@@ -40,12 +40,11 @@ export async function moveWal({ data, wal, beforeCopy, commit }: WalMove): Promi
     sizeBytes += (await data.sizeOf(`${WAL_FOLDER}/${name}`)) ?? 0;
   }
   if (missing.length > 0) await beforeCopy(sizeBytes);
+  // A killed broker leaves unsynced writes. If a power loss undid them, the originals would differ from their copies.
+  await syncSegments(data, WAL_FOLDER);
   for (const name of missing) await copy(data, wal, name);
   // Neither cp nor mv syncs what it writes.
-  for (const name of await wal.list('.')) {
-    if (name.endsWith(SEGMENT_SUFFIX)) await withFile(wal.openFile(name), (file) => file.sync());
-  }
-  await wal.syncDirectory('.');
+  await syncSegments(wal, '.');
   await commit();
   // If both are one directory, through a network mount for example, this shows it before any segment is deleted.
   await data.removeFile(`${WAL_FOLDER}/${WAL_OWNER_FILE}`);
@@ -60,6 +59,14 @@ export async function moveWal({ data, wal, beforeCopy, commit }: WalMove): Promi
   }
   await data.syncDirectory(WAL_FOLDER);
   return segments.length;
+}
+
+async function syncSegments(disk: Disk, folder: string): Promise<void> {
+  for (const name of await disk.list(folder)) {
+    const path = folder === '.' ? name : `${folder}/${name}`;
+    if (name.endsWith(SEGMENT_SUFFIX)) await withFile(disk.openFile(path), (file) => file.sync());
+  }
+  await disk.syncDirectory(folder);
 }
 
 function twoWals(name: string): IdentityError {
