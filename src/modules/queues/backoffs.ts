@@ -56,9 +56,10 @@ export class Backoffs {
       this.#schedule(offset, chosenMs >= 0 ? dueMs : dueMs + jitterMs(delayMs, offset));
   }
 
-  drop(span: OffsetSpan): void {
-    const hasDropped = this.#records.take(span).length > 0;
-    if (hasDropped && this.#deadlines.size > 2 * this.size) this.reschedule();
+  drop(span: OffsetSpan): readonly OffsetSpan[] {
+    const dropped = this.#records.take(span);
+    if (dropped.length > 0 && this.#deadlines.size > 2 * this.size) this.reschedule();
+    return dropped;
   }
 
   passDue(): void {

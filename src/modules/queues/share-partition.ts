@@ -296,6 +296,7 @@ export class SharePartition {
       settler: this.#settler,
       room: () => this.waitingMax - this.heldCount,
       skip: (spans) => void this.#finish(spans, 'skipped'),
+      skipRetries: (spans) => void this.#finish(this.#takeRetries(spans), 'skipped'),
       review: () => this.review(),
     });
   }
@@ -387,11 +388,16 @@ export class SharePartition {
 
   /** A locked record stays with its member, which can still finish it. */
   #dropDeleted(): void {
-    const deleted = { from: 0, to: this.host.log.logStartOffset };
-    this.#ready.offsets.take(deleted);
-    this.#suspects.offsets.take(deleted);
-    this.#delayed.drop(deleted);
+    this.#takeRetries([{ from: 0, to: this.host.log.logStartOffset }]);
     this.newJobs.dropDeleted();
+  }
+
+  #takeRetries(spans: readonly OffsetSpan[]): OffsetSpan[] {
+    return spans.flatMap((span) => [
+      ...this.#ready.offsets.take(span),
+      ...this.#suspects.offsets.take(span),
+      ...this.#delayed.drop(span),
+    ]);
   }
 
   #refuse(memberId: string, { from, to, value: type }: Acknowledgement): Verdict | undefined {

@@ -46,6 +46,8 @@ class Queue {
   shares = new PartitionShares();
   share!: SharePartition;
   isReadable = true;
+  /** Compaction has removed the batches below this offset. */
+  compactedTo = 0;
   knowsTime = true;
   /** After the clock was set back, a job can have been due already, and arrivals are not in the order of time. */
   wasSetBack = false;
@@ -60,7 +62,7 @@ class Queue {
     read: async (offset: number) => {
       await sleep(this.time, this.random.below(5));
       if (!this.isReadable) return { errorCode: ErrorCode.REQUEST_TIMED_OUT, problem: 'The bucket is away' };
-      const { bytes } = this.#batches.find(({ lastOffset }) => lastOffset >= offset)!;
+      const { bytes } = this.#batches.find(({ lastOffset }) => lastOffset >= Math.max(offset, this.compactedTo))!;
       return { errorCode: ErrorCode.NONE, records: [bytes], sizeBytes: bytes.length };
     },
     proposeShare: (change: ShareChange, done: (outcome: object) => void) => {
@@ -175,7 +177,7 @@ class Queue {
     for (const { from, to, outcome } of change.kind === 'settle' ? change.settlements : []) {
       for (const job of this.jobs.slice(from, to)) {
         job.isStarted ||= outcome === 'leased';
-        job.isDone ||= outcome === 'accepted' || outcome === 'rejected';
+        job.isDone ||= outcome === 'accepted' || outcome === 'rejected' || (outcome === 'skipped' && to <= this.compactedTo);
       }
     }
     const bounds = { startOffset: this.log.logStartOffset, endOffset: this.log.highWatermark };
@@ -301,6 +303,21 @@ test.each([0, 3_000])(
     expect(await queue.work(2_000, false)).toEqual(Array.from({ length: 200 }, (_, offset) => offset));
   },
 );
+
+test('a retry that compaction has removed is given up before its key goes on, so no other replica repeats it', async () => {
+  const queue = new Queue({ isOrdered: true });
+  Object.assign(queue.configs, { 'share.retry.backoff.ms': 2_000, 'share.retry.backoff.max.ms': 2_000 });
+  for (const key of ['user', 'user']) queue.add(1, () => ({ key }));
+  expect(await queue.work(200, false)).toEqual([0]);
+  queue.acknowledge('release');
+  await queue.time.runFor(200);
+  queue.compactedTo = 1;
+  queue.failOver();
+  expect(await queue.work(1_000, false)).toEqual([1]);
+  queue.compactedTo = 0;
+  queue.failOver();
+  expect(await queue.work(3_000, false)).toEqual([]);
+});
 
 test('a job that waits for its key ages, and one that waits for its time does not', async () => {
   const queue = new Queue({ isOrdered: true });

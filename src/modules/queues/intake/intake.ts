@@ -35,6 +35,7 @@ const JOBS_IN_A_READ = { min: 64, max: 4096 };
 const SORTING_MS_MAX = 2000;
 /** Less than {@link AHEAD_MS}, so that each promotion takes the jobs of half a second. */
 const PROMOTE_MS = AHEAD_MS - 500;
+const REMOVED_POLL_MS = 100;
 const WINDOWS = 64;
 
 export interface IntakeOwner {
@@ -43,6 +44,8 @@ export interface IntakeOwner {
   room(): number;
   /** Finishes offsets that have no job. */
   skip(spans: readonly OffsetSpan[]): void;
+  /** Finishes those of these offsets that wait for another attempt. */
+  skipRetries(spans: readonly OffsetSpan[]): void;
   /** Calls {@link Intake.review}, and then wakes the fetches. */
   review(): void;
 }
@@ -229,13 +232,22 @@ export class Intake implements NewJobs {
       const some = clusters.splice(0, READS_AT_ONCE);
       const jobs = await this.#reader.readClusters(some);
       for (const { offset, key } of jobs) if (key !== undefined) this.#lines.addStarted(offset, key);
-      // A running job whose record was compacted or deleted could have any key.
-      for (const gap of gapsIn(some.flat(), jobs)) await this.#until(() => !this.#hasLeaseIn(gap));
+      await this.#endRemoved(gapsIn(some.flat(), jobs));
     }
     for (const clusters = clustersOf(this.#inherited.unstarted.splice(0)); clusters.length > 0; ) {
       const some = clusters.splice(0, READS_AT_ONCE);
       const jobs = await this.#reader.readClusters(some, this.#due.source);
       this.#admit(jobs, gapsIn(some.flat(), jobs));
+    }
+  }
+
+  /** A job whose record was compacted or deleted could have any key, and another replica may still have that record. */
+  async #endRemoved(gaps: readonly OffsetSpan[]): Promise<void> {
+    const { state, timers, isCurrent } = this.#host;
+    while (gaps.some((gap) => state.unfinished.within(gap).some(({ from }) => this.#mayRunAgain(from)))) {
+      if (!isCurrent()) throw new IntakeEndedError();
+      this.#owner.skipRetries(gaps);
+      await sleep(timers, REMOVED_POLL_MS);
     }
   }
 
@@ -346,10 +358,6 @@ export class Intake implements NewJobs {
 
   #oldestWith(parked: OffsetSpan | undefined): number {
     return Math.min(this.#immediate.offsets.first?.from ?? this.nextOffset, parked?.from ?? this.nextOffset);
-  }
-
-  #hasLeaseIn(span: OffsetSpan): boolean {
-    return this.#host.state.unfinished.within(span).some(({ value }) => value.outcome === 'leased');
   }
 
   #mayRunAgain(offset: number): boolean {
