@@ -177,7 +177,8 @@ class Queue {
     for (const { from, to, outcome } of change.kind === 'settle' ? change.settlements : []) {
       for (const job of this.jobs.slice(from, to)) {
         job.isStarted ||= outcome === 'leased';
-        job.isDone ||= outcome === 'accepted' || outcome === 'rejected' || (outcome === 'skipped' && to <= this.compactedTo);
+        job.isDone ||=
+          outcome === 'accepted' || outcome === 'rejected' || (outcome === 'skipped' && to <= this.compactedTo);
       }
     }
     const bounds = { startOffset: this.log.logStartOffset, endOffset: this.log.highWatermark };
