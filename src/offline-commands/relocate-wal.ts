@@ -9,6 +9,7 @@ import { isSame, walPath } from '../node/disk/wal-path.ts';
 import { writeProperties } from '../raft/identity/properties-file.ts';
 import { META_FILE, storedIdentity } from '../raft/identity/store.ts';
 import { isSegment, refuseForeignFiles, WAL_FOLDER, WAL_OWNER_FILE } from '../raft/identity/wal-directory.ts';
+import { syncSegments } from '../server/move-wal.ts';
 import { UNFINISHED_MOVE_FILE, unfinishedMove } from '../server/unfinished-move.ts';
 import { toHex } from '../std/hex.ts';
 import { sizeText } from '../std/size-text.ts';
@@ -71,6 +72,9 @@ async function planMove(
   const segments = source.names.filter(isSegment);
   if (source.end === 0n && (target.end === 0n || unfinished !== undefined))
     throw new Error(`${from} holds no WAL of broker ${id}. Check --from and its volume`);
+  // A kill or a cp leaves unsynced writes, and a power loss must not undo what this plan relies on.
+  for (const { path, names } of [source, target])
+    if (names.length > 0) await syncSegments(await NodeDisk.at(path), '.');
   if (unfinished === undefined && target.end > source.end) return () => retire(source);
   const isOutdated = unfinished === undefined && target.end < source.end;
   // An interrupted command leaves a part of one WAL on either side, so equal ends are merged.

@@ -61,7 +61,7 @@ export async function moveWal({ data, wal, beforeCopy, commit }: WalMove): Promi
   return segments.length;
 }
 
-async function syncSegments(disk: Disk, folder: string): Promise<void> {
+export async function syncSegments(disk: Disk, folder: string): Promise<void> {
   for (const name of await disk.list(folder)) {
     const path = folder === '.' ? name : `${folder}/${name}`;
     if (name.endsWith(SEGMENT_SUFFIX)) await withFile(disk.openFile(path), (file) => file.sync());

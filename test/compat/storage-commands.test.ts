@@ -1,4 +1,5 @@
 /** The `flotilla storage` commands on the files of a real host. `npm run verify -- runbooks` uses them in a cluster. */
+import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -8,8 +9,12 @@ import { relocateWals } from '../../src/offline-commands/relocate-wal.ts';
 import { type ClusterCheck, setAside } from '../../src/offline-commands/set-aside.ts';
 import { withStoppedBrokers } from '../../src/offline-commands/stopped-brokers.ts';
 import { volatileDirectories } from '../../src/offline-commands/volatile-directories.ts';
+import { UNFINISHED_MOVE_FILE } from '../../src/server/unfinished-move.ts';
+import { compileShim, shimEnvironment } from '../chaos/faults/compile.ts';
+import { losePower } from '../chaos/faults/power-loss.ts';
+import { ShimControl } from '../chaos/faults/shim-control.ts';
 import { BUILT, withFewThreads } from '../support/broker-process.ts';
-import { build } from '../support/build.ts';
+import { build, builtFile } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 
 let cluster: ProcessCluster;
@@ -107,6 +112,26 @@ test('move-wal moves the WALs of all brokers, and none starts on half a WAL', as
   expect([...segments('wal'), ...segments('wal/broker-1001')]).toEqual([]);
   await cluster.spawn(1, { 'wal.dir': at('new') }).serves(2);
   expect(await cluster.cli('consume', 'orders')).toBe('first\nsecond\n');
+});
+
+test('move-wal resumes after a power loss, although a killed broker had not synced its last write', async ({
+  skip,
+}) => {
+  const shim = compileShim(at('.'));
+  if ('missing' in shim) return skip(shim.missing);
+  const control = new ShimControl(at('broker-1.control'));
+  control.set('journal', 1);
+  control.dieAt({ name: 'all is copied', when: 'before', operation: 'unlink', path: UNFINISHED_MOVE_FILE }, 1);
+  control.close();
+  const env = { ...process.env, ...shimEnvironment(shim.path, at('.'), cluster.directory) };
+  const run = (...words: string[]) => spawnSync(process.execPath, [...words, file], { env });
+  const write = `fs.writeSync(fs.openSync(process.argv[1], 'r+'), 'unsynced', 2 ** 21)`;
+  expect(run('-e', write, at(`wal/${segments('wal')[0]}`)).status).toBe(0);
+  configure(`wal.dir=${at('new')}`);
+  expect(run(builtFile('flotilla.cjs'), 'storage', 'move-wal', '--from', at('wal')).signal).toBe('SIGKILL');
+  losePower({ journal: at('broker-1.journal'), directory: at('data') });
+  await moveWal('wal');
+  await checkStart(1);
 });
 
 test.each([
