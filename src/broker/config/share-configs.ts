@@ -58,7 +58,7 @@ export const SHARE_PROPERTIES = {
     default: 200_000,
     min: 1,
     max: WAITING_RECORDS_MAX.broker,
-    documentation: `A share group gets no new records from a partition while this many wait for another attempt or a dead letter. Beyond ${WAITING_RECORDS_MAX.assured} each, the partitions that a broker leads share a limit of ${WAITING_RECORDS_MAX.broker}.`,
+    documentation: `A share group gets no new records from a partition while this many wait for another attempt, a dead letter or their key. Beyond ${WAITING_RECORDS_MAX.assured} each, the partitions that a broker leads share a limit of ${WAITING_RECORDS_MAX.broker}.`,
   }),
   'errors.deadletterqueue.auto.create.topics.enable': boolean({
     default: false,
