@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { ROOT } from '../support/build.ts';
 import { ScriptCluster } from '../support/script-cluster.ts';
 
+const LAST_RELEASE = '7f6b73d3';
 const TOOLS = execFileSync('package-tools', { encoding: 'utf8' }).trim();
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
 const clone = join(folder, 'flotilla.git');
@@ -126,6 +127,17 @@ test.each(['testing/vitest', 'testing/jest', 'testing/node-test', 'testing/nestj
   async (name) => {
     const project = createProject();
     cpSync(join(clone, 'examples', name), project, { recursive: true });
+    await run(project, 'npm', 'install', '--save-dev', tarball);
+    await run(project, 'npm', 'test');
+  },
+);
+
+test.each(['testing/vitest', 'testing/jest', 'testing/node-test', 'testing/nestjs', 'queue'])(
+  'the example %s of the last release passes unchanged',
+  async (name) => {
+    const project = createProject();
+    await run(ROOT, 'git', 'archive', '--output', join(project, 'example.tar'), `${LAST_RELEASE}:examples/${name}`);
+    await run(project, 'tar', '-xf', 'example.tar');
     await run(project, 'npm', 'install', '--save-dev', tarball);
     await run(project, 'npm', 'test');
   },

@@ -1,8 +1,9 @@
-/** Three brokers' machines and an operator's, each with its own installation. `bin` has their ssh and systemctl. */
+/** The machines of three brokers, an operator and an application. `bin` has their ssh and systemctl. */
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, delimiter, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 28_400);
@@ -10,6 +11,8 @@ const PORTS = { kafka: PORT, raft: PORT + 1, http: PORT + 2, registry: PORT + 3 
 
 export const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 export const OPERATOR = 'operator';
+export const APPLICATION = 'application';
+const NAMES = [...HOSTS, OPERATOR, APPLICATION];
 
 export const addressOf = (host: string, listener: keyof typeof PORTS): string => `${host}:${PORTS[listener]}`;
 export const BOOTSTRAP = HOSTS.map((host) => addressOf(host, 'kafka'));
@@ -19,7 +22,7 @@ export class Machines {
   readonly warehouse = join(this.directory, 'lake');
 
   constructor() {
-    for (const name of [...HOSTS, OPERATOR]) mkdirSync(join(this.directory, name));
+    for (const name of NAMES) mkdirSync(join(this.directory, name));
     for (const [index, host] of HOSTS.entries()) {
       const properties = [
         `node.id=${index + 1}`,
@@ -30,13 +33,16 @@ export class Machines {
         `controller.quorum.voters=${HOSTS.map((each, at) => `${at + 1}@${addressOf(each, 'raft')}`)}`,
         `log.dirs=${join(this.directory, host, 'data')}`,
         `iceberg.warehouse=${this.warehouse}`,
+        `remote.storage.url=${pathToFileURL(join(this.directory, 'bucket'))}`,
+        'remote.log.manager.task.interval.ms=2000',
+        'log.retention.check.interval.ms=2000',
       ];
       writeFileSync(join(this.directory, host, 'broker.properties'), properties.join('\n'));
     }
   }
 
   copyToAll(file: string): void {
-    for (const name of [...HOSTS, OPERATOR]) copyFileSync(file, join(this.directory, name, basename(file)));
+    for (const name of NAMES) copyFileSync(file, join(this.directory, name, basename(file)));
   }
 
   read(machine: string, file: string): string {

@@ -1,26 +1,42 @@
 /**
- * Upgrades and rolls back between the last release's package and this one, with the commands of their manuals.
- * Producers keep writing to two exported topics, one of which has a schema and is recompressed.
+ * Upgrades and rolls back between the packages of earlier releases and this one, with the commands of their manuals.
+ * Producers keep writing to two exported topics, one of which has a schema and is recompressed. Transactions,
+ * tiering, the backup and the release's queue workers run throughout.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { SchemaRegistry, SchemaType } from '@kafkajs/confluent-schema-registry';
-import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import type { Export } from '../../../src/admin-api/lake.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { build, ROOT } from '../../support/build.ts';
-import { addressOf, HOSTS, Machines, OPERATOR } from './machines.ts';
+import { APPLICATION, addressOf, HOSTS, Machines, OPERATOR } from './machines.ts';
 import { NumberedLoad, PARTITIONS } from './numbered-load.ts';
+import { ReleasedWorkers } from './released-workers.ts';
+import { TransactionalLoad } from './transactional-load.ts';
 
 const PATIENTLY = { timeout: 240_000, interval: 3000 };
-const CONFIGS = ['iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
+const RELEASES = [
+  { commit: '7f6b73d3', hasQueues: true, installsAhead: false },
+  { commit: '4439d0e0', hasQueues: false, installsAhead: true },
+];
+const TIERED = ['remote.storage.enable=true', 'segment.ms=5000', 'local.retention.ms=5000'];
+const EXPORTED = ['iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
 /** By topic, which is named after its iceberg.mode. */
 const COLUMNS: Readonly<Record<string, string[]>> = { json: ['n', 'b', 'B_2'], schema: ['n'] };
 
-const machines = new Machines();
-const loads: NumberedLoad[] = [];
-let schemaCount = 0;
+let machines: Machines;
+let loads: NumberedLoad[];
+let others: (TransactionalLoad | ReleasedWorkers)[];
+let schemaCount: number;
+
+beforeEach(() => {
+  machines = new Machines();
+  loads = [];
+  others = [];
+  schemaCount = 0;
+});
 
 const flotilla = (words: string): Promise<string> => machines.run(OPERATOR, `flotilla ${words}`);
 const output = (program: string, ...words: string[]): string =>
@@ -52,6 +68,11 @@ function packThisVersion(): string {
   return join(folder, output('npm', 'pack', folder, '--loglevel=error', '--pack-destination', folder));
 }
 
+async function createTopic(name: string, configs: readonly string[]): Promise<void> {
+  const flags = configs.map((config) => `--config ${config}`);
+  await flotilla(`topics create ${name} --partitions ${PARTITIONS} ${flags.join(' ')}`);
+}
+
 /** Resolves to an encoder for the new schema. */
 async function registerSchema(host: string): Promise<(n: number) => Promise<Buffer>> {
   const registry = new SchemaRegistry({ host: `http://${addressOf(host, 'registry')}` });
@@ -76,7 +97,14 @@ async function expectReady(tarball: string): Promise<void> {
 async function expectServing(tarball: string): Promise<void> {
   await expectReady(tarball);
   for (const host of HOSTS) await registerSchema(host);
-  for (const load of loads) await expect.poll(() => load.acknowledged, PATIENTLY).toBeGreaterThan(load.acknowledged);
+  for (const load of [...loads, ...others])
+    await expect.poll(() => load.acknowledged, PATIENTLY).toBeGreaterThan(load.acknowledged);
+  await expectTiering();
+}
+
+/** The counter starts at 0 with each broker. */
+async function expectTiering(): Promise<void> {
+  await expect.poll(metrics, PATIENTLY).toMatch(/^flotilla_remote_copy_bytes_total\S* [1-9]/m);
 }
 
 async function expectExported(): Promise<Export[]> {
@@ -95,11 +123,27 @@ async function expectExported(): Promise<Export[]> {
   return tables;
 }
 
+async function numbersIn(topic: string, partition: number): Promise<number[]> {
+  const lines = (await flotilla(`consume ${topic} --partition ${partition} --decode`)).trim().split('\n');
+  return lines.map((line) => JSON.parse(line).n);
+}
+
+async function expectAtomic({ topic, committed, unknown }: TransactionalLoad): Promise<void> {
+  const first = await numbersIn(topic, 0);
+  expect(first.filter((n) => !unknown.includes(n))).toEqual(committed);
+  for (let partition = 1; partition < PARTITIONS; partition++) expect(await numbersIn(topic, partition)).toEqual(first);
+  console.log(`${topic}: ${committed.length} committed transactions, and ${unknown.length} with an unknown outcome`);
+}
+
+async function metrics(): Promise<string> {
+  const pages = HOSTS.map(async (host) => (await fetch(`http://${addressOf(host, 'http')}/metrics`)).text());
+  return (await Promise.all(pages)).join('');
+}
+
 async function expectEachOnce({ topic, acknowledged }: NumberedLoad, location: string): Promise<void> {
   const numbers = Array.from({ length: acknowledged }, (_, n) => n);
   for (let partition = 0; partition < PARTITIONS; partition++) {
-    const lines = (await flotilla(`consume ${topic} --partition ${partition} --decode`)).trim().split('\n');
-    expect(lines.map((line) => JSON.parse(line).n)).toEqual(numbers.filter((n) => n % PARTITIONS === partition));
+    expect(await numbersIn(topic, partition)).toEqual(numbers.filter((n) => n % PARTITIONS === partition));
   }
   const table = JSON.parse(output('duckdb-python', join(import.meta.dirname, 'read_table.py'), location));
   expect(table).toEqual({ columns: COLUMNS[topic], numbers });
@@ -109,51 +153,54 @@ async function expectEachOnce({ topic, acknowledged }: NumberedLoad, location: s
   console.log(`${topic}: ${acknowledged} acknowledged records, each once in the topic and once in its table`);
 }
 
-test('upgrades and rollbacks harm no record, table or schema', { timeout: 2_400_000 }, async () => {
+test.for(RELEASES)('upgrades from $commit and a rollback lose nothing', { timeout: 2_400_000 }, async (release) => {
   let errors: string[] = [];
   onTestFailed(() => console.error(errors.slice(-20).join('\n')));
   onTestFinished(async () => {
     try {
-      await Promise.all(loads.map((load) => load.stop()));
+      await Promise.all([...loads, ...others].map((load) => load.stop()));
       errors = logs().match(/^(?!\{"level":[1-4]0).+/gm) ?? [];
     } finally {
       await machines.close();
     }
   }, PATIENTLY.timeout);
-  const older = output('release-4439d0e0');
+  const older = output(`release-${release.commit}`);
   const newer = packThisVersion();
   for (const tarball of [older, newer]) machines.copyToAll(tarball);
-  await Promise.all([install(older, HOSTS), install(newer, [OPERATOR])]);
+  await Promise.all([install(older, [...HOSTS, APPLICATION]), install(newer, [OPERATOR])]);
   const olderPage = machines.read(HOSTS[0]!, 'lib/node_modules/flotilla/docs/upgrades.md');
   const page = readFileSync(join(ROOT, 'docs/upgrades.md'), 'utf8');
   await machines.runOnBrokers('systemctl start flotilla');
   await expectReady(older);
-  for (const mode of Object.keys(COLUMNS)) {
-    const configs = [
-      ...CONFIGS,
-      `iceberg.mode=${mode}`,
-      `compression.type=${mode === 'schema' ? 'zstd' : 'producer'}`,
-    ].map((config) => `--config ${config}`);
-    await flotilla(`topics create ${mode} --partitions ${PARTITIONS} ${configs.join(' ')}`);
-  }
+  await createTopic('json', [...TIERED, ...EXPORTED, 'iceberg.mode=json']);
+  await createTopic('schema', [...EXPORTED, 'iceberg.mode=schema', 'compression.type=zstd']);
+  await createTopic('ledger', TIERED);
 
+  const transactions = new TransactionalLoad('ledger');
+  others.push(transactions);
+  const workers = new ReleasedWorkers();
+  if (release.hasQueues) {
+    others.push(workers);
+    await workers.start(join(machines.directory, APPLICATION, 'lib/node_modules/flotilla/package.json'), 'json');
+  }
   loads.push(new NumberedLoad('json', (n) => JSON.stringify({ n, b: 1, B: 2 })));
   await expect.poll(() => loads[0]!.acknowledged, PATIENTLY).toBeGreaterThan(0);
   await expectExported();
+  await expectTiering();
 
-  // The release's manual installs first. One broker has started its encoder, and no other thread runs yet.
-  await install(newer, HOSTS);
+  // That release's manual installs first. One broker has started its encoder, and no other thread runs yet.
+  if (release.installsAhead) await install(newer, HOSTS);
   loads.push(new NumberedLoad('schema', await registerSchema(HOSTS[0]!)));
   await expectServing(older);
   // The second export waits, unless it has the same broker as the first.
   await expect
     .poll(() => flotilla('lake status schema --json || true'), PATIENTLY)
     .toMatch(/Restart this broker|"rows":[1-9]/);
-  await follow(olderPage, 'Restart the brokers');
+  await follow(release.installsAhead ? olderPage : page, 'Restart the brokers');
   await expectServing(newer);
   await expectExported();
 
-  await follow(page, 'Roll back');
+  await follow(page.replace(/flotilla-[\d.]+tgz/g, basename(older)), 'Roll back');
   await expectServing(older);
   await expectExported();
 
@@ -162,12 +209,15 @@ test('upgrades and rollbacks harm no record, table or schema', { timeout: 2_400_
   await expectServing(newer);
 
   await Promise.all(loads.map((load) => load.stop()));
+  await transactions.stop();
   const tables = await expectExported();
+  await expectAtomic(transactions);
+  if (release.hasQueues) await expect.poll(() => workers.acknowledged, PATIENTLY).toBe(loads[0]!.acknowledged);
   for (const load of loads) await expectEachOnce(load, tables.find(({ topic }) => topic === load.topic)!.location!);
   const versions = await fetch(`http://${addressOf(HOSTS[0]!, 'registry')}/subjects/schema-value/versions`);
   expect(await versions.json()).toHaveLength(schemaCount);
-  const metrics = await Promise.all(
-    HOSTS.map(async (host) => (await fetch(`http://${addressOf(host, 'http')}/metrics`)).text()),
-  );
-  expect(metrics.join()).toMatch(/^flotilla_recompression_batches_total\S* [1-9]/m);
+  expect(await metrics()).toMatch(/^flotilla_recompression_batches_total\S* [1-9]/m);
+  expect(await metrics()).toMatch(/^flotilla_remote_fetch_bytes_total\S* [1-9]/m);
+  await flotilla('backup now');
+  await flotilla('backup verify --deep');
 });
