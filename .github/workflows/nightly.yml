@@ -60,7 +60,8 @@ jobs:
       - id: list
         shell: bash
         run: |
-          commands=$(npm run --silent verify -- --list | jq -Rnc '[inputs | "npm run verify -- " + split(" ")[0]][1:]')
+          # Karapace has no package to install.
+          commands=$(npm run --silent verify -- --list | grep -v '^karapace ' | jq -Rnc '[inputs | "npm run verify -- " + split(" ")[0]][1:]')
           echo "commands=$commands" >> "$GITHUB_OUTPUT"
 
   # These run as root on Debian, because they install its packages and create network namespaces.

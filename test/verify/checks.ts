@@ -13,8 +13,6 @@ export interface Check {
   readonly programs: Readonly<Record<string, string>>;
   /** Programs that only some tests need. If one cannot be installed, the others still run, and the check fails. */
   readonly clients?: Readonly<Record<string, string>>;
-  /** Its tests skip what needs a program that could not be installed. */
-  readonly maySkip?: true;
 }
 
 const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
@@ -52,6 +50,7 @@ const JAVA_PROGRAM = 'test/verify/install-java-program.sh';
 /** The commands PREFIX-LIBRARY, which `script LIBRARY` installs one by one. */
 const eachLibrary = (prefix: string, script: string, libraries: readonly string[]): Record<string, string> =>
   Object.fromEntries(libraries.map((library) => [`${prefix}-${library}`, `test/verify/${script} ${library}`]));
+const release = (commit: string): Record<string, string> => eachLibrary('release', 'upgrade/pack-release.sh', [commit]);
 
 export const CHECKS: Readonly<Record<string, Check>> = {
   s3: {
@@ -124,8 +123,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   programs: {
     minutes: 4,
     needs: ['java', 'mvn'],
-    note: 'skips the schema registry unless karapace is on the PATH',
-    tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
+    tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts'],
     programs: {},
     clients: {
       'streams-count-and-join': `${JAVA_PROGRAM} streams-count-and-join programs streams CountAndJoin`,
@@ -133,6 +131,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
       'flink-copy': `${JAVA_PROGRAM} flink-copy programs flink FlinkCopy`,
       pg_ctlcluster: POSTGRESQL,
     },
+  },
+  karapace: {
+    minutes: 1,
+    needs: [],
+    note: 'needs Karapace 3.15 on the PATH',
+    tests: ['schema-registry.verify.ts'],
+    programs: { karapace: 'echo "Karapace 3.15 is not on PyPI. Install it, and put karapace on the PATH"; exit 1' },
   },
   'change-data-capture': {
     minutes: 3,
@@ -160,7 +165,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   package: {
     minutes: 15,
     needs: ['git'],
-    note: 'installs the last commit with each package manager; 6 GB of caches',
+    note: "installs the last commit; needs the repository's history, and 6 GB for caches",
     tests: ['package.verify.ts'],
     programs: { 'package-tools': 'test/verify/install-package-tools.sh' },
   },
@@ -169,7 +174,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     needs: ['git', 'python3'],
     note: "Linux only; needs the repository's history",
     tests: ['upgrade/upgrade.verify.ts'],
-    programs: { 'release-4439d0e0': 'test/verify/upgrade/pack-release.sh 4439d0e0', 'duckdb-python': DUCKDB },
+    programs: { ...release('7f6b73d3'), ...release('4439d0e0'), 'duckdb-python': DUCKDB },
   },
   tutorial: {
     minutes: 1,
@@ -190,7 +195,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 5,
     needs: ['cc', 'java', 'mvn', 'python3'],
     tests: ['queue.verify.ts', 'queue-versions.verify.ts'],
-    programs: { 'release-7f6b73d3': 'test/verify/upgrade/pack-release.sh 7f6b73d3' },
+    programs: release('7f6b73d3'),
     clients: { 'kafka-class': 'test/verify/security/install.sh' },
   },
   runtimes: {
@@ -210,7 +215,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 15,
     needs: ['curl', 'java', 'mvn', 'python3'],
     note: 'Linux only',
-    tests: ['test/verify/runbooks/'],
+    tests: ['runbooks/'],
     programs: { 'kafka-class': 'test/verify/security/install.sh' },
   },
   deployment: {
@@ -230,13 +235,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 3,
     needs: ['micromamba', 'apt-get'],
     tests: ['proxies/proxies.verify.ts'],
-    programs: {
+    programs: {},
+    clients: {
       traefik: fromConda('traefik'),
       grpcurl: fromConda('grpcurl'),
       haproxy: HAPROXY,
       nginx: `${unpack('nginx')} && ln -sf ../usr/sbin/nginx bin/`,
     },
-    maySkip: true,
   },
   console: {
     minutes: 4,
@@ -264,7 +269,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 5,
     needs: ['go'],
     tests: ['restore.verify.ts', 'released-bucket.verify.ts'],
-    programs: { versitygw: VERSITYGW, 'release-7f6b73d3': 'test/verify/upgrade/pack-release.sh 7f6b73d3' },
+    programs: { versitygw: VERSITYGW, ...release('7f6b73d3') },
   },
   'lake-alerts': {
     minutes: 20,

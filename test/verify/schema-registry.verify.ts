@@ -1,5 +1,4 @@
-/** Karapace 3 stores schemas in the compacted topic `_schemas`. The test runs only if it is on the PATH. */
-import { spawnSync } from 'node:child_process';
+/** Karapace 3 stores schemas in the compacted topic `_schemas`. */
 import { createSocket } from 'node:dgram';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +8,6 @@ import { freePorts } from './free-ports.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { RunningProgram } from './running-program.ts';
 
-const hasKarapace = spawnSync('sh', ['-c', 'command -v karapace']).status === 0;
 const cluster = new KillableCluster();
 
 function startRegistry(port: number, statsdPort: number): RunningProgram {
@@ -33,7 +31,7 @@ function schemaOf(version: number): object {
   return { type: 'record', name: 'Order', fields };
 }
 
-test.runIf(hasKarapace)('a new registry finds all schemas after compaction and a crash of all brokers', async () => {
+test('a new registry finds all schemas after compaction and a crash of all brokers', async () => {
   const [port, statsdPort] = (await freePorts(2)) as [number, number];
   const statsd = createSocket('udp4').bind(statsdPort, '127.0.0.1');
   onTestFinished(() => void statsd.close());

@@ -25,19 +25,20 @@ const VITEST = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--config',
 const USAGE_ERROR = 2;
 
 async function verify(check: Check, vitestOptions: readonly string[]): Promise<Outcome> {
-  const { programs, clients = {}, needs, tests, maySkip = false } = check;
+  const { programs, clients = {}, needs, tests } = check;
   const failures = installMissing(programs, PLACE);
   let hasFailed = false;
-  if (failures.length === 0 || maySkip) {
+  if (failures.length === 0) {
     failures.push(...installMissing(clients, PLACE));
-    hasFailed = !(await runContained(process.execPath, [...VITEST, ...tests, ...vitestOptions], PLACE));
+    // vitest matches parts of paths, and some files in subfolders have the same names.
+    const files = tests.map((name) => `test/verify/${name}`);
+    hasFailed = !(await runContained(process.execPath, [...VITEST, ...files, ...vitestOptions], PLACE));
   }
   // These come after the tests, whose output would bury them.
   for (const failure of failures) console.error(`\n${failure}`);
   if (!hasFailed && failures.length === 0) return { result: 'passed', missing: [] };
   const missing = [...needs, ...Object.keys({ ...programs, ...clients })].filter((each) => !isInstalled(each, PLACE));
-  if (hasFailed) return { result: 'failed', missing };
-  return { result: maySkip ? 'passed' : 'not installed', missing };
+  return { result: hasFailed ? 'failed' : 'not installed', missing };
 }
 
 async function verifyEach(names: readonly string[], vitestOptions: readonly string[]): Promise<void> {
