@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { drawChart } from './chart.ts';
-import { renderGoals } from './goals.ts';
 import { Histogram } from './histogram.ts';
 import { usageBetween } from './machine.ts';
 import { openLoop } from './open-loop.ts';
@@ -127,7 +126,7 @@ describe('tables', () => {
 
   test('ratios have their spread and are never infinite', () => {
     const rounds = renderReport([cell('produce-12', { Flotilla: [100, 300], Kafka: [100, 100] })], [environment]);
-    expect(rounds).toContain('2.00x (1.00–3.00)');
+    expect(rounds).toContain('about equal (1.00–3.00)');
     const zero = renderReport([cell('produce-12', { Flotilla: [100], Kafka: [0] })], [environment]);
     expect(zero).not.toContain('Infinity');
   });
@@ -148,22 +147,6 @@ describe("the output of Kafka's producer tool", () => {
   test('uses the last of two summaries', () => {
     expect(parseSteadyState(`${interval}\n${summary(5, 50)}\n${summary(2, 20)}\n`)).toEqual({ p50Ms: 2, p99Ms: 20 });
     expect(() => parseSteadyState(interval)).toThrow('not understood');
-  });
-});
-
-describe('goals', () => {
-  test('a ratio is met or missed', () => {
-    expect(renderGoals([cell('produce-12', { Flotilla: [120], Kafka: [100] })])).toContain('| 1.20x | ≥ 1.2x | yes |');
-    expect(renderGoals([cell('produce-12', { Flotilla: [119], Kafka: [100] })])).toContain('**no**');
-  });
-
-  test('a pause is judged by the worst round', () => {
-    expect(renderGoals([cell('failover-kill', { Flotilla: [100, 100, 301] }, 'pause, worst')])).toContain('**no**');
-    expect(renderGoals([cell('failover-kill', { Flotilla: [100, 100, 300] }, 'pause, worst')])).toContain('yes');
-  });
-
-  test('omits goals that were not measured', () => {
-    expect(renderGoals([cell('floor-append', { machine: [1] })])).toBeUndefined();
   });
 });
 

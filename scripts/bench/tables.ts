@@ -1,28 +1,29 @@
 /** Renders results as Markdown: a summary, and one table for each workload. */
-import { renderGoals } from './goals.ts';
 import type { Environment } from './machine.ts';
 import { renderRatio, renderSpread } from './number-format.ts';
 import { type CellResult, countedRuns, describeNoise, isNoisy, type RunResult, ratioOf, summarize } from './results.ts';
 import { WORKLOADS } from './workloads/index.ts';
 
 export function renderReport(cells: readonly CellResult[], environments: readonly Environment[]): string {
-  const parts = [environments.map(renderEnvironment).join('\n')];
-  const goals = renderGoals(cells);
-  if (goals !== undefined) parts.push(`### Against the goals\n\n${goals}`);
+  return `${environments.map(renderEnvironment).join('\n')}\n\n${renderWorkloads(cells)}\n`;
+}
+
+function renderWorkloads(cells: readonly CellResult[]): string {
+  const parts: string[] = [];
   const workloads = [...new Set(cells.map(({ workload }) => workload))];
   for (const workload of workloads) {
     const about = WORKLOADS.find(({ name }) => name === workload)?.about;
     const heading = `### ${workload}${about === undefined ? '' : `: ${about}`}`;
     parts.push(`${heading}\n\n${renderTable(cells.filter((cell) => cell.workload === workload))}`);
   }
-  return `${parts.join('\n\n')}\n`;
+  return parts.join('\n\n');
 }
 
 /** A table, with the machines and commits on which it was measured. */
 export function renderSummary(
   cells: readonly CellResult[],
   environments: readonly Environment[],
-  table: string = renderGoals(cells) ?? '',
+  table: string = renderWorkloads(cells),
 ): string {
   const machines = environments.map(({ cores, cpu, memoryGb, node, java }) =>
     [`${cores} × ${cpu}`, `${memoryGb} GB`, `Node ${node}`, ...(java === undefined ? [] : [java])].join(', '),

@@ -1,12 +1,12 @@
 /** The comparison's table and chart. Above 1, a ratio favours Flotilla, whichever way its figure is better. */
 import { escapeText } from '../chart.ts';
-import { number, renderRatio } from '../number-format.ts';
+import { isAboutEqual, number, renderRatio, renderVerdict } from '../number-format.ts';
 import { type CellResult, ratioOf, type Spread, summarize } from '../results.ts';
 
 const OURS = 'Flotilla';
 const THEIRS = 'Kafka';
 const FSYNCING = 'Kafka-fsync';
-const CHART = { width: 880, left: 370, right: 810, top: 64, rowHeight: 26 };
+const CHART = { width: 880, left: 370, right: 770, top: 64, rowHeight: 26 };
 
 export interface ComparedRow {
   readonly label: string;
@@ -58,6 +58,11 @@ export function renderComparison(rows: readonly ComparedRow[]): string {
   return [header, header.map(() => '---'), ...lines].map((line) => `| ${line.join(' | ')} |\n`).join('');
 }
 
+function colourOf(ratio: Spread): string {
+  if (isAboutEqual(ratio)) return '#ced4da';
+  return ratio.median >= 1 ? '#74b3f2' : '#ffa270';
+}
+
 export function drawComparison(rows: readonly ComparedRow[]): string {
   const { width, left, right, top, rowHeight } = CHART;
   const powers = rows.flatMap(({ ratio }) => [ratio.min, ratio.max].map(Math.log2)).filter(Number.isFinite);
@@ -69,13 +74,14 @@ export function drawComparison(rows: readonly ComparedRow[]): string {
     `<path d="M${x(tick)} ${top}V${bottom}" stroke="${tick === 1 ? '#495057' : '#e9ecef'}"/>`,
     `<text x="${x(tick)}" y="${bottom + 18}" text-anchor="middle">${tick}x</text>`,
   ]);
-  const bars = rows.flatMap(({ label, ratio: { median, min, max } }, at) => {
+  const bars = rows.flatMap(({ label, ratio }, at) => {
+    const { median, min, max } = ratio;
     const y = top + (at + 0.5) * rowHeight;
     return [
       `<text x="${left - 14}" y="${y + 4}" text-anchor="end">${escapeText(label)}</text>`,
-      `<path d="M${x(1)} ${y}H${x(median)}" stroke="${median >= 1 ? '#74b3f2' : '#ffa270'}" stroke-width="16"/>`,
+      `<path d="M${x(1)} ${y}H${x(median)}" stroke="${colourOf(ratio)}" stroke-width="16"/>`,
       `<path d="M${x(min)} ${y - 3}v6m0 -3H${x(max)}m0 -3v6" stroke="#212529"/>`,
-      `<text x="${width - 16}" y="${y + 4}" text-anchor="end" font-weight="600">${median.toFixed(2)}x</text>`,
+      `<text x="${width - 16}" y="${y + 4}" text-anchor="end" font-weight="600">${renderVerdict(ratio)}</text>`,
     ];
   });
   return [
