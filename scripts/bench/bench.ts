@@ -6,7 +6,6 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Command, Option } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
 import { build } from '../../test/support/build.ts';
@@ -20,7 +19,7 @@ import { FlotillaKind, type FlotillaOptions } from './flotilla-system.ts';
 import { GivenKind } from './given-system.ts';
 import { describeEnvironment, takeSnapshot, usageBetween } from './machine.ts';
 import { describeNativeRates } from './native-rates.ts';
-import { PeerKind, peerHome, runPeerTool } from './peer-system.ts';
+import { KAFKA_SCRIPT, PeerKind, peerHome, runPeerTool } from './peer-system.ts';
 import { drawPictures } from './pictures.ts';
 import { mergeCells, type Results } from './results.ts';
 import { Runner } from './runner.ts';
@@ -34,7 +33,6 @@ const FSYNC_PORT_OFFSET = 200;
 const EARLIER_PORT_OFFSET = 20;
 /** The length of each warm-up run on a new cluster. */
 const HEAT_SECONDS = 5;
-const KAFKA_SCRIPT = fileURLToPath(new URL('comparison/kafka.sh', import.meta.url));
 /** Waiting for more members would only lengthen the runs. */
 const PROMPT_GROUPS = 'group.initial.rebalance.delay.ms=0';
 const DEFAULTS = {

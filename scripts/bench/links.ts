@@ -2,7 +2,6 @@
  * `npx tsx scripts/bench/links.ts full|slow`: a backfill and small sends, either with twice the load that all
  * links carry, or while one broker's link drops to 5 Mbit/s. It needs root, `tc` and a build.
  */
-import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Command } from 'commander';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
@@ -13,7 +12,8 @@ import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { parseEndpoints } from '../../test/support/clients/raw-client.ts';
 import { metricTotal } from '../../test/support/metric-total.ts';
-import { ShapedCluster } from './shaped-cluster.ts';
+import { HostedCluster } from './hosted-cluster.ts';
+import { createHosts, isInPrivateNetwork, limit, runInPrivateNetwork, wireBytes } from './private-network.ts';
 
 const PARTITIONS = 60;
 const VALUE = Buffer.alloc(50_000, 'x');
@@ -37,16 +37,10 @@ const program = new Command('links')
   .parse();
 const options = program.opts<{ seconds: number; kafkajs: boolean }>();
 
-// As the first process of its namespaces, it takes the brokers and their interfaces along when it ends.
-if (process.pid !== 1 || process.env.FLOTILLA_UNSHARED === undefined) {
-  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const env = { ...process.env, FLOTILLA_UNSHARED: '1' };
-  process.exit(
-    spawnSync('unshare', ['-nmpf', '--mount-proc', '--kill-child', ...command], { stdio: 'inherit', env }).status ?? 1,
-  );
-}
+if (!isInPrivateNetwork) process.exit(runInPrivateNetwork(process.argv.slice(1)) ? 0 : 1);
 
-const cluster = new ShapedCluster();
+createHosts();
+const cluster = new HostedCluster();
 try {
   await cluster.start();
   for (const topic of ['bulk', 'small']) await cluster.cli('topics', 'create', topic, '--partitions', `${PARTITIONS}`);
@@ -61,11 +55,11 @@ async function measure(areAllFull: boolean): Promise<void> {
   const capacity = (MEGABITS * 1e6) / 8;
   const sendBulk = await (options.kafkajs ? kafkajsSender('bulk', VALUE) : directSender());
   const small = offer(10, await kafkajsSender('small', Buffer.alloc(100)));
-  if (areAllFull) for (const id of cluster.ids) cluster.limit(id, MEGABITS);
+  if (areAllFull) for (const id of cluster.ids) limit(id, MEGABITS);
   const bulk = offer((areAllFull ? 2 * capacity : 2e6) / VALUE.length, sendBulk);
   await sleep(WARM_UP_MS);
   const before = await counters(bulk);
-  if (!areAllFull) cluster.limit(1, 5);
+  if (!areAllFull) limit(1, 5);
   await sleep(options.seconds * 1000);
   const after = await counters(bulk);
   const grown = (name: keyof typeof before): number => after[name] - before[name];
@@ -95,7 +89,7 @@ async function counters(
 ): Promise<Record<'atMs' | 'entryBytes' | 'storedBytes' | 'wireBytes', number>> {
   const entryBytes = await metricTotal(cluster, 'raft_append_bytes_sent_total');
   const storedBytes = VALUE.length * bulk.filter(({ isStored }) => isStored).length;
-  return { atMs: performance.now(), entryBytes, storedBytes, wireBytes: cluster.wireBytes };
+  return { atMs: performance.now(), entryBytes, storedBytes, wireBytes: wireBytes() };
 }
 
 /** Sends at a fixed rate without awaiting anything. The result grows as sends end. */

@@ -15,6 +15,8 @@ import { promisify } from 'node:util';
 import type { Endpoint } from '../../test/support/clients/raw-client.ts';
 import type { System, SystemKind } from './system.ts';
 
+export const KAFKA_SCRIPT = join(import.meta.dirname, 'comparison/kafka.sh');
+
 const run = promisify(execFile);
 const PORTS_PER_SLOT = 10;
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;

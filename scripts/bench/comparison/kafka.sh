@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka on loopback with its default settings, and its tools. peer-system.ts describes the commands.
 # With a keystore among its properties, each broker also has a TLS listener, five ports above its other one.
+# `serve FILE` runs one broker with these properties in the foreground.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -37,8 +38,12 @@ configure() {
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT \
     controller.listener.names=CONTROLLER "controller.quorum.voters=$voters" \
     default.replication.factor=3 min.insync.replicas=2 "$@" >"$directory/server.properties"
-  [ -d "$directory/data" ] ||
-    "${java[@]}" kafka.tools.StorageTool format -t AAAAAAAAAAAAAAAAAAAAAQ -c "$directory/server.properties" >&2
+  format "$directory/server.properties"
+}
+
+# The data directory lies beside the properties.
+format() {
+  [ -d "$(dirname "$1")/data" ] || "${java[@]}" kafka.tools.StorageTool format -t AAAAAAAAAAAAAAAAAAAAAQ -c "$1" >&2
 }
 
 launch() {
@@ -66,6 +71,7 @@ case $command in
   install) install ;;
   start) for id in $ids; do configure "$id" "$@"; done; launch $ids ;;
   restart) launch "$1" ;;
+  serve) format "$1"; exec "${java[@]}" "${broker_flags[@]}" kafka.Kafka "$1" ;;
   stop) stop ;;
   wipe) stop; rm -rf "$home"/node[0-9]* ;;
   produce) tool org.apache.kafka.tools.ProducerPerformance "$@" ;;
