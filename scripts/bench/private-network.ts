@@ -4,6 +4,9 @@ import { execSync, spawnSync } from 'node:child_process';
 export const HOSTS = [1, 2, 3];
 export const isInPrivateNetwork = process.pid === 1 && process.env.FLOTILLA_UNSHARED !== undefined;
 
+/** All brokers see a client under one address, from which they derive its gateway. */
+const CLIENT_ADDRESS = '10.77.0.1';
+
 const sh = (...commands: string[]): string => execSync(commands.join(' && '), { encoding: 'utf8' });
 
 export const addressOfHost = (id: number): string => `10.77.${id}.2`;
@@ -24,13 +27,19 @@ export function runInPrivateNetwork(args: readonly string[]): boolean {
 
 export function createHosts(): void {
   if (!isInPrivateNetwork) throw new Error("This would change the machine's own network");
-  sh('mount -t tmpfs none /run', 'sysctl -qw net.ipv4.ip_forward=1');
+  sh(
+    'mount -t tmpfs none /run',
+    'sysctl -qw net.ipv4.ip_forward=1',
+    'ip link set lo up',
+    `ip addr add ${CLIENT_ADDRESS} dev lo`,
+  );
   for (const id of HOSTS) {
     sh(
       `ip netns add b${id}`,
       `ip link add v${id} mtu 9000 type veth peer eth0 mtu 9000 netns b${id}`,
       `ip addr add 10.77.${id}.1/24 dev v${id}`,
       `ip link set v${id} up`,
+      `ip route add ${addressOfHost(id)} dev v${id} src ${CLIENT_ADDRESS}`,
       `ip -n b${id} addr add ${addressOfHost(id)}/24 dev eth0`,
       `ip -n b${id} link set lo up`,
       `ip -n b${id} link set eth0 up`,

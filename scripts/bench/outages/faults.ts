@@ -24,6 +24,7 @@ export interface Fault {
 const peersOf = (victim: number): number[] => HOSTS.filter((id) => id !== victim);
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
+  none: { label: 'None', inflict: () => {} },
   kill: { label: 'kill -9', inflict: ({ cluster, victim }) => cluster.broker(victim).end('SIGKILL') },
   restart: {
     label: 'Rolling restart',
