@@ -4,6 +4,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { STALL_MS } from '../../src/broker/findings/recent-activity.ts';
+import { TICK_MS } from '../../src/std/shared-timer.ts';
 import { pause } from '../chaos/clients/network.ts';
 import type { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
 import { TOPIC } from '../chaos/workload/workload.ts';
@@ -102,9 +104,10 @@ test('a process that stalls', () =>
   expectNamed(/Broker 2 keeps stalling/, async () => {
     for (let count = 0; count < 6; count++) {
       cluster.pause(2);
-      await pause(700);
+      // A stall is measured from the next tick on.
+      await pause(TICK_MS + STALL_MS + 50);
       cluster.resume(2);
-      await pause(300);
+      await pause(1000);
     }
   }));
 
