@@ -27,7 +27,8 @@ case $1 in
   confluent-js)
     # Its install script downloads or compiles librdkafka. npm would not run it again for a package that is there.
     rm -rf "$there/confluent-js"
-    npm install --loglevel=error --save-exact --prefix "$there/$1" @confluentinc/kafka-javascript@1.11.1
+    # If it compiles, it uses the system's OpenSSL and zlib instead of downloading their sources.
+    CKJS_LINKING=dynamic npm install --loglevel=error --save-exact --prefix "$there/$1" @confluentinc/kafka-javascript@1.11.1
     (cd "$there/$1" && node -e "import('@confluentinc/kafka-javascript').catch((error) => { console.error(error.message); process.exit(1); })")
     cp "$here/node-members.mjs" "$there/$1"
     command="node '$there/$1/node-members.mjs' $1"
