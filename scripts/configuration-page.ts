@@ -86,7 +86,8 @@ ${topicRows.join('\n')}
 ## Group configs
 
 Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`. They need
-[feature level](upgrades.md#feature-levels) 13. Those for dead letters and backoff need 15. \`consumer.*\` applies to groups with
+[feature level](upgrades.md#feature-levels) 13. Those for dead letters and backoff need 15, and order by key needs 16.
+\`consumer.*\` applies to groups with
 \`group.protocol=consumer\` from each member's next heartbeat, and the others apply to [share groups](queues.md).
 The group need not exist, and its configs stay when it is deleted. At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have
 configs.

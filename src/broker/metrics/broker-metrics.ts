@@ -241,7 +241,7 @@ function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: Metr
     raft_degradations_total: [
       'Times that the broker began to give up leaderships and clients, because it was much slower than its peers',
       'degradations',
-      'any increase: the broker has a slow disk or lacks CPU',
+      'any increase: the broker has a slow disk or network, or lacks CPU',
     ],
     raft_disk_stalls_total: [
       'Times that a flush waited for longer than raft.disk.stall.limit.ms',
