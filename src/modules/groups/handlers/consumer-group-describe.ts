@@ -10,6 +10,7 @@ import { type AnyHandler, defineHandler, type RequestContext } from '../../../br
 import { GROUP, TOPIC } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { consumerGroupDescribeApi } from '../../../kafka-protocol/messages/consumer-group-describe.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { ConsumerGroupDescription } from '../consumer/describe-consumer-group.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 
@@ -18,9 +19,7 @@ export function consumerGroupDescribeHandler(coordinator: GroupCoordinator): Any
     api: consumerGroupDescribeApi,
     access: [GROUP.describe, TOPIC.describe],
     async handle({ groupIds, includeAuthorizedOperations }, context) {
-      const groups = await Promise.all(
-        [...new Set(groupIds)].map((groupId) => describe(coordinator, groupId, context)),
-      );
+      const groups = await mapInBatches([...new Set(groupIds)], (groupId) => describe(coordinator, groupId, context));
       return {
         groups: groups.map((group) =>
           includeAuthorizedOperations && group.errorCode === ErrorCode.NONE

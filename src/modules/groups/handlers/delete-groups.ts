@@ -6,6 +6,7 @@ import { GROUP } from '../../../broker/security/rights.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { deleteGroupsApi } from '../../../kafka-protocol/messages/delete-groups.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 
 export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
@@ -19,11 +20,10 @@ export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditL
     api: deleteGroupsApi,
     access: [GROUP.delete],
     async handle({ groupsNames }, context) {
-      const answers = [...new Set(groupsNames)].map(async (groupId) => ({
+      const results = await mapInBatches([...new Set(groupsNames)], async (groupId) => ({
         groupId,
         errorCode: context.isAllowed(GROUP.delete, groupId) ? await deleteGroup(groupId) : GROUP.delete.errorCode,
       }));
-      const results = await Promise.all(answers);
       const deleted = results
         .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
         .map(({ groupId }) => shortened(groupId));

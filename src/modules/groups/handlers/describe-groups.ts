@@ -9,6 +9,7 @@ import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch
 import { GROUP } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type DescribeGroupsResponse, describeGroupsApi } from '../../../kafka-protocol/messages/describe-groups.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import type { GroupDescription } from '../group-requests.ts';
 
@@ -19,12 +20,10 @@ export function describeGroupsHandler(coordinator: GroupCoordinator): AnyHandler
     api: describeGroupsApi,
     access: [GROUP.describe],
     async handle({ groups, includeAuthorizedOperations }, context) {
-      const described = await Promise.all(
-        [...new Set(groups)].map((groupId) =>
-          context.isAllowed(GROUP.describe, groupId)
-            ? describeGroup(coordinator, groupId, context.apiVersion)
-            : withoutMembers(groupId, '', GROUP.describe.errorCode),
-        ),
+      const described = await mapInBatches([...new Set(groups)], (groupId) =>
+        context.isAllowed(GROUP.describe, groupId)
+          ? describeGroup(coordinator, groupId, context.apiVersion)
+          : withoutMembers(groupId, '', GROUP.describe.errorCode),
       );
       if (!includeAuthorizedOperations) return { groups: described };
       return {

@@ -14,6 +14,7 @@ import { GROUP, TOPIC } from '../../../broker/security/rights.ts';
 import type { RequestOf } from '../../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type OffsetFetchResponse, offsetFetchApi } from '../../../kafka-protocol/messages/offset-fetch.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import type { OffsetAnswer } from '../group-offsets.ts';
 import { TOPIC_IDS_SINCE_VERSION, withTopicNames } from './with-topic-names.ts';
@@ -37,11 +38,8 @@ export function offsetFetchHandler(coordinator: GroupCoordinator): AnyHandler {
       const { requireStable } = request;
       if (context.apiVersion >= 8) {
         const fetch = context.apiVersion >= TOPIC_IDS_SINCE_VERSION ? fetchGroupByIds : fetchGroup;
-        const groups = await Promise.all(
-          distinctBy(request.groups, (group) => (group.topics === null ? group.groupId : group)).map((group) =>
-            fetch(coordinator, { ...group, requireStable }, context),
-          ),
-        );
+        const wanted = distinctBy(request.groups, (group) => (group.topics === null ? group.groupId : group));
+        const groups = await mapInBatches(wanted, (group) => fetch(coordinator, { ...group, requireStable }, context));
         return { topics: [], groups };
       }
       const { topics, errorCode } = await fetchGroup(coordinator, request, context);

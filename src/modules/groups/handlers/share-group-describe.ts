@@ -7,6 +7,7 @@ import {
   type DescribedShareGroup,
   shareGroupDescribeApi,
 } from '../../../kafka-protocol/messages/share-group-describe.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 
 export function shareGroupDescribeHandler(coordinator: GroupCoordinator): AnyHandler {
@@ -14,12 +15,12 @@ export function shareGroupDescribeHandler(coordinator: GroupCoordinator): AnyHan
     api: shareGroupDescribeApi,
     access: [GROUP.describe, TOPIC.describe],
     async handle({ groupIds, includeAuthorizedOperations }, context) {
-      const groups = [...new Set(groupIds)].map(async (groupId) => {
+      const groups = await mapInBatches([...new Set(groupIds)], async (groupId) => {
         const group = await describe(coordinator, groupId, context);
         if (!includeAuthorizedOperations || group.errorCode !== ErrorCode.NONE) return group;
         return { ...group, authorizedOperations: operationsOnGroup(context.rights, groupId) };
       });
-      return { groups: await Promise.all(groups) };
+      return { groups };
     },
   });
 }

@@ -14,6 +14,7 @@ import {
   deleteShareGroupOffsetsApi,
   describeShareGroupOffsetsApi,
 } from '../../../kafka-protocol/messages/share-group-offsets.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import type { ShareResult } from '../share/share-calls.ts';
 import type { ShareGroups } from '../share/share-groups.ts';
@@ -28,10 +29,9 @@ export function describeShareGroupOffsetsHandler(coordinator: GroupCoordinator):
     api: describeShareGroupOffsetsApi,
     access: [GROUP.describe, TOPIC.describe, TOPIC.read],
     handle: async ({ groups, includeFailures }, context) => ({
-      groups: await Promise.all(
-        distinctBy(groups, (each) => each.groupId).map((group) =>
-          describe(coordinator, group, includeFailures, context),
-        ),
+      groups: await mapInBatches(
+        distinctBy(groups, (each) => each.groupId),
+        (group) => describe(coordinator, group, includeFailures, context),
       ),
     }),
   });

@@ -12,6 +12,7 @@ import {
   describeTransactionsApi,
 } from '../../../kafka-protocol/messages/describe-transactions.ts';
 import { groupBy } from '../../../std/group-by.ts';
+import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { TransactionPartition } from '../transaction-command.ts';
 import type { TransactionCoordinator } from '../transaction-coordinator.ts';
 import type { TransactionalId } from '../transactional-id.ts';
@@ -44,7 +45,7 @@ export function describeTransactionsHandler(
           topics: topics.filter(({ topic }) => context.rights.has(TOPIC.describe, topic)),
         };
       };
-      return { transactionStates: await Promise.all([...new Set(transactionalIds)].map(describe)) };
+      return { transactionStates: await mapInBatches([...new Set(transactionalIds)], describe) };
     },
   });
 }
