@@ -10,6 +10,7 @@ import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 
 const TIMEOUT_MS = 120_000;
+const FAILOVER_CLOSES = /is stopping|The coordinator has changed/;
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
@@ -46,7 +47,7 @@ export class KillableCluster {
       rmSync(this.directory, { recursive: true, force: true });
       expect(exitedUnexpectedly).toEqual([]);
       // A broker closes the connection on an unsupported request, and clients hide that by retrying.
-      expect(log.filter((line) => line.includes('"event":"client-dropped"') && !line.includes('is stopping'))).toEqual(
+      expect(log.filter((line) => line.includes('"event":"client-dropped"') && !FAILOVER_CLOSES.test(line))).toEqual(
         [],
       );
     });
