@@ -34,7 +34,8 @@ const CONCURRENT_BACKOFF_MS = 1;
 
 export class Router {
   readonly #options: RouterOptions;
-  readonly #routes = new Map<string, { readonly broker: Endpoint; readonly connection: Connection }>();
+  readonly #routes = new Map<string, Endpoint>();
+  readonly #connections = new Map<string, Connection>();
   #lookups = 0;
 
   constructor(options: RouterOptions) {
@@ -47,12 +48,12 @@ export class Router {
     const { api, version, body, codeOf } = request;
     const name = JSON.stringify(addressee);
     for (const deadlineMs = performance.now() + deliveryTimeoutMs; ; ) {
+      let connection: Connection | undefined;
       try {
-        if (!this.#routes.has(name)) {
-          const broker = await this.#find(addressee);
-          this.#routes.set(name, { broker, connection: await openConnection(broker, requestTimeoutMs) });
-        }
-        const { broker, connection } = this.#routes.get(name)!;
+        const broker = this.#routes.get(name) ?? (await this.#find(addressee));
+        this.#routes.set(name, broker);
+        // As in real clients, all batches for a broker share a connection. A broker takes a second for a replacement.
+        connection = await this.#connect('key' in addressee ? name : `${broker.host}:${broker.port}`, broker);
         onRequest?.(api, broker);
         const response = await connection.request(api, version, body, requestTimeoutMs);
         const code = codeOf(response);
@@ -63,7 +64,8 @@ export class Router {
         expectNone(api.name, code);
         return response;
       } catch (error) {
-        this.#routes.get(name)?.connection.close();
+        connection?.close();
+        for (const [key, each] of this.#connections) if (each === connection) this.#connections.delete(key);
         this.#routes.delete(name);
         if (isRefusal(error) || performance.now() >= deadlineMs) throw error;
         await sleep(RETRY_BACKOFF_MS);
@@ -72,8 +74,18 @@ export class Router {
   }
 
   close(): void {
-    for (const { connection } of this.#routes.values()) connection.close();
+    for (const connection of this.#connections.values()) connection.close();
+    this.#connections.clear();
     this.#routes.clear();
+  }
+
+  async #connect(key: string, broker: Endpoint): Promise<Connection> {
+    if (!this.#connections.has(key)) {
+      const opened = await openConnection(broker, this.#options.requestTimeoutMs);
+      if (this.#connections.has(key)) opened.close();
+      else this.#connections.set(key, opened);
+    }
+    return this.#connections.get(key)!;
   }
 
   async #find(addressee: Addressee): Promise<Endpoint> {
