@@ -183,7 +183,8 @@ export abstract class Coordinator<
 
   /** The local shard of a key. The shard itself checks that it leads. */
   shardOf(key: string): OwnShard | ErrorCode {
-    if (this.obstacle !== undefined) return ErrorCode.UNSUPPORTED_VERSION;
+    // The metadata may be outdated. If it is not, FindCoordinator tells the client why it gets no coordinator.
+    if (this.obstacle !== undefined) return ErrorCode.NOT_COORDINATOR;
     return this.#shards.get(this.#placementOf(key)?.partition ?? -1) ?? ErrorCode.NOT_COORDINATOR;
   }
 

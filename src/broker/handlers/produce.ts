@@ -159,7 +159,8 @@ function refusalOf(
     const { errorCode } = TRANSACTIONAL_ID.write;
     if (!context.isAllowed(TRANSACTIONAL_ID.write, request.transactionalId)) return { errorCode, message: null };
     if (cluster.image.featureLevel < LEVEL.transactions) {
-      return { errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL };
+      // A coordinator has accepted the producer, so this broker's metadata is outdated.
+      return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: TRANSACTIONS_NEED_LEVEL };
     }
   }
   return undefined;

@@ -85,7 +85,7 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     return result;
   }
 
-  /** Why the cluster cannot have KIP-848 groups yet, if it cannot. */
+  /** Why the cluster cannot have KIP-848 groups yet. A broker without the group's shard may lack the metadata. */
   get consumerObstacle(): string | undefined {
     const { featureLevel } = this.core.cluster.image;
     if (featureLevel >= LEVEL.consumerGroups) return undefined;
@@ -94,10 +94,8 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
 
   shareGroupsOf(groupId: string): ShareGroups | Verdict {
     const shard = this.shardOf(groupId);
-    return (
-      refuseShareGroup(groupId, this.core.cluster.image) ??
-      (typeof shard === 'number' ? { errorCode: shard } : shard.shares)
-    );
+    if (typeof shard === 'number') return { errorCode: shard };
+    return refuseShareGroup(groupId, this.core.cluster.image) ?? shard.shares;
   }
 
   protected createExtension(): ConsumerOffsetsExtension {

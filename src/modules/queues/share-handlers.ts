@@ -106,7 +106,10 @@ function memberOf(
   if (!context.isAllowed(GROUP.read, member.groupId)) return { errorCode: GROUP.read.errorCode };
   if (member.memberId === '' || Buffer.byteLength(member.memberId) > ID_BYTES_MAX)
     return invalid(`MemberId must have 1 to ${ID_BYTES_MAX} bytes`);
-  return refuseShareGroup(member.groupId, cluster.image) ?? member;
+  const refusal = refuseShareGroup(member.groupId, cluster.image);
+  if (refusal?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return refusal ?? member;
+  // A coordinator has accepted the member, so this broker's metadata is outdated.
+  return { ...refusal, errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND };
 }
 
 /** A partition that is named twice gets one result, for the batches of both. */

@@ -116,6 +116,7 @@ import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
 import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-volumes.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
+import { unknownLevel } from './unknown-level.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
@@ -173,6 +174,7 @@ export const STORIES = {
   holeInBackup,
   stalledRestore,
   compactedAbort,
+  unknownLevel,
   storedDeletions,
   recoveredRetention,
   restoredRetention,

@@ -26,12 +26,12 @@ export function consumerGroupHeartbeatHandler(coordinator: GroupCoordinator): An
       if (request.subscribedTopicNames?.some((name) => !context.isAllowed(TOPIC.describe, name))) {
         return heartbeatError(TOPIC.describe.errorCode);
       }
-      const { consumerObstacle } = coordinator;
-      if (consumerObstacle !== undefined) return heartbeatError(ErrorCode.UNSUPPORTED_VERSION, consumerObstacle);
       const refusal = refuse(request, context.apiVersion, coordinator.config.assignors);
       if (refusal !== undefined) return refusal;
       const shard = coordinator.shardOf(request.groupId);
       if (typeof shard === 'number') return heartbeatError(shard);
+      const { consumerObstacle } = coordinator;
+      if (consumerObstacle !== undefined) return heartbeatError(ErrorCode.UNSUPPORTED_VERSION, consumerObstacle);
       const noRoom = request.memberEpoch === 0 ? coordinator.refuseNewGroup(request.groupId, context) : undefined;
       if (noRoom !== undefined) return heartbeatError(ErrorCode.GROUP_MAX_SIZE_REACHED, noRoom);
       const { clientId, clientHost, principal } = context;

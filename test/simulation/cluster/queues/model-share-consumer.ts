@@ -29,7 +29,6 @@ const MOVED: readonly number[] = [
   // From a broker with outdated metadata.
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCode.UNSUPPORTED_VERSION,
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
   // A late request on an abandoned connection has replaced the session.
   ErrorCode.SHARE_SESSION_NOT_FOUND,
