@@ -597,13 +597,14 @@ export class ClusterSimulation {
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
     await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
-    if (this.#queues !== undefined) await this.#drain(this.#queues);
+    if (this.#queues !== undefined) await this.#drain(this.#queues, core);
   }
 
-  async #drain(queues: QueueWorkload): Promise<void> {
-    queues.drain();
-    // The members also need time for the records of the calm period.
-    const limitMs = CONVERGE_MS + this.plan.calmMs;
+  async #drain(queues: QueueWorkload, core: readonly SimulatedNode[]): Promise<void> {
+    queues.drain(core);
+    // The members also need time for the records of the calm period. A crashed one keeps its partitions for a session,
+    // by its coordinator's clock.
+    const limitMs = CONVERGE_MS / Math.min(1, ...this.plan.clockRates) + this.plan.calmMs;
     if (!(await this.#runUntil(this.#time.now + limitMs, () => queues.backlog() === undefined)))
       throw new Violation(`${limitMs} ms after everything healed, ${queues.backlog()}`);
     await this.#settle(queues.stop(), CONVERGE_MS, 'Closing the share consumers');
@@ -813,7 +814,9 @@ export class ClusterSimulation {
   }
 
   async #judge(core: readonly SimulatedNode[]): Promise<Verdict> {
-    const read = await this.#settle(this.#workload.readEverything(), CONVERGE_MS, 'Reading everything at the end');
+    // A calm period leaves thousands of tiny objects in the bucket, which are read one by one.
+    const readMs = CONVERGE_MS + (this.plan.tier === undefined ? 0 : this.plan.calmMs);
+    const read = await this.#settle(this.#workload.readEverything(), readMs, 'Reading everything at the end');
     this.#history.nemesis(Mark.finalReads, read);
     for (const workload of [...this.#workloads, this.#kafkajs]) {
       if (workload?.readLast) await this.#settle(workload.readLast(), CONVERGE_MS, `Reading ${workload.name}`);

@@ -30,8 +30,8 @@ export class BrokerClocks {
   }
 
   /** Otherwise the brokers may have no time at all. */
-  get mustAgree(): boolean {
-    const areRunning = this.#nodes.every(({ state }) => state === 'running');
+  mustAgree(healed: readonly SimulatedNode[]): boolean {
+    const areRunning = this.#nodes.every((node) => node.state === 'running' && healed.includes(node));
     return this.#nodes.every(isAboutRight) || (this.#hasMajority && areRunning);
   }
 

@@ -8,6 +8,7 @@ import type { ClusterPlan } from '../cluster-plan.ts';
 import { TOPIC_NAMES, TRIMMED } from '../cluster-workload.ts';
 import { COMBINED } from '../combined/combined-plan.ts';
 import type { Coverage } from '../coverage.ts';
+import type { SimulatedNode } from '../simulated-node.ts';
 import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
 import type { BrokerClocks } from './broker-clocks.ts';
@@ -58,9 +59,9 @@ export class QueueWorkload {
     this.#ended = this.#run().catch(this.#options.client.broken);
   }
 
-  drain(): void {
-    const { mustAgree, slowestMs } = this.#options.clocks;
-    this.#horizonMs = mustAgree ? slowestMs + DELAY_MAX_MS : 0;
+  drain(healed: readonly SimulatedNode[]): void {
+    const { clocks } = this.#options;
+    this.#horizonMs = clocks.mustAgree(healed) ? clocks.slowestMs + DELAY_MAX_MS : 0;
     this.#isDraining = true;
     for (const member of this.#members) member.phase = 'draining';
   }
