@@ -320,7 +320,7 @@ describe('Produce', () => {
     broker.addTopic('a', [1]);
     const error = async (body: object) => (await ask(0, 9, body)).responses[0].partitionResponses[0].errorCode;
     expect(await error(request(2, { a: [0] }))).toBe(ErrorCode.INVALID_REQUIRED_ACKS);
-    expect(await error(request(-1, { a: [0] }, 'tx'))).toBe(ErrorCode.INVALID_TXN_STATE);
+    expect(await error(request(-1, { a: [0] }, 'tx'))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     expect(broker.partition('a').produced).toEqual([]);
   });
 
