@@ -27,6 +27,7 @@ test('a higher rate counts for Flotilla, and a higher latency against it, in noi
     '| A & B | records/s | 200 | 100 | about equal (1.00–3.00) |',
     '| A & B: p50 | ms | 4 | 2 | 0.50x (0.50–0.50) |',
   ]);
+  expect(rows[0]!.ratio.median).toBe(2);
   expect(drawComparison(rows)).toMatch(/A &amp; B<.*>about equal<.*p50<.*>0.50x</s);
 });
 

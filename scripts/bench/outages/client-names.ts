@@ -1,7 +1,6 @@
-import { KafkaClient } from '../../../src/client/kafka-client.ts';
+import { createClient } from '../../../src/cli/connection-options.ts';
+import type { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { findCoordinatorApi } from '../../../src/kafka-protocol/messages/find-coordinator.ts';
-import { connectSocket } from '../../../src/node/net/node-network.ts';
-import { nodeClock, nodeTimers } from '../../../src/node/node-time.ts';
 import { parseEndpoints } from '../../../test/support/clients/raw-client.ts';
 import { partitionsFor } from './topic.ts';
 
@@ -17,14 +16,7 @@ export class ClientNames {
   constructor(brokers: string[], victim: number) {
     this.#brokers = brokers;
     this.#victim = victim;
-    this.#client = new KafkaClient({
-      bootstrap: parseEndpoints(brokers.join()),
-      connect: connectSocket,
-      timers: nodeTimers,
-      clock: nodeClock,
-      clientId: 'admin',
-      timeoutMs: 60_000,
-    });
+    this.#client = createClient({ bootstrapServer: parseEndpoints(brokers.join()), timeout: 60 });
   }
 
   /** Kafka has no gateways. It names several leaders, and any id will do. */

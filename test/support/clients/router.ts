@@ -52,7 +52,7 @@ export class Router {
       try {
         const broker = this.#routes.get(name) ?? (await this.#find(addressee));
         this.#routes.set(name, broker);
-        // As in real clients, all batches for a broker share a connection. A broker takes a second for a replacement.
+        // As in real clients, all batches for a broker share a connection. The broker would close older ones.
         connection = await this.#connect('key' in addressee ? name : `${broker.host}:${broker.port}`, broker);
         onRequest?.(api, broker);
         const response = await connection.request(api, version, body, requestTimeoutMs);
