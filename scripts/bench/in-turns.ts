@@ -1,3 +1,4 @@
+import { markdownTable } from './markdown-table.ts';
 import { number, renderRatio, renderSpread } from './number-format.ts';
 import { spreadOf } from './results.ts';
 
@@ -17,11 +18,11 @@ export async function inTurns(
       console.error(`[round ${round + 1}/${rounds}, ${name}] ${text.join('; ')}`);
     }
   }
-  console.log(`| | ${sides.map(({ name }) => name).join(' | ')} | ratio |\n|---|---|---|---|`);
-  for (const figure of Object.keys(sides[0]!.results[0]!)) {
+  const rows = Object.keys(sides[0]!.results[0]!).map((figure) => {
     const [first, second] = sides.map(({ results }) => results.map((figures) => figures[figure]!));
     const ratio = spreadOf(second!.map((value, round) => value / first![round]!));
     const cells = [first!, second!].map((values) => renderSpread(spreadOf(values)!));
-    console.log(`| ${figure} | ${cells.join(' | ')} | ${renderRatio(ratio)} |`);
-  }
+    return [figure, ...cells, renderRatio(ratio)];
+  });
+  console.log(markdownTable(['', ...sides.map(({ name }) => name), 'ratio'], rows));
 }

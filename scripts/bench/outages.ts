@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { Argument, Command } from 'commander';
 import { wholeNumber } from '../../src/cli/option-values.ts';
 import { build } from '../../test/support/build.ts';
+import { markdownTable } from './markdown-table.ts';
 import { FAULTS } from './outages/faults.ts';
 import { installLibrdkafka } from './outages/librdkafka-clients.ts';
 import { type Pauses, renderPauses } from './outages/pauses.ts';
@@ -60,5 +61,5 @@ function table(kind: keyof Pauses): string {
     ...labels,
     ...clients.map((client) => renderPauses(runs.map((pauses) => pauses[kind][client]!))),
   ]);
-  return [header, header.map(() => '---'), ...lines].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+  return markdownTable(header, lines);
 }

@@ -1,5 +1,6 @@
 /** Renders results as Markdown: a summary, and one table for each workload. */
 import type { Environment } from './machine.ts';
+import { markdownTable } from './markdown-table.ts';
 import { renderRatio, renderSpread } from './number-format.ts';
 import { type CellResult, countedRuns, describeNoise, isNoisy, type RunResult, ratioOf, summarize } from './results.ts';
 import { WORKLOADS } from './workloads/index.ts';
@@ -50,7 +51,7 @@ function renderTable(cells: readonly CellResult[]): string {
   const header = ['', ...systems, ...others.map((other) => `${first} / ${other}`), 'runs', 'other CPU'];
   const rows = cells.flatMap((cell) => rowsOf(cell, systems));
   const remarks = cells.flatMap(remarksOf);
-  const table = [header, header.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n');
+  const table = markdownTable(header, rows);
   return remarks.length === 0 ? table : `${table}\n\n${remarks.map((remark) => `- ${remark}`).join('\n')}`;
 }
 

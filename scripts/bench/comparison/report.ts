@@ -1,5 +1,6 @@
 /** The comparison's table and chart. Above 1, a ratio favours Flotilla, whichever way its figure is better. */
 import { escapeText } from '../chart.ts';
+import { markdownTable } from '../markdown-table.ts';
 import { isAboutEqual, number, renderRatio, renderVerdict } from '../number-format.ts';
 import { type CellResult, ratioOf, type Spread, summarize } from '../results.ts';
 
@@ -55,7 +56,7 @@ export function renderComparison(rows: readonly ComparedRow[]): string {
     ...(hasFsync ? [rounded(theirsWithFsync)] : []),
   ]);
   const header = ['Work', 'Unit', OURS, THEIRS, `${OURS}'s advantage`, ...(hasFsync ? [`${THEIRS} with fsync`] : [])];
-  return [header, header.map(() => '---'), ...lines].map((line) => `| ${line.join(' | ')} |\n`).join('');
+  return `${markdownTable(header, lines)}\n`;
 }
 
 function colourOf(ratio: Spread): string {
