@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Lints and type-checks the example's Python. Calls to PySpark are checked too if run.sh has installed it.
+# Lints and type-checks the example's Python, and lints any other files given by absolute path.
+# Calls to PySpark are checked too if run.sh has installed it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -10,6 +11,6 @@ tools=$cache/lint/bin
 
 pyspark=--ignore-missing-imports
 if [ -e "$cache/venv/installed" ]; then pyspark=--python-executable=$cache/venv/bin/python; fi
-"$tools/ruff" check --no-cache
-"$tools/ruff" format --no-cache --check
+"$tools/ruff" check --no-cache . "$@"
+"$tools/ruff" format --no-cache --check . "$@"
 "$tools/mypy" --strict --cache-dir="$cache/lint/mypy" "$pyspark" pipeline/*.py harness/*.py
