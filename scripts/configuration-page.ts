@@ -87,10 +87,9 @@ ${topicRows.join('\n')}
 
 Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`. They need
 [feature level](upgrades.md#feature-levels) 13. Those for dead letters and backoff need 15, and order by key needs 16.
-\`consumer.*\` applies to groups with
-\`group.protocol=consumer\` from each member's next heartbeat, and the others apply to [share groups](queues.md).
-The group need not exist, and its configs stay when it is deleted. At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have
-configs.
+\`consumer.*\` applies to groups with \`group.protocol=consumer\` from each member's next heartbeat, and the others
+apply to [share groups](queues.md). The group need not exist, and its configs stay when it is deleted.
+At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have configs.
 
 A \`consumer.*\` value outside the controller's bounds fails with INVALID_CONFIG. If the bounds move later, the value is clamped. The
 heartbeat interval must be below the session timeout; if clamping breaks that, a third of the timeout is used.
