@@ -53,17 +53,20 @@ async function planMove(
   say: Say,
 ): Promise<() => Promise<void>> {
   const to = directories.walFolder;
+  const data = await NodeDisk.at(directories.data);
+  const store = await storedIdentity(data);
+  if (store === undefined) throw new Error(`${directories.data} has no ${META_FILE}. Check log.dirs and its volume`);
+  const unfinished = await unfinishedMove(data);
+  if (unfinished !== undefined && !(isSame(unfinished.from, from) && isSame(unfinished.to, to))) {
+    throw new Error(
+      `First finish the interrupted move from ${unfinished.from} to ${unfinished.to}. If the new volume is full or has failed, free some space or mount another one at its path`,
+    );
+  }
   if (isSame(from, to)) {
     throw new Error(
       `The properties still keep the WAL in ${from}. Change or remove wal.dir first, and pass its former value as --from`,
     );
   }
-  const data = await NodeDisk.at(directories.data);
-  const store = await storedIdentity(data);
-  if (store === undefined) throw new Error(`${directories.data} has no ${META_FILE}. Check log.dirs and its volume`);
-  const unfinished = await unfinishedMove(data);
-  if (unfinished !== undefined && !(isSame(unfinished.from, from) && isSame(unfinished.to, to)))
-    throw new Error(`First finish the interrupted move from ${unfinished.from} to ${unfinished.to}`);
   if (directories.wal !== undefined) refuseForeignFiles(await (await NodeDisk.at(to)).list('.'));
   const source = await findWal(from, store.storeId);
   const target = await findWal(to, store.storeId);

@@ -114,6 +114,21 @@ test('move-wal moves the WALs of all brokers, and none starts on half a WAL', as
   expect(await cluster.cli('consume', 'orders')).toBe('first\nsecond\n');
 });
 
+test('move-wal says how to go on when the new volume fails, and finishes on its replacement', async () => {
+  configure(`wal.dir=${at('new')}`);
+  fs.mkdirSync(at('new'));
+  for (const name of segments('wal')) fs.copyFileSync(at(`wal/${name}`), at(`new/${name}`));
+  fs.mkdirSync(at(`new/${segments('wal').at(-1)}.new`));
+  await expect(moveWal('wal')).rejects.toThrow('copyfile');
+  configure(`wal.dir=${at('wal')}`);
+  await expect(moveWal('wal')).rejects.toThrow('mount another one at its path');
+  configure(`wal.dir=${at('new')}`);
+  fs.rmSync(at('new'), { recursive: true });
+  await moveWal('wal');
+  await cluster.spawn(1, { 'wal.dir': at('new') }).serves(2);
+  expect(await cluster.cli('consume', 'orders')).toBe('first\nsecond\n');
+});
+
 test('move-wal resumes after a power loss, although a killed broker had not synced its last write', async ({
   skip,
 }) => {
