@@ -114,7 +114,7 @@ function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {
       broker: brokerId,
       severity: 'warning',
       problem: `Broker ${brokerId} (${host}:${port}) keeps restarting`,
-      cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes. It is crashing or being killed`,
+      cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes. Unless you restarted it, it is crashing or being killed`,
       consequence: 'Each time, its partitions change leaders and its replicas have to catch up',
       remedy: 'Check its last log lines before each start',
     };
