@@ -29,6 +29,15 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     replace: 'const listsAll = false &&',
   },
   {
+    name: 'isolated-broker-keeps-its-clients',
+    bug: 'An isolated broker keeps saying that there is no leader, and librdkafka never asks another one',
+    harness: 'story',
+    story: 'deadEnds',
+    file: 'src/broker/handlers/dead-ends.ts',
+    find: 'direct.deadEndSinceMs ??=',
+    replace: 'direct.deadEndSinceMs =',
+  },
+  {
     name: 'cut-hides-leaders',
     bug: 'A broker denies the leaders behind a cut link',
     harness: 'cluster',

@@ -17,7 +17,7 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   const { audit } = broker.services;
   const groups = fakeCoordinator(broker, random);
   const handlers = createHandlers(broker.services);
-  handlers.add(findCoordinatorHandler([groups, transactions]));
+  handlers.add(findCoordinatorHandler(broker.services, [groups, transactions]));
   for (const handler of groupHandlers(groups, audit)) handlers.add(handler);
   for (const handler of transactionHandlers({ ...broker.services, transactions, groups })) handlers.add(handler);
   const unused = () => undefined;

@@ -84,8 +84,8 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     },
   },
   clients: {
-    minutes: 3,
-    needs: ['java', 'mvn', 'python3', 'go'],
+    minutes: 4,
+    needs: ['java', 'mvn', 'python3', 'go', 'cc'],
     tests: ['clients.verify.ts'],
     programs: {},
     clients: {

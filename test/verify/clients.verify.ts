@@ -1,5 +1,5 @@
 /** Transactions of client libraries in other languages, unchanged. Each reads back with its own consumer. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { DrivenClient } from './clients/driven-client.ts';
 import { installedLibraries } from './install-programs.ts';
@@ -7,7 +7,7 @@ import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
 
 const LIBRARIES = installedLibraries('client', ['librdkafka', 'java-3.9', 'java-4.3', 'franz-go', 'sarama']);
-const cluster = new KillableCluster();
+const cluster = new KillableCluster({}, { brokerLinks: true });
 const PLACES = ['a 0', 'a 1', 'b 0'];
 const FENCED = /: error .*(fence|epoch)/i;
 
@@ -50,6 +50,24 @@ describe.each(LIBRARIES)('%s', (library) => {
     // The reader gets to the end only when the open transaction is aborted.
     expect(await read()).toEqual([]);
     await expect(client.run('commit p')).rejects.toThrow(/: error .*(fence|epoch|abort)/i);
+  });
+
+  test('leaves an isolated broker that was its only leader and its coordinator', async () => {
+    const { id, client } = await prepare(library, 'isolated');
+    const producers = ['p', 'q', 'r', 's', 't', 'u'];
+    const open = (name: string) => `open ${name} ${id}-${name} 120000`;
+    const transact = (name: string) => client.run(`begin ${name}`, `send ${name} ${id}-a 0 ${name}`, `commit ${name}`);
+    for (const name of producers) await client.run(open(name)).then(() => transact(name));
+    await cluster.isolateLeader(`${id}-a`, async () => {
+      for (const name of producers) {
+        const startOver = async (error: Error): Promise<never> => {
+          await client.run(open(name));
+          throw error;
+        };
+        await vi.waitFor(() => transact(name).catch(startOver), { timeout: 45_000 });
+      }
+    });
+    expect((await cluster.values(`${id}-a`)).slice(producers.length)).toEqual(expect.arrayContaining(producers));
   });
 
   const protocols = library === 'sarama' ? ['classic'] : ['classic', 'consumer'];

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { ClientNetwork } from '../chaos/clients/network.ts';
 import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
+import { compileShim } from '../chaos/faults/compile.ts';
 import { readCommitted, type TextRecord } from '../support/clients/committed-records.ts';
 import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 
 const TIMEOUT_MS = 120_000;
-const FAILOVER_CLOSES = /is stopping|The coordinator has changed/;
+const FAILOVER_CLOSES = /is stopping|The coordinator has changed|reaches no majority/;
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
@@ -21,13 +22,17 @@ export class KillableCluster {
   #brokers!: ChaosCluster;
   #network!: ClientNetwork;
 
-  constructor(properties: Readonly<Record<string, string>> = {}) {
+  constructor(properties: Readonly<Record<string, string>> = {}, { brokerLinks = false } = {}) {
     beforeAll(async () => {
+      const shim = brokerLinks ? compileShim(this.directory) : { path: undefined };
+      if ('missing' in shim) throw new Error(shim.missing);
       this.#brokers = await ChaosCluster.open({
         directory: join(this.directory, 'cluster'),
         chaosDirectory: join(this.directory, 'chaos'),
         port: Number(process.env.FLOTILLA_PORT ?? 28_400),
         nodes: 3,
+        shim: shim.path,
+        brokerLinks,
         properties: {
           'group.initial.rebalance.delay.ms': '0',
           // State is restored from topics that have been compacted.
@@ -69,6 +74,14 @@ export class KillableCluster {
     await this.#brokers.kill(...ids);
     await meanwhile?.();
     await this.#brokers.heal();
+  }
+
+  /** Cuts the leader of partition 0 off from the other brokers, but not from clients. Needs `brokerLinks`. */
+  async isolateLeader(topic: string, meanwhile: () => Promise<unknown>): Promise<void> {
+    const leader = await this.#network.leaderOf(topic, 0, performance.now() + TIMEOUT_MS);
+    const id = this.#brokers.ids.find((each) => this.#brokers.kafkaPort(each) === leader!.port)!;
+    for (const other of this.#brokers.ids) if (other !== id) this.#brokers.cut(id, other);
+    await meanwhile().finally(() => this.#brokers.heal());
   }
 
   /** Stops a broker gracefully, and starts it again. */

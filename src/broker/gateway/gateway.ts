@@ -121,7 +121,7 @@ export class Gateway {
       withConnectionOrder(this.#produce(), services),
       this.#fetch(fetch),
       withForwardedCommits(this.#parts, options.commit, groups),
-      withPendingCoordinator(findCoordinatorHandler(coordinators), cluster),
+      withPendingCoordinator(findCoordinatorHandler(services, coordinators), cluster),
       ...offsets.map((each) => this.#offsets(each)),
     ];
   }
@@ -277,10 +277,10 @@ export class Gateway {
  */
 function withPendingCoordinator(ordinary: AnyHandler, cluster: Cluster): AnyHandler {
   const handle = async (request: unknown, context: RequestContext): Promise<unknown> => {
-    const response = (await ordinary.handle(request, context)) as { readonly errorCode?: number };
+    const response = (await ordinary.handle(request, context)) as { readonly errorCode?: number } | undefined;
     const own = cluster.addressOf(cluster.brokerId, context.listener);
     const isPending =
-      response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE &&
+      response?.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE &&
       (request as { readonly keyType: number }).keyType === GROUP_KEY_TYPE;
     if (!isPending || own === undefined || !isKafkajs(ApiKey.FindCoordinator, context)) return response;
     return { errorCode: ErrorCode.NONE, errorMessage: null, nodeId: -1, host: own.host, port: own.port };

@@ -8,6 +8,7 @@ import { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinat
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { GROUP } from '../security/rights.ts';
+import { closeDeadEnd, type DeadEndServices } from './dead-ends.ts';
 
 interface Located {
   readonly key: string;
@@ -18,17 +19,17 @@ interface Located {
   readonly port: number;
 }
 
-export function findCoordinatorHandler(coordinators: readonly Coordinator[]): AnyHandler {
+export function findCoordinatorHandler(services: DeadEndServices, coordinators: readonly Coordinator[]): AnyHandler {
   return defineHandler({
     api: findCoordinatorApi,
     access: [...new Set(coordinators.map(({ definition }) => definition.right))],
     async handle(request, context) {
-      const locateHere = (key: string, keyType: number) => locate(coordinators, context, key, keyType);
-      if (context.apiVersion >= 4) {
-        const { keyType, coordinatorKeys } = request;
-        return { coordinators: await Promise.all(coordinatorKeys.map((key) => locateHere(key, keyType))) };
-      }
-      const { key: _, ...located } = await locateHere(request.key, request.keyType);
+      const isBatched = context.apiVersion >= 4;
+      const keys = isBatched ? request.coordinatorKeys : [request.key];
+      const results = await Promise.all(keys.map((key) => locate(coordinators, context, key, request.keyType)));
+      if (closeDeadEnd(services, findCoordinatorApi.key, context, () => results)) return undefined;
+      if (isBatched) return { coordinators: results };
+      const { key: _, ...located } = results[0]!;
       return located;
     },
   });

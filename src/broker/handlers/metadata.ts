@@ -17,6 +17,7 @@ import { type AnyHandler, defineHandler, type RequestContext } from '../network/
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { operationsOnCluster, operationsOnTopic } from './authorized-operations.ts';
 import { mayCreateTopic } from './create-topics.ts';
+import { closeDeadEnd } from './dead-ends.ts';
 import { distinctBy } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { lingeringBrokers } from './lingering-brokers.ts';
@@ -167,11 +168,15 @@ function unknownTopic(errorCode: ErrorCode, name: string | null, topicId: string
 
 function respond(
   services: HandlerServices,
-  { includeClusterAuthorizedOperations }: MetadataRequest,
+  { topics: named, includeClusterAuthorizedOperations }: MetadataRequest,
   context: RequestContext,
   topics: TopicResponse[],
 ): MetadataResponse | undefined {
   const { cluster } = services;
+  // Monitoring tools poll the list of all topics, and need it most during an outage.
+  const results = (): { readonly errorCode: number }[] =>
+    named?.length ? topics.flatMap((topic) => [topic, ...topic.partitions]) : [];
+  if (closeDeadEnd(services, metadataApi.key, context, results)) return undefined;
   const listed = listedBrokers(services, context, lingeringBrokers(services, context));
   if (listed === undefined) return undefined;
   const { brokers, controllerId } = listed;

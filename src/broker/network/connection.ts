@@ -85,6 +85,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   mayIdle = false;
   holdsLocks: (() => boolean) | undefined;
   resendsSafely: boolean | undefined;
+  deadEndSinceMs: number | undefined;
   /** Its user and the pattern of its client id, in words. */
   holder = clientName({});
   /** It belongs to the command line or the console. */
@@ -351,6 +352,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#unservedBytes -= sizeBytes;
     const waitingSinceMs = this.#frameTimes.take();
     if (apiKey === ApiKey.ApiVersions) this.apiVersionsVersion ??= apiVersion;
+    if (apiKey !== ApiKey.Metadata && apiKey !== ApiKey.FindCoordinator) this.deadEndSinceMs = undefined;
 
     if (this.#isClosed && !isPipelined) {
       this.#environment.requestMemory.release(sizeBytes);

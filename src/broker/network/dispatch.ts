@@ -33,6 +33,8 @@ export interface DirectConnection {
   holdsLocks?: (() => boolean) | undefined;
   /** True if its client could safely have sent each Produce request again. Undefined before the first one. */
   resendsSafely?: boolean | undefined;
+  /** Since when it has only looked for leaders or coordinators that this broker does not know. */
+  deadEndSinceMs?: number | undefined;
   whenClosed(listener: () => void): void;
 }
 

@@ -16,6 +16,7 @@ import { TrustingClient } from '../../cluster/progress/trusting-client.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { StoryCluster } from '../story-cluster.ts';
+import { deadEnds } from './dead-ends.ts';
 
 const BOUNDS = { sendMs: 5_000, otherMs: 11_000 };
 const LISTING_MS = 1_000;
@@ -27,6 +28,7 @@ export const CUT_STORIES = {
   cutController,
   lateLink,
   listedBrokers,
+  deadEnds,
 };
 
 async function holdFault(seed: number, fault: HeldFaultName): Promise<void> {

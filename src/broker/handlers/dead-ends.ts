@@ -1,0 +1,36 @@
+/**
+ * Clients look for leaders and coordinators on a connection that they already have. A broker in the minority knows
+ * none, so they would keep asking it while the majority works. Closing the connection sends them to another broker.
+ */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { RequestContext } from '../network/dispatch.ts';
+import { isKafkajs, isOwnTool } from '../network/known-clients.ts';
+import type { HandlerServices } from './handler-services.ts';
+
+/** The first responses tell the client of the other brokers. */
+const PATIENCE_MS = 2_000;
+
+export type DeadEndServices = Pick<HandlerServices, 'cluster' | 'clock'>;
+
+/**
+ * Returns true if it has closed the connection. `results` lists the topics, partitions or coordinators looked up.
+ * kafkajs leaves through its gateway, and operators must be able to inspect a broker in the minority.
+ */
+export function closeDeadEnd(
+  { cluster, clock }: DeadEndServices,
+  apiKey: number,
+  context: RequestContext,
+  results: () => readonly { readonly errorCode: number }[],
+): boolean {
+  const { direct } = context;
+  if (direct === undefined || isKafkajs(apiKey, context) || isOwnTool(context.clientId)) return false;
+  if (!cluster.isInMinority) {
+    direct.deadEndSinceMs = undefined;
+    return false;
+  }
+  if (!results().some(({ errorCode }) => errorCode !== ErrorCode.NONE)) return false;
+  direct.deadEndSinceMs ??= clock.monotonicMs();
+  if (clock.monotonicMs() - direct.deadEndSinceMs < PATIENCE_MS) return false;
+  context.closeConnection('This broker reaches no majority, so the client should ask another one');
+  return true;
+}
