@@ -205,6 +205,12 @@ describe('Metadata', () => {
     expect(broker.created[0]).toMatchObject({ partitionCount: -1, replicationFactor: -1 });
   });
 
+  test('creates 1,000 topics for one request, and the rest for its retry', async () => {
+    const request = wanted(...Array.from({ length: 1001 }, (_, at) => `new-${at}`));
+    expect((await ask(3, 5, request)).topics.slice(-2)).toMatchObject([{ errorCode: 0 }, { errorCode: 5 }]);
+    expect((await ask(3, 5, request)).topics.at(-1)).toMatchObject({ errorCode: 0 });
+  });
+
   test('does not auto-create if the request, config or name forbids it, and omits no entry', async () => {
     const errors = ({ topics }: { topics: { errorCode: number }[] }) => topics.map(({ errorCode }) => errorCode);
     const forbidden = { ...wanted('x', 'no/slash'), allowAutoTopicCreation: false };

@@ -30,6 +30,8 @@ type RequestedTopic = NonNullable<MetadataRequest['topics']>[number];
 
 const REFRESH_TIMEOUT_MS = 2000;
 const AUTO_CREATE_TIMEOUT_MS = 10_000;
+/** For one request, whose topics could otherwise fill the heap. Clients ask again for the rest. */
+const AUTO_CREATED_MAX = 1_000;
 /** Creation errors that may be temporary. Clients retry only if Metadata reports LEADER_NOT_AVAILABLE. */
 const NOT_YET: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.REQUEST_TIMED_OUT,
@@ -104,8 +106,9 @@ async function describeWithUnknown(
     for (const topic of topics) {
       if (topic.topicId !== ZERO_UUID || topic.name === null || !isLegal(topic) || forbidden.has(topic)) continue;
       if (findTopic(cluster, topic) !== undefined) continue;
-      if (mayCreateTopic(context, topic.name)) names.add(topic.name);
-      else failures.set(topic.name, TOPIC.create.errorCode);
+      if (!mayCreateTopic(context, topic.name)) failures.set(topic.name, TOPIC.create.errorCode);
+      else if (names.size < AUTO_CREATED_MAX) names.add(topic.name);
+      else failures.set(topic.name, ErrorCode.LEADER_NOT_AVAILABLE);
     }
     if (names.size > 0) await createTopics(services, [...names], failures, context);
   }
