@@ -83,6 +83,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const admin = new AdminHttp({
     cluster,
     raft: driver,
+    storeId: membership.store.storeId,
     session: membership.store.session,
     // A rolling restart must not continue before this broker can lead.
     isServing: () => isServing() && !driver.isReplaying,

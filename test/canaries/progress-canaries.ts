@@ -38,6 +38,15 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     replace: 'direct.deadEndSinceMs =',
   },
   {
+    name: 'ready-on-an-empty-disk',
+    bug: 'A broker on a new disk is ready before its partitions are copied, so the operator replaces the next disk',
+    harness: 'story',
+    story: 'disksInTurn',
+    file: 'src/broker/cluster/placement/unfilled-successor.ts',
+    find: 'if (successor === undefined) continue;',
+    replace: 'continue;',
+  },
+  {
     name: 'cut-hides-leaders',
     bug: 'A broker denies the leaders behind a cut link',
     harness: 'cluster',

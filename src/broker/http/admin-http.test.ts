@@ -17,7 +17,12 @@ beforeEach(() => {
   isServing = true;
   admin = new AdminHttp({
     cluster: broker.services.cluster,
-    raft: { all: () => groups, leaderOf: (id: number) => leaders.get(id) } as unknown as RaftGroups,
+    raft: {
+      all: () => groups,
+      get: (id: number) => groups.find((each) => each.groupId === id),
+      leaderOf: (id: number) => leaders.get(id),
+    } as unknown as RaftGroups,
+    storeId: '1',
     session: 4,
     isServing: () => isServing,
     async *events() {},
@@ -38,7 +43,7 @@ function addGroup(
 ): void {
   const member = (each: number) => ({ replicaId: replicaId(each), brokerId: brokerId(each), storeId: `${each}` });
   const membership = { voters: voters.map(member), votersOutgoing: [], learners: learners.map(member) };
-  groups.push({ groupId: groupId(id), role, isReady: true, membership } as unknown as RaftGroup);
+  groups.push({ groupId: groupId(id), replicaId: 1, role, isReady: true, membership } as unknown as RaftGroup);
   if (inSync === undefined) return;
   leaders.set(id, {
     groupId: groupId(id),

@@ -9,6 +9,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { electionAdvice } from '../cluster/membership/election-advice.ts';
 import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 import { lostGroups } from '../cluster/placement/is-lost-for-good.ts';
+import { unfilledSuccessor } from '../cluster/placement/unfilled-successor.ts';
 
 export interface Scrubs {
   readonly report: object;
@@ -19,6 +20,7 @@ export interface Scrubs {
 export interface AdminHttpOptions {
   readonly cluster: Cluster;
   readonly raft: RaftGroups;
+  readonly storeId: string;
   /** How many times a broker has started on this data directory. */
   readonly session: number;
   /** False during startup and graceful shutdown. */
@@ -77,7 +79,8 @@ export class AdminHttp {
   #obstacle(): { readonly reason: string; readonly leaderless?: string } | undefined {
     const { cluster, raft } = this.#options;
     if (!this.#options.isServing()) return { reason: 'It is starting or stopping' };
-    if (!cluster.image.brokers.has(cluster.brokerId)) {
+    // The registration of a lost data directory does not count.
+    if (cluster.image.brokers.get(cluster.brokerId)?.storeId !== this.#options.storeId) {
       return {
         reason:
           this.#options.joinObstacle?.() ??
@@ -105,11 +108,15 @@ export class AdminHttp {
       // A learner adds no redundancy, so a rolling disk replacement must wait for it. Metadata learners are permanent,
       // unless they are replacing the vote of this broker's lost data directory.
       const isLearner = membership.learners.some((learner) => learner.brokerId === cluster.brokerId);
-      if (isLearner && (isVoter || groupId !== METADATA_GROUP_ID)) {
-        return { reason: `${what()} is still being replicated to this broker: wait before stopping another broker` };
-      }
+      if (isLearner && (isVoter || groupId !== METADATA_GROUP_ID)) return this.#stillReplicating(groupId);
     }
-    return undefined;
+    const unfilled = unfilledSuccessor(cluster, raft);
+    return unfilled === undefined ? undefined : this.#stillReplicating(unfilled);
+  }
+
+  #stillReplicating(groupId: GroupId): { readonly reason: string } {
+    const name = groupName(this.#options.cluster.image, groupId);
+    return { reason: `${name} is still being replicated to this broker: wait before stopping another broker` };
   }
 
   #electionAdvice({ membership }: RaftGroup): string {

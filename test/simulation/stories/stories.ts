@@ -20,6 +20,7 @@ import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { delayedTransactions } from './delayed-transactions.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
+import { disksInTurn } from './disks-in-turn.ts';
 import { earlierRejects } from './earlier-rejects.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { evictedProducers } from './evicted-producers.ts';
@@ -122,6 +123,7 @@ import { wrongClocks } from './wrong-clocks.ts';
 export const STORIES = {
   ...CUT_STORIES,
   shortPauses,
+  disksInTurn,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
