@@ -23,7 +23,7 @@ const VALUES: Readonly<Record<string, string>> = {
   '…': '2000000',
 };
 /** They need processes, tables or a second cluster, so the tests of those run them. */
-const RUN_ELSEWHERE = /^(upgrade|check|broker|restore|lake status)\b/;
+const RUN_ELSEWHERE = /^(upgrade|check|broker|restore|lake status|local start)\b/;
 
 function commandsOfPages(): string[] {
   const text = PAGES.map((page) => readFileSync(join(DOCS, page), 'utf8')).join('\n');
