@@ -42,8 +42,16 @@ function addGroup(
   { voters, learners }: { voters: number[]; learners: number[] } = { voters: [1, 2, 3], learners: [] },
 ): void {
   const member = (each: number) => ({ replicaId: replicaId(each), brokerId: brokerId(each), storeId: `${each}` });
-  const membership = { voters: voters.map(member), votersOutgoing: [], learners: learners.map(member) };
-  groups.push({ groupId: groupId(id), replicaId: 1, role, isReady: true, membership } as unknown as RaftGroup);
+  const learner = (each: number) => ({ ...member(each), replicaId: replicaId(3 + each) });
+  const membership = { voters: voters.map(member), votersOutgoing: [], learners: learners.map(learner) };
+  const own = learners.includes(1) ? learner(1) : member(1);
+  groups.push({
+    groupId: groupId(id),
+    replicaId: own.replicaId,
+    role,
+    isReady: true,
+    membership,
+  } as unknown as RaftGroup);
   if (inSync === undefined) return;
   leaders.set(id, {
     groupId: groupId(id),

@@ -105,10 +105,9 @@ export class AdminHttp {
           reason: `${what()} is not caught up here: wait while it replicates from broker ${announced.leader}`,
         };
       }
-      // A learner adds no redundancy, so a rolling disk replacement must wait for it. Metadata learners are permanent,
-      // unless they are replacing the vote of this broker's lost data directory.
+      // A learner adds no redundancy, so a rolling disk replacement must wait for it. Metadata learners can be permanent.
       const isLearner = membership.learners.some((learner) => learner.brokerId === cluster.brokerId);
-      if (isLearner && (isVoter || groupId !== METADATA_GROUP_ID)) return this.#stillReplicating(groupId);
+      if (isLearner && groupId !== METADATA_GROUP_ID) return this.#stillReplicating(groupId);
     }
     const unfilled = unfilledSuccessor(cluster, raft);
     return unfilled === undefined ? undefined : this.#stillReplicating(unfilled);
