@@ -135,6 +135,7 @@ try {
     await run(older, 'restart', `${id}`);
   }
   await upgrade(ids.length);
+  await run(newer, 'start', '--keep-level');
   await rollBack();
   await upgrade(ids.length, '--raise');
   await expectLevel(true);
