@@ -41,6 +41,13 @@ async function startTransfer(term = 1) {
   return { receiver, replica, peer, receive, drain };
 }
 
+it("a transfer continues when the leader starts one to the replica's predecessor", async () => {
+  const { replica, receive, drain } = await startTransfer();
+  receive({ kind: 'catchUpStart', id: 2, groupId: 7, from: 1, to: 9, term: 1 });
+  receive({ kind: 'catchUpOpen', index: 5, term: 1, membership: encodeMembership(replica.membership) });
+  expect(drain()).toEqual(['catchUpPosition', 'catchUpAbort', 'catchUpInstalled']);
+});
+
 describe('a follower whose bulk channel was full', () => {
   it('still reports that a transfer has succeeded', async () => {
     const { replica, receive, drain } = await startTransfer();

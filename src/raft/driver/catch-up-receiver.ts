@@ -44,7 +44,9 @@ export class CatchUpReceiver {
   }
 
   #start(peer: Peer, item: Extract<CatchUpItem, { kind: 'catchUpStart' }>): void {
-    const replica = this.#context.replicas.get(item.groupId);
+    const own = this.#context.replicas.get(item.groupId);
+    // A transfer to a lost replica of this broker must not disturb the one to its successor.
+    const replica = own?.replicaId === item.to ? own : undefined;
     // A leader runs one catch-up per follower, so it has aborted the previous one. That message may have been lost.
     const before = replica === undefined ? undefined : this.#receiving.get(replica);
     if (before?.isFrom(peer) === true) before.fail('The leader started another transfer');
@@ -76,7 +78,7 @@ export class CatchUpReceiver {
   #followAgain(peer: Peer, replica: GroupReplica, item: Extract<CatchUpItem, { kind: 'catchUpStart' }>): void {
     const { core, replicaId } = replica;
     const announced = peer.leaderships.get(item.groupId);
-    if (core === undefined || core.leaderId !== 0 || replicaId !== item.to || announced?.receiver !== replicaId) return;
+    if (core === undefined || core.leaderId !== 0 || announced?.receiver !== replicaId) return;
     if (announced.leader !== item.from || announced.term !== item.term || item.term < core.term || !peer.live) return;
     const { nowMs } = this.#context;
     this.#context.step(replica, { kind: 'leaderAnnounced', nowMs, leader: item.from, term: item.term });
@@ -87,7 +89,7 @@ export class CatchUpReceiver {
     item: Extract<CatchUpItem, { kind: 'catchUpStart' }>,
   ): string | undefined {
     const core = replica?.core;
-    if (replica === undefined || core === undefined || replica.replicaId !== item.to) return 'Unknown replica';
+    if (replica === undefined || core === undefined) return 'Unknown replica';
     if (core.term !== item.term || core.leaderId !== item.from) return 'The replica follows another leader';
     if (replica.frozen) return 'Another snapshot transfer is running';
     // Catch-ups of spare replicas may be slow, so they have a separate limit.

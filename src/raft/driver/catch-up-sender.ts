@@ -77,6 +77,7 @@ export class CatchUpSender {
     if (replica.removed || replica.role !== 'leader' || replica.currentTerm !== term) return;
     if (
       peer?.link === undefined ||
+      peer.link.storeId !== replica.memberOf(follower)?.storeId ||
       !isCountedOn(this.#context, replica, peer) ||
       replica.withholding.isFrom(peer.brokerId)
     ) {

@@ -58,11 +58,17 @@ export function inSyncBrokers(context: DriverServices, replica: ReplicaView): re
     else if (
       (!core.isBehindSince(member.replicaId, since) || waitsForLink(context, core, member, since)) &&
       !replica.withholding.isFrom(member.brokerId) &&
+      !hasSuccessor(replica, member) &&
       isFollowing(context, replica, member.brokerId)
     )
       inSync.push(member.brokerId);
   }
   return inSync;
+}
+
+/** The voter is lost, and what its broker reports is about the learner that replaces it. */
+function hasSuccessor({ membership }: ReplicaView, voter: Member): boolean {
+  return membership.learners.some((each) => each.brokerId === voter.brokerId && each.replicaId > voter.replicaId);
 }
 
 /** A backlog that waits for a full link is not the follower's lag, as long as it keeps up with the commits. */

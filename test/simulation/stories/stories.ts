@@ -58,6 +58,7 @@ import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
+import { diskReplacedAtOnce, diskReplacedInMove, diskReplacedLate } from './long-refills.ts';
 import { lostForGood } from './lost-for-good.ts';
 import { lostBackupLists, lostListAndObject, lostListsOfDeletedTopic, lostTieredLists } from './lost-lists.ts';
 import { mergedFiles } from './merged-files.ts';
@@ -124,6 +125,9 @@ export const STORIES = {
   ...CUT_STORIES,
   shortPauses,
   disksInTurn,
+  diskReplacedAtOnce,
+  diskReplacedLate,
+  diskReplacedInMove,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,
