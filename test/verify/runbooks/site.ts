@@ -55,6 +55,8 @@ export class Site {
     await site.onAll(manual('deployment.md#with-systemd', 'flotilla check', 'systemctl enable'));
     await site.ready();
     await site.orders.create();
+    // A new topic needs only a majority, so a third replica may still be starting.
+    await site.ready();
     return site;
   }
 
