@@ -5,7 +5,7 @@ import { byName, nameOf } from '../client/topic-partition.ts';
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import type { SalvagedBroker, WithoutWalOptions } from '../offline-commands/without-wal.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import { afterText, lossText, mergeInternal, offsetsText, unusableText } from './recovery-report.ts';
+import { lossText, mergeInternal, offsetsText, stateLossText, unusableText } from './recovery-report.ts';
 import { withStopped } from './storage.ts';
 import { print, printError, table } from './terminal.ts';
 
@@ -35,14 +35,13 @@ function paragraphs(salvaged: SalvagedBroker): string[] {
     if (problem !== null) return { name, content: 'corrupt', loss: `everything. ${problem}` };
     if (isInternalTopic(topic) && lastWriteMs === null)
       return { name, content: 'no state yet', loss: lossIf('nothing, unless its first writes were still in the WAL') };
-    if (isInternalTopic(topic))
-      return { name, content: 'the state', loss: lossIf(`what was written${afterText(lastWriteMs)}`) };
+    if (isInternalTopic(topic)) return { name, content: 'the state', loss: lossIf(stateLossText(lastWriteMs)) };
     return { name, content: offsetsText(each), loss: lossIf(lossText(each) + unusableText(each)) };
   });
   rows.unshift({
     name: '(cluster metadata)',
     content: 'the state',
-    loss: lossIf(`what was written${afterText(metadataTimeMs)}`),
+    loss: lossIf(stateLossText(metadataTimeMs)),
   });
   const doubtful = partitions.filter((each) => !each.isKnown || each.problem !== null || each.unusableBytes > 0);
   return [

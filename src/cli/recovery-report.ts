@@ -124,9 +124,11 @@ function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, dama
   }
   if (action !== 'continue') return '-';
   if (isComplete) return 'nothing';
-  return endOffset === null
-    ? `what was written${afterText(lastWriteMs)}`
-    : lossText({ endOffset, stableOffset, lastWriteMs });
+  return endOffset === null ? stateLossText(lastWriteMs) : lossText({ endOffset, stableOffset, lastWriteMs });
+}
+
+export function stateLossText(lastWriteMs: number | null): string {
+  return lastWriteMs === null ? 'any writes that this copy lacks' : `what was written${afterText(lastWriteMs)}`;
 }
 
 export function lossText({
@@ -138,7 +140,7 @@ export function lossText({
   return `offsets from ${endOffset}${lastWriteMs === null ? '' : `, written${afterText(lastWriteMs)}`}${open}`;
 }
 
-export function afterText(timeMs: number | null): string {
+function afterText(timeMs: number | null): string {
   return timeMs === null ? '' : ` after ${new Date(timeMs).toISOString().slice(0, 19)}Z`;
 }
 

@@ -26,7 +26,7 @@ export function addStorageCommands(program: Command): void {
         if (options.force) return;
         await withClient(options, (client) => confirmCanDoWithout(client, ids, clusterIds)).catch((error: unknown) => {
           throw new Error(
-            `${messageOf(error)}\nNothing was moved, because these files may be the only copy of acknowledged records. Start the other brokers, and name one with -b. If they cannot start, see docs/recovery.md`,
+            `${messageOf(error)}\nNothing was moved, because these files may be the only copy of acknowledged records. The other brokers must be running, and -b must name one. If they cannot start, or a partition has no other replica, see docs/recovery.md`,
           );
         });
       };
