@@ -235,10 +235,15 @@ export class KafkajsWorkload implements Workload {
     }
   }
 
-  /** Each attempt uses new addresses, because some addresses may map to an unreachable gateway. */
+  /**
+   * Each attempt uses new addresses, because some may map to an unreachable gateway. It also starts at the next broker,
+   * because kafkajs never leaves a paused seed.
+   */
   async #insist(clientId: string, attempt: (view: ClusterView) => Promise<unknown>): Promise<void> {
-    for (let isDone = false; !isDone; ) {
-      const view = this.#newView(clientId, { settings: BRISK, address: undefined });
+    const ports = this.#options.client.bootstrap;
+    for (let isDone = false, turn = 0; !isDone; turn++) {
+      const bootstrap = ports.map((_, at) => ports[(at + turn) % ports.length]!);
+      const view = this.#newView(clientId, { settings: BRISK, address: undefined, bootstrap });
       const outcome = await attempt(view).then(() => undefined, asFailure);
       view.process.exit();
       isDone = outcome === undefined;
