@@ -179,6 +179,7 @@ export class ClusterServices {
       raft,
       partitions: () => registry.all(),
       lostGroups: () => lostGroups(stateMachine.image),
+      retiredStores: () => stateMachine.image.retiredStores,
       clock,
       timers,
       log: options.log,

@@ -2,6 +2,7 @@
 
 import type { Advice, Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
+import { majority } from '../../raft/core/quorum.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { capital } from '../../std/capital.ts';
@@ -9,6 +10,7 @@ import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { absentVoters, electionAdvice } from '../cluster/membership/election-advice.ts';
 import { VOTERS_MIN } from '../cluster/membership/metadata-membership.ts';
+import { expectedInSync } from '../cluster/placement/expected-in-sync.ts';
 import { hostsOf } from '../cluster/placement/hosts.ts';
 import { isLostForGood } from '../cluster/placement/is-lost-for-good.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
@@ -188,17 +190,12 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
 /** Covers only the partitions that this broker leads. */
 function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
   const inSync = ({ group }: PartitionLog): number => group.inSyncBrokers.length;
+  const expected = (log: PartitionLog): BrokerId[] => expectedInSync(cluster.image, log);
   const led = [...cluster.partitions()].filter(
-    (log) => log.isLeader && inSync(log) < Math.max(log.inSyncMin, log.group.membership.voters.length),
+    (log) => log.isLeader && inSync(log) < Math.max(log.inSyncMin, expected(log).length),
   );
   const missing = (logs: readonly PartitionLog[]): string => {
-    const brokers = new Set(
-      logs.flatMap(({ group }) =>
-        group.membership.voters
-          .map((voter) => voter.brokerId)
-          .filter((brokerId) => !group.inSyncBrokers.includes(brokerId)),
-      ),
-    );
+    const brokers = new Set(logs.flatMap((log) => expected(log).filter((id) => !log.group.inSyncBrokers.includes(id))));
     const live = cluster.liveBrokers();
     const [first] = brokers;
     const host =
@@ -214,6 +211,10 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     membership.voters.every(({ brokerId }) => cluster.liveBrokers().includes(brokerId));
   const refusing = led.filter((log) => inSync(log) < log.inSyncMin);
   if (refusing.length > 0) {
+    const hasMajority = refusing.some((log) => inSync(log) >= majority(log.group.membership.voters.length));
+    const alternative = hasMajority
+      ? 'temporarily lower min.insync.replicas of the topics'
+      : 'wait for those that are catching up';
     yield {
       code: 'too-few-replicas',
       broker: cluster.brokerId,
@@ -222,14 +223,14 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
         `${counted(refusing.length, 'partition')} led by broker ${cluster.brokerId} ${verb('reject', refusing.length)} writes`,
         names(refusing),
       ),
-      cause: `${missing(refusing)}, so the ISR is smaller than min.insync.replicas`,
+      cause: `${missing(refusing)}, so the ISR is smaller than ${hasMajority ? 'min.insync.replicas' : 'a majority'}`,
       consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough replicas are back',
       remedy: refusing.every(areAllLive)
-        ? `These brokers are running. Check their disks, and their network and that of broker ${cluster.brokerId}`
-        : 'Start these brokers, or temporarily lower min.insync.replicas of the topics',
+        ? `These brokers are running. Unless they are catching up, check their disks, and their network and that of broker ${cluster.brokerId}`
+        : `Start these brokers, or ${alternative}`,
     };
   }
-  const short = led.filter((log) => inSync(log) >= log.inSyncMin && inSync(log) < log.group.membership.voters.length);
+  const short = led.filter((log) => inSync(log) >= log.inSyncMin);
   const atLimit = short.filter((log) => inSync(log) === log.inSyncMin);
   if (atLimit.length > 0) {
     yield {
@@ -263,11 +264,11 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
 function whatHelps(membership: Membership, sources: Sources): Advice {
   const isThere = isLive(sources);
   const absent = absentVoters(membership, isThere);
-  const first = capital(electionAdvice(membership, isThere));
+  const { brokers, retiredStores } = sources.cluster.image;
+  const first = capital(electionAdvice(membership, isThere, retiredStores));
   if (absent.length === 0)
     return advise(`${first}. If no leader is elected, replicas are corrupt or have lost their WAL`, 'flotilla recover');
   // A recovery waits for every broker that may have a replica, and not only for this group's voters.
-  const { brokers, retiredStores } = sources.cluster.image;
   const offline = [...brokers.values()].filter((each) => !isThere(each.brokerId) && !retiredStores.has(each.storeId));
   const lost = [...new Set([...absent, ...offline.map(({ brokerId }) => brokerId)])].sort((a, b) => a - b);
   const own = absent.length === 1 ? 'its data' : 'their data';

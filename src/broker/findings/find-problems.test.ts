@@ -88,6 +88,15 @@ describe('findProblems()', () => {
     expect(codes(sources)[0]).toBe('too-few-replicas');
   });
 
+  test('advises a lower min.insync.replicas only if a majority is in sync', () => {
+    const { broker, logs, inSync, sources } = healthy();
+    for (const log of logs) log.inSyncMin = 3;
+    broker.live.delete(inSync.pop()!);
+    expect(findProblems(sources)[0]!.remedy).toContain('lower min.insync.replicas');
+    inSync.pop();
+    expect(findProblems(sources)[0]!.remedy).toBe('Start these brokers, or wait for those that are catching up');
+  });
+
   test('says which brokers have to start where there is no leader', () => {
     const { broker, sources } = healthy();
     broker.live.delete(2);

@@ -70,7 +70,9 @@ function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sou
 }
 
 function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
-  const names = partitionsOn(cluster.image, id, (each) => isMoving(each) && each.movedFrom?.includes(id) !== true);
+  const names = partitionsOn(cluster.image, id, ({ movedFrom, removing }) =>
+    movedFrom === undefined ? removing.some(({ brokerId }) => brokerId === id) : !movedFrom.includes(id),
+  );
   if (names.length === 0) return;
   yield {
     code: 'move-waits',

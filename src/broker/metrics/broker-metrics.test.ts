@@ -260,6 +260,9 @@ describe('createMetricsRegistry()', () => {
     Object.assign(first, { inSyncMin: 3 });
     Object.assign(second, { inSyncMin: 3 });
     expect(await counts()).toEqual([0, 1, 1, 1]);
+    // After a recovery, the survivor is the only voter.
+    Object.assign(first, { inSyncMin: 1, group: { inSyncBrokers: [1], membership: { voters: replicas(1) } } });
+    expect(await counts()).toEqual([0, 2, 1, 1]);
   });
 
   test('counts local leaderless partitions, and all of them on the controller', async () => {

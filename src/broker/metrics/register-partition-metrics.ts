@@ -3,6 +3,7 @@
  * quorum is lost.
  */
 import type { Registry } from 'prom-client';
+import { expectedInSync } from '../cluster/placement/expected-in-sync.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Description } from './collected-metric.ts';
 import { registerCounter, registerGauge, type Sample } from './collected-metric.ts';
@@ -106,7 +107,7 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
       help: 'Partitions with a replica out of the ISR, among those led here or leaderless',
       watch: 'above 0 while no broker restarts',
     },
-    (inSync, { group }) => inSync < group.membership.voters.length,
+    (inSync, log) => inSync < expectedInSync(cluster.image, log).length,
   );
   count(
     {

@@ -6,6 +6,7 @@ import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
 import { MOVED, MovingTopic, STEP_MS } from './moving-topic.ts';
+import { problemsAt } from './problems-at.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const BYTES_PER_SECOND = 262_144;
@@ -36,6 +37,36 @@ export async function diskReplacedInMove(seed: number): Promise<void> {
   await MovingTopic.of(cluster).move([1, victim.brokerId]);
   await cluster.time.runFor(COPY_MS / 3);
   await replaceDisk(cluster, victim);
+}
+
+/** One of two replicas is lost, so the other is the only voter during the copy. */
+export async function diskReplacedInPair(seed: number): Promise<void> {
+  const cluster = await halfCopied(seed, [1, 3]);
+  const problems = await problemsAt(cluster, cluster.nodes[1]!);
+  if (!problems.some(({ code }) => code === 'next-failure-stops-writes'))
+    throw new Violation('Doctor does not report that a partition has only one copy');
+}
+
+/** The new disk has no vote yet, so there is no election until the leader returns. */
+export async function leaderDiesInRefill(seed: number): Promise<void> {
+  const cluster = await halfCopied(seed, [1, 2, 3]);
+  cluster.nodes[0]!.crash(cluster.random, false);
+  await cluster.time.runFor(STEP_MS);
+  const problems = await problemsAt(cluster, cluster.nodes[1]!);
+  const advice = problems
+    .filter(({ code }) => code === 'no-leader' || code === 'move-waits')
+    .map(({ remedy }) => remedy);
+  if (advice.length === 0 || !advice.every((each) => each.startsWith('Start broker 1,')))
+    throw new Violation(`Doctor does not just ask for broker 1: ${advice.join('. ')}`);
+}
+
+async function halfCopied(seed: number, replicas: number[]): Promise<StoryCluster> {
+  const { cluster, victim } = await throttledCluster(seed, replicas);
+  await fill(cluster);
+  victim.wipe(cluster.random);
+  victim.start();
+  await cluster.time.runFor(COPY_MS / 2);
+  return cluster;
 }
 
 async function throttledCluster(

@@ -58,7 +58,13 @@ import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
-import { diskReplacedAtOnce, diskReplacedInMove, diskReplacedLate } from './long-refills.ts';
+import {
+  diskReplacedAtOnce,
+  diskReplacedInMove,
+  diskReplacedInPair,
+  diskReplacedLate,
+  leaderDiesInRefill,
+} from './long-refills.ts';
 import { lostForGood } from './lost-for-good.ts';
 import { lostBackupLists, lostListAndObject, lostListsOfDeletedTopic, lostTieredLists } from './lost-lists.ts';
 import { mergedFiles } from './merged-files.ts';
@@ -128,6 +134,8 @@ export const STORIES = {
   diskReplacedAtOnce,
   diskReplacedLate,
   diskReplacedInMove,
+  diskReplacedInPair,
+  leaderDiesInRefill,
   ...FETCH_STORIES,
   ...CONFIG_STORIES,
   ...TOOL_STORIES,

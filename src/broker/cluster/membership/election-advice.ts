@@ -4,9 +4,16 @@ import type { Membership } from '../../../raft/core/types.ts';
 import type { BrokerId } from '../../../std/brands.ts';
 
 /** Advice for a group without a leader, phrased as the end of a sentence. */
-export function electionAdvice(membership: Membership, isLive: (broker: BrokerId) => boolean): string {
+export function electionAdvice(
+  membership: Membership,
+  isLive: (broker: BrokerId) => boolean,
+  retiredStores: ReadonlySet<string>,
+): string {
   const absent = absentVoters(membership, isLive);
-  if (hasLiveQuorum(membership, isLive)) return 'wait for the election to finish';
+  const canVote = (broker: BrokerId): boolean =>
+    isLive(broker) &&
+    allVoters(membership).some((each) => each.brokerId === broker && !retiredStores.has(each.storeId));
+  if (absent.length === 0 || hasLiveQuorum(membership, canVote)) return 'wait for the election to finish';
   const which = absent.length === 1 ? `broker ${absent[0]}, which is` : `brokers ${absent.join(', ')}, which are`;
   return `start ${which} offline or unreachable`;
 }

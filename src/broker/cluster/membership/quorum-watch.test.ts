@@ -27,6 +27,7 @@ function stage() {
     },
     partitions: () => PARTITIONS.map((id, partition) => ({ group, groupId: id, topic: 'orders', partition })),
     lostGroups: () => lost,
+    retiredStores: () => new Set(),
     clock: machine,
     timers: machine,
     log: {

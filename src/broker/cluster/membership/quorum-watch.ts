@@ -22,6 +22,7 @@ export interface QuorumWatchOptions {
   readonly partitions: () => Iterable<Pick<PartitionLog, 'group' | 'groupId' | 'topic' | 'partition'>>;
   /** Groups that lost their majority for good. */
   readonly lostGroups: () => ReadonlySet<GroupId>;
+  readonly retiredStores: () => ReadonlySet<string>;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
@@ -78,7 +79,7 @@ export class QuorumWatch {
   }
 
   #electionAdvice({ membership }: RaftGroup): string {
-    const { brokerId, raft } = this.#options;
-    return electionAdvice(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker));
+    const { brokerId, raft, retiredStores } = this.#options;
+    return electionAdvice(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker), retiredStores());
   }
 }

@@ -3,11 +3,8 @@
  * 5 s and any other operation 11 s, and doctor names the link. Even seeds have five brokers.
  */
 
-import { diagnoseCluster } from '../../../../src/client/diagnose-cluster.ts';
-import { KafkaClient } from '../../../../src/client/kafka-client.ts';
 import { describeClusterApi } from '../../../../src/kafka-protocol/messages/describe-cluster.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
-import { TOOL_CLIENT_ID } from '../../../../src/kafka-protocol/tool-client-id.ts';
 import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import type { HeldFaultName } from '../../cluster/progress/held-faults.ts';
 import { producerIdProbe } from '../../cluster/progress/probes.ts';
@@ -15,6 +12,7 @@ import { ProgressCheck } from '../../cluster/progress/progress-check.ts';
 import { TrustingClient } from '../../cluster/progress/trusting-client.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
+import { problemsAt } from '../problems-at.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { deadEnds } from './dead-ends.ts';
 
@@ -50,16 +48,7 @@ async function holdFault(seed: number, fault: HeldFaultName): Promise<void> {
 }
 
 async function criticalProblems(cluster: StoryCluster, asked: SimulatedNode): Promise<string[]> {
-  const { time, clients } = cluster;
-  const client = new KafkaClient({
-    bootstrap: [{ host: '127.0.0.1', port: asked.port }],
-    connect: ({ port }) => clients.connect(port),
-    timers: time,
-    clock: time,
-    clientId: TOOL_CLIENT_ID,
-    timeoutMs: 5_000,
-  });
-  const { problems } = await cluster.step(diagnoseCluster(client));
+  const problems = await problemsAt(cluster, asked);
   return problems.filter(({ severity }) => severity === 'critical').map(({ problem }) => problem);
 }
 

@@ -1,0 +1,21 @@
+import type { Finding } from '../../../src/admin-api/finding.ts';
+import { diagnoseCluster } from '../../../src/client/diagnose-cluster.ts';
+import { KafkaClient } from '../../../src/client/kafka-client.ts';
+import { TOOL_CLIENT_ID } from '../../../src/kafka-protocol/tool-client-id.ts';
+import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { StoryCluster } from './story-cluster.ts';
+
+/** What `flotilla doctor` finds with this broker as its bootstrap server. */
+export async function problemsAt(cluster: StoryCluster, asked: SimulatedNode): Promise<readonly Finding[]> {
+  const { time, clients } = cluster;
+  const client = new KafkaClient({
+    bootstrap: [{ host: '127.0.0.1', port: asked.port }],
+    connect: ({ port }) => clients.connect(port),
+    timers: time,
+    clock: time,
+    clientId: TOOL_CLIENT_ID,
+    timeoutMs: 5_000,
+  });
+  const { problems } = await cluster.step(diagnoseCluster(client));
+  return problems;
+}
