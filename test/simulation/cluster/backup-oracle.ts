@@ -112,7 +112,7 @@ export class BackupOracle {
 
   /** What the newest point lacks; undefined if nothing. */
   missing(image: Image): string | undefined {
-    const newest = this.#points.get(Math.max(...this.#points.keys()));
+    const newest = this.#newest();
     if (newest === undefined) return 'there is no point';
     this.learn(image);
     const rows = new Map(newest.rows.map((row) => [`${row.topicId}-${row.partition}`, row]));
@@ -130,6 +130,11 @@ export class BackupOracle {
     }
     const [gap] = newest.gaps;
     return gap && `${gap.topicId}-${gap.partition} is behind: ${gap.reason}`;
+  }
+
+  /** How many records the newest point lacks at the starts of its logs. */
+  recordsToBackfill(): number {
+    return (this.#newest()?.rows ?? []).reduce((sum, row) => sum + firstOffset(row) - row.logStartOffset, 0);
   }
 
   /** Nonces of the tiered objects that recovery points or holds reference. */
@@ -161,6 +166,10 @@ export class BackupOracle {
       'backup.singleObjects': [...(this.#points.get(newest)?.objects.keys() ?? [])].filter((key) => !isPack(key))
         .length,
     });
+  }
+
+  #newest(): Point | undefined {
+    return this.#points.get(Math.max(...this.#points.keys()));
   }
 
   #read(number: number): Point {

@@ -710,13 +710,20 @@ export class ClusterSimulation {
     if (this.#backup === undefined) return;
     const { oracle, tier } = this.#backup;
     let missing: string | undefined;
-    const isComplete = await this.#runUntil(this.#time.now + BACKUP_MS, () => {
+    const isComplete = (): boolean => {
       const image = newestImage(core);
       missing =
         image === undefined ? 'nobody knows the topics' : (oracle.missing(image) ?? tier.missing(image, core, oracle));
       return missing === undefined;
-    });
-    if (!isComplete) throw new Violation(`Not in the bucket ${BACKUP_MS} ms after everything healed: ${missing}`);
+    };
+    // After a recovery, logs with large records are uploaded again in hundreds of the simulation's tiny objects.
+    let leftBefore = Number.POSITIVE_INFINITY;
+    while (!(await this.#runUntil(this.#time.now + BACKUP_MS, isComplete))) {
+      const left = oracle.recordsToBackfill();
+      if (left === 0 || left >= leftBefore)
+        throw new Violation(`Not in the bucket ${BACKUP_MS} ms after everything healed: ${missing}`);
+      leftBefore = left;
+    }
     this.#log('everything is in the bucket');
     const { restorer } = this.#backup;
     const image = newestImage(core)!;
