@@ -1,17 +1,13 @@
 /** Replicas that are created late, or are only partly filled, while their partition is moved. */
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
-import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
-import { MOVED, MovingTopic, STEP_MS } from './moving-topic.ts';
+import { append, MOVED, MovingTopic, STEP_MS, throttleCopies } from './moving-topic.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const RECORDS = 40;
 const DELETED = 'deleted key';
-
-const append = (cluster: StoryCluster, sizeBytes: number, topic = MOVED): Promise<void> =>
-  cluster.append(topic, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
 
 function untilFillBegins(cluster: StoryCluster, nodes: readonly SimulatedNode[]): Promise<void> {
   const hasBegun = (node: SimulatedNode): boolean => (cluster.replicaOf(node, MOVED)?.lastIndex ?? 0) > 0;
@@ -104,9 +100,7 @@ export async function shrunkOntoLagging(seed: number): Promise<void> {
   const lagging = cluster.nodes[2]!;
   await cluster.form();
   const topic = await MovingTopic.create(cluster, [[1, 2, 3]]);
-  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: '262144' }];
-  const resources = ['1', '2'].map((resourceName) => ({ resourceType: 4, resourceName, configs }));
-  await cluster.step(cluster.client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
+  await throttleCopies(cluster, 262_144);
   lagging.crash(cluster.random, false);
   for (let i = 0; i < 200; i++) await append(cluster, 60_000);
   lagging.start();

@@ -2,10 +2,9 @@
  * A new disk needs a snapshot transfer that takes many seconds. The lost replica on the same broker is still a member
  * meanwhile.
  */
-import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
-import { MOVED, MovingTopic, STEP_MS } from './moving-topic.ts';
+import { append, MOVED, MovingTopic, STEP_MS, throttleCopies } from './moving-topic.ts';
 import { problemsAt } from './problems-at.ts';
 import { StoryCluster } from './story-cluster.ts';
 
@@ -76,14 +75,8 @@ async function throttledCluster(
   const cluster = new StoryCluster(seed);
   await cluster.form();
   await cluster.createTopic(MOVED, [], replicas);
-  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: `${BYTES_PER_SECOND}` }];
-  const resources = ['1', '2'].map((resourceName) => ({ resourceType: 4, resourceName, configs }));
-  await cluster.step(cluster.client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
+  await throttleCopies(cluster, BYTES_PER_SECOND);
   return { cluster, victim: cluster.nodes[2]! };
-}
-
-function append(cluster: StoryCluster, sizeBytes: number): Promise<void> {
-  return cluster.append(MOVED, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
 }
 
 async function fill(cluster: StoryCluster): Promise<void> {

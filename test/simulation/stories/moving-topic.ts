@@ -4,6 +4,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
@@ -141,6 +142,17 @@ export class MovingTopic {
       }
     }
   }
+}
+
+export function append(cluster: StoryCluster, sizeBytes: number, topic = MOVED): Promise<void> {
+  return cluster.append(topic, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
+}
+
+/** Limits the snapshot transfers that brokers 1 and 2 send. */
+export async function throttleCopies(cluster: StoryCluster, bytesPerSecond: number): Promise<void> {
+  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: `${bytesPerSecond}` }];
+  const resources = ['1', '2'].map((resourceName) => ({ resourceType: 4, resourceName, configs }));
+  await cluster.step(cluster.client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
 }
 
 function numbered(sequence: number): Buffer {
