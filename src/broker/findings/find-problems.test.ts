@@ -88,6 +88,19 @@ describe('findProblems()', () => {
     expect(codes(sources)[0]).toBe('too-few-replicas');
   });
 
+  test.each([
+    ['a move to it', 4, [1, 2, 4], true],
+    ['a move to another broker', 4, [1, 3, 4], false],
+    ['a move at an old feature level', 4, undefined, true],
+    ['the copy to its new disk', 3, undefined, true],
+    ["the copy to another broker's new disk", 2, undefined, false],
+  ])('knows whether an offline broker holds up %s', (_, leaving, movedFrom, waits) => {
+    const { broker, sources } = healthy();
+    Object.assign(broker.topics.get('orders')!.partitions[0]!, { movedFrom, removing: [{ brokerId: leaving }] });
+    broker.live.delete(3);
+    expect(codes(sources).includes('move-waits')).toBe(waits);
+  });
+
   test('advises a lower min.insync.replicas only if a majority is in sync', () => {
     const { broker, logs, inSync, sources } = healthy();
     for (const log of logs) log.inSyncMin = 3;

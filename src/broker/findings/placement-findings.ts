@@ -5,7 +5,7 @@ import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
-import { isMoving } from '../cluster/metadata/metadata-image.ts';
+import { isMoving, type PartitionPlacement } from '../cluster/metadata/metadata-image.ts';
 import { betterRacks } from '../cluster/placement/better-racks.ts';
 import { hostCount, hostsOf } from '../cluster/placement/hosts.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
@@ -70,9 +70,7 @@ function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sou
 }
 
 function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
-  const names = partitionsOn(cluster.image, id, ({ movedFrom, removing }) =>
-    movedFrom === undefined ? removing.some(({ brokerId }) => brokerId === id) : !movedFrom.includes(id),
-  );
+  const names = partitionsOn(cluster.image, id, (each) => mayMoveTo(each, id));
   if (names.length === 0) return;
   yield {
     code: 'move-waits',
@@ -83,6 +81,12 @@ function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
     consequence: 'They stay on their current brokers, and may hold up other reassignments for auto.replace.after.ms',
     ...advise('Start it, or reassign them to other brokers', `flotilla drain ${id}`),
   };
+}
+
+/** A new disk has no `movedFrom`. Nor has a move at an old feature level, whose target may be any of the replicas. */
+function mayMoveTo({ movedFrom, removing, replicas }: PartitionPlacement, id: BrokerId): boolean {
+  if (movedFrom !== undefined) return !movedFrom.includes(id);
+  return removing.some(({ brokerId }) => brokerId === id || replicas.every((each) => each.brokerId !== brokerId));
 }
 
 /** A host whose brokers are all drained is one finding, about its first broker. */

@@ -121,7 +121,7 @@ export class AdminHttp {
   #electionAdvice({ membership }: RaftGroup): string {
     const { cluster } = this.#options;
     const live = new Set([cluster.brokerId, ...cluster.liveBrokers()]);
-    return electionAdvice(membership, (broker) => live.has(broker), this.#options.cluster.image.retiredStores);
+    return electionAdvice(membership, (broker) => live.has(broker), cluster.image.retiredStores);
   }
 
   status(): HttpStatus {
