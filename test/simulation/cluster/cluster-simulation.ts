@@ -717,11 +717,13 @@ export class ClusterSimulation {
       return missing === undefined;
     };
     // After a recovery, logs with large records are uploaded again in hundreds of the simulation's tiny objects.
+    // The newest point may still predate the recovery, so progress is measured from the end of the first period.
     let leftBefore = Number.POSITIVE_INFINITY;
+    const startMs = this.#time.now;
     while (!(await this.#runUntil(this.#time.now + BACKUP_MS, isComplete))) {
       const left = oracle.recordsToBackfill();
       if (left === 0 || left >= leftBefore)
-        throw new Violation(`Not in the bucket ${BACKUP_MS} ms after everything healed: ${missing}`);
+        throw new Violation(`Not in the bucket ${Math.round(this.#time.now - startMs)} ms after healing: ${missing}`);
       leftBefore = left;
     }
     this.#log('everything is in the bucket');
