@@ -101,7 +101,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
-  'kafkajs.cjs': { source: 'src/kafkajs/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
+  'kafkajs.cjs': { source: 'src/kafkajs/sockets/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
   'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
   'queue.cjs': {
     source: 'src/queue/queue.ts',

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { createSocketFactory } from './socket-factory.ts';
+import { createSocketFactory } from './sockets/socket-factory.ts';
 
 /** The module of kafkajs that defines `Kafka`, and how it names the function that makes the default factory. */
 const CLIENT_FILE = join('/src', 'index.js');

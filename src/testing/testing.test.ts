@@ -17,7 +17,7 @@ import {
   TESTING_BUNDLE,
   valuesIn,
 } from '../../test/support/testing-package.ts';
-import { createSocketFactory } from '../kafkajs/socket-factory.ts';
+import { createSocketFactory } from '../kafkajs/sockets/socket-factory.ts';
 
 describe('starting and stopping', () => {
   test.each([1, 2, 3, 5])('the first requests to %i brokers need no retry and log no error', async (brokers) => {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ISocketFactory, Kafka, type KafkaConfig, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createSocketFactory } from '../../src/kafkajs/socket-factory.ts';
+import { createSocketFactory } from '../../src/kafkajs/sockets/socket-factory.ts';
 import { ScriptCluster } from '../support/script-cluster.ts';
 
 const SILENCE_MS = 1_500;

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs';
-import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
+import { createSocketFactory } from '../../../src/kafkajs/sockets/socket-factory.ts';
 import { compileShim, shimEnvironment } from '../../../test/chaos/faults/compile.ts';
 import { ShimControl } from '../../../test/chaos/faults/shim-control.ts';
 import { until } from '../../../test/support/until.ts';

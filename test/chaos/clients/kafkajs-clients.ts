@@ -9,7 +9,7 @@ import {
   type logCreator,
   logLevel,
 } from 'kafkajs';
-import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
+import { createSocketFactory } from '../../../src/kafkajs/sockets/socket-factory.ts';
 import { rootCause } from '../../../src/local/demo/application-producer.ts';
 import { assert } from '../../../src/std/assert.ts';
 import type { Recorder } from '../history/recorder.ts';

@@ -1,7 +1,7 @@
 /** kafkajs producers of every style, with default settings, recording what they were told. */
 
 import { partitionForKey } from '../../../src/client/partition-for-key.ts';
-import { createSocketFactory } from '../../../src/kafkajs/socket-factory.ts';
+import { createSocketFactory } from '../../../src/kafkajs/sockets/socket-factory.ts';
 import { ApplicationProducer, type SendOutcome } from '../../../src/local/demo/application-producer.ts';
 import {
   isExactlyOnce,

@@ -1,4 +1,4 @@
-import { ByteReader } from '../kafka-protocol/byte-reader.ts';
+import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { Address } from './open-socket.ts';
 
 const FIRST_FLEXIBLE_VERSION = 9;

@@ -4,10 +4,10 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import fc from 'fast-check';
 import type { ISocketFactory } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ApiKey } from '../kafka-protocol/api-keys.ts';
-import { TestAuthority } from '../local/test-authority.ts';
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import { TestAuthority } from '../../local/test-authority.ts';
 import { FrameCounter } from './frame-counter.ts';
-import type * as published from './kafkajs.d.cts';
+import type * as published from '../kafkajs.d.cts';
 import * as implementation from './socket-factory.ts';
 
 const createSocketFactory: typeof published.createSocketFactory = implementation.createSocketFactory;
