@@ -65,8 +65,8 @@ const options: BuildOptions = {
 };
 const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
-/** CommonJS serves both import and require. No banner: applications may bundle it again. */
-const LIBRARY: BuildOptions = { banner: {}, minifyWhitespace: false, sourcemap: false };
+/** CommonJS serves both import and require. Applications may bundle it again. */
+const LIBRARY: BuildOptions = { banner: { js: PORTABLE_BANNER }, minifyWhitespace: false, sourcemap: false };
 /** For bundles that mostly hold libraries, and for the second copy of the broker, which only tests run. */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
@@ -101,13 +101,9 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
   'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
-  'kafkajs.cjs': { source: 'src/kafkajs/sockets/socket-factory.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
+  'kafkajs.cjs': { source: 'src/kafkajs/kafkajs.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
   'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
-  'queue.cjs': {
-    source: 'src/queue/queue.ts',
-    kind: { ...LIBRARY, banner: { js: PORTABLE_BANNER } },
-    types: 'src/queue/queue.d.cts',
-  },
+  'queue.cjs': { source: 'src/queue/queue.ts', kind: LIBRARY, types: 'src/queue/queue.d.cts' },
   'testing.cjs': {
     source: 'src/testing/testing.ts',
     kind: { ...LIBRARY, banner: { js: banner } },

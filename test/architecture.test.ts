@@ -26,7 +26,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   server: ['std', 'admin-api', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'modules', 'iceberg'],
   'offline-commands': ['std', 'node', 'kafka-protocol', 'wal', 'raft', 'broker', 'server'],
   console: ['std', 'admin-api', 'kafka-protocol', 'client'],
-  kafkajs: ['kafka-protocol'],
+  kafkajs: ['std', 'kafka-protocol', 'client'],
   queue: ['std', 'node', 'kafka-protocol', 'client'],
   cli: ['std', 'admin-api', 'node', 'kafka-protocol', 'schemas', 'client', 'offline-commands'],
   testing: ['std', 'node', 'kafka-protocol', 'raft', 'broker', 'modules', 'server', 'client', 'cli'],

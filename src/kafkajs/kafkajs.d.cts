@@ -1,4 +1,4 @@
-import type { ISocketFactory } from 'kafkajs';
+import { type ISocketFactory, Kafka as PlainKafka } from 'kafkajs';
 
 export interface SocketFactoryOptions {
   /**
@@ -14,3 +14,9 @@ export interface SocketFactoryOptions {
  * broker that no other can replace gets 15 times `silenceMs`.
  */
 export declare function createSocketFactory(options?: SocketFactoryOptions): ISocketFactory;
+
+/**
+ * kafkajs's client with the socket factory and the repairs that `flotilla/kafkajs/register` applies. Concurrent sends
+ * share requests, an idempotent producer stores each record once and in order, and consumers follow their coordinator.
+ */
+export declare class Kafka extends PlainKafka {}

@@ -1,34 +1,52 @@
 /**
- * `flotilla/kafkajs/register` replaces the default socket factory in every copy of kafkajs that is loaded after it.
- * kafkajs is CommonJS, so it gets that default through `require`, even if the application imports it.
+ * `flotilla/kafkajs/register` gives the socket factory and the repairs to every copy of kafkajs that is loaded after it.
+ * kafkajs is CommonJS, so it gets its parts through `require`, even if the application imports it. Tracing libraries
+ * wrap its `Kafka` class, and so see the repaired clients.
  */
 import { readFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { entryOf } from '../std/entry-of.ts';
+import { type Repairs, repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
 
-/** The module of kafkajs that defines `Kafka`, and how it names the function that makes the default factory. */
+/** The module of kafkajs that defines `Kafka`, and how it names the functions that make its parts. */
 const CLIENT_FILE = join('/src', 'index.js');
-const DEFAULT_FACTORY = './network/socketFactory';
+const PARTS = new Map<string, keyof Repairs | 'socketFactory'>([
+  ['./network/socketFactory', 'socketFactory'],
+  ['./producer', 'producer'],
+  ['./consumer', 'consumer'],
+]);
 
-/** The folder's name says nothing, because a package can be installed under an alias. */
-function isKafkajsClient(file: string | null | undefined): boolean {
-  if (!file?.endsWith(CLIENT_FILE)) return false;
+/** Undefined for any other file. The folder's name says nothing, because a package can be installed under an alias. */
+function versionOfClient(file: string | null | undefined): string | undefined {
+  if (!file?.endsWith(CLIENT_FILE)) return undefined;
   try {
-    return JSON.parse(readFileSync(join(file, '../../package.json'), 'utf8')).name === 'kafkajs';
+    const { name, version } = JSON.parse(readFileSync(join(file, '../../package.json'), 'utf8'));
+    return name === 'kafkajs' ? String(version) : undefined;
   } catch {
-    return false;
+    return undefined;
   }
 }
 
+const copies = new Map<Module | undefined, Repairs>();
 const ordinary = Module.prototype.require;
 Module.prototype.require = function (this: Module | undefined, id: string): unknown {
-  return id === DEFAULT_FACTORY && isKafkajsClient(this?.filename) ? createSocketFactory : ordinary.call(this, id);
+  const part = PARTS.get(id);
+  const version = part && versionOfClient(this?.filename);
+  if (part === undefined || version === undefined) return ordinary.call(this, id);
+  if (part === 'socketFactory') return createSocketFactory;
+  const repairs = entryOf(copies, this, () => repairsFor(version, (path) => ordinary.call(this, `./${path}`)));
+  const create = ordinary.call(this, id);
+  return (parts: never): unknown => repairs[part](create(parts), parts);
 } as typeof ordinary;
 
 const { cache } = createRequire(process.execPath);
-if (Object.values(cache).some((each) => each?.loaded && isKafkajsClient(each.filename))) {
+const loaded = Object.keys(cache).filter((file) => cache[file]?.loaded && versionOfClient(file) !== undefined);
+// `flotilla/kafkajs` loads this file without the package's entry point, which can then still get a repaired one.
+for (const file of loaded) delete cache[file];
+if (loaded.some((file) => cache[join(file, '../../index.js')]?.loaded)) {
   process.emitWarning(
-    'kafkajs was loaded before flotilla/kafkajs/register, so its clients keep plain sockets. Make "--require flotilla/kafkajs/register" the first option of node.',
+    'kafkajs was loaded before flotilla/kafkajs/register, so its clients get neither the repairs nor the socket factory. Make "--require flotilla/kafkajs/register" the first option of node.',
   );
 }

@@ -6,8 +6,8 @@ import type { ISocketFactory } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { TestAuthority } from '../../local/test-authority.ts';
-import { FrameCounter } from './frame-counter.ts';
 import type * as published from '../kafkajs.d.cts';
+import { FrameCounter } from './frame-counter.ts';
 import * as implementation from './socket-factory.ts';
 
 const createSocketFactory: typeof published.createSocketFactory = implementation.createSocketFactory;

@@ -1,7 +1,6 @@
-/** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
 import type { ISocketFactory } from 'kafkajs';
-import { BrokerWatch } from './broker-watch.ts';
 import type { SocketFactoryOptions } from '../kafkajs.d.cts';
+import { BrokerWatch } from './broker-watch.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { nameOf } from './open-socket.ts';
 

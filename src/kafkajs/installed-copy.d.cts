@@ -1,0 +1,7 @@
+import type { Kafka } from 'kafkajs';
+import type { Modules } from './internals.ts';
+
+export declare const version: string;
+export declare const Client: typeof Kafka;
+export declare function loadEntryPoint(): unknown;
+export declare const loaders: { readonly [Path in keyof Modules]: () => Modules[Path] };

@@ -1,0 +1,56 @@
+/** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
+import type { Consumer, KafkaConfig, Producer } from 'kafkajs';
+import { Client, loadEntryPoint, loaders, version } from './installed-copy.cjs';
+import type { Cluster, Parts } from './internals.ts';
+import { repairsFor } from './repairs.ts';
+import { createSocketFactory } from './sockets/socket-factory.ts';
+
+export { createSocketFactory };
+
+const repairs = repairsFor(version, (path) => loaders[path]());
+const { producer, consumer } = Client.prototype;
+let hidesTracing = '__wrapped' in producer;
+
+export class Kafka extends Client {
+  readonly #retry: KafkaConfig['retry'];
+  #newestCluster: Cluster | undefined;
+
+  // Tracing libraries wrap these methods of kafkajs's own class, so overrides would replace the traced `send`.
+  static {
+    Client.prototype.producer = function (config = {}): Producer {
+      const plain = producer.call(this, config);
+      if (!(#retry in this)) return plain;
+      const { send } = plain;
+      const repaired = repairs.producer(plain, this.#partsOf(config));
+      if (hidesTracing && repaired.send !== send) warnOfTracing();
+      return repaired;
+    };
+    Client.prototype.consumer = function (config): Consumer {
+      const plain = consumer.call(this, config);
+      return #retry in this
+        ? repairs.consumer(plain, this.#partsOf({ ...config, retry: config.retry ?? { retries: 5 } }))
+        : plain;
+    };
+  }
+
+  constructor(config: KafkaConfig) {
+    // That is the moment at which tracing libraries act.
+    loadEntryPoint();
+    super({ ...config, socketFactory: config.socketFactory ?? createSocketFactory() });
+    this.#retry = config.retry;
+    const key = Object.getOwnPropertySymbols(this).find(({ description }) => description?.endsWith(':createCluster'))!;
+    const createCluster = Reflect.get(this, key) as (options: object) => Cluster;
+    Reflect.set(this, key, (options: object): Cluster => (this.#newestCluster = createCluster(options)));
+  }
+
+  #partsOf<Config extends Pick<KafkaConfig, 'retry'>>(config: Config): Parts<Config> {
+    return { ...config, retry: { ...this.#retry, ...config.retry }, cluster: this.#newestCluster! };
+  }
+}
+
+function warnOfTracing(): void {
+  hidesTracing = false;
+  process.emitWarning(
+    'kafkajs was instrumented before flotilla/kafkajs was loaded, so sends are not traced. Import flotilla/kafkajs before kafkajs, or start node with "--require flotilla/kafkajs/register".',
+  );
+}
