@@ -31,7 +31,8 @@ export function sequenceAfter(baseSequence: number, records: number): number {
   return (baseSequence + records) % 2 ** 31;
 }
 
+export const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
+
 export function isTooLarge(error: Error): boolean {
-  const code = error instanceof RequestError ? error.code : undefined;
-  return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE;
+  return error instanceof RequestError && TOO_LARGE.includes(error.code);
 }

@@ -12,6 +12,7 @@ import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf, type Leader } from './leaders.ts';
 import { partitionForKey } from './partition-for-key.ts';
 import { IDENTITY_REQUEST, type Identity, isTooLarge, produceRequest, sequenceAfter } from './produce-requests.ts';
+import { sizeOf } from './record-size.ts';
 import { expectNone } from './request-error.ts';
 import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './topic-partition.ts';
 
@@ -159,11 +160,4 @@ export function fitsAlone(record: OutgoingRecord, bytesMax: number, compression?
 /** A large record may have fitted its topic only because it was compressed, so its copy must be compressed too. */
 export function compressionOfCopies(records: readonly OutgoingRecord[], bytesMax = BATCH_BYTES): Compressor {
   return compressorOf(records.every((record) => fitsAlone(record, Math.min(bytesMax, BATCH_BYTES))) ? 'none' : 'gzip');
-}
-
-/** An upper bound on the record's encoded size. */
-export function sizeOf({ key, value, headers = [] }: OutgoingRecord): number {
-  let bytes = 40 + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
-  return bytes;
 }

@@ -1,19 +1,9 @@
-/**
- * Stores the jobs of one partition, one batch at a time.
- *
- * A batch that may have been stored is in doubt, and is only ever retried byte for byte. If it is given up, the next
- * one has a higher producer epoch. So that one is not taken for its retry, and a late copy cannot be stored after it.
- */
+/** Stores the jobs of one partition: it sends the batches of an outbox to the leader. */
 import { isConnectionRefused, TIMED_OUT } from '../../client/connection.ts';
 import { addressOf, isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
-import {
-  IDENTITY_REQUEST,
-  type Identity,
-  isTooLarge,
-  produceRequest,
-  sequenceAfter,
-} from '../../client/produce-requests.ts';
-import { sizeOf } from '../../client/producer.ts';
+import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from '../../client/partition-outbox.ts';
+import { IDENTITY_REQUEST, produceRequest } from '../../client/produce-requests.ts';
+import { sizeOf } from '../../client/record-size.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';
@@ -29,29 +19,6 @@ import { readRules } from './topic-rules.ts';
 /** A broker reads a whole batch for each delayed job in it that becomes due. */
 const BATCH_BYTES = { immediate: 512 * 1024, delayed: 64 * 1024 };
 const ATTEMPT_MS = { first: 5000, max: 60_000 };
-/** After a longer pause, the partition may have forgotten the producer. It then takes only sequence 0 without delay. */
-const IDLE_MS = 60_000;
-const EPOCH_MAX = 2 ** 15 - 2;
-
-/** How a partition may respond if it has lost track of the producer's sequence. */
-const FORGOTTEN = [
-  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-  ErrorCode.UNKNOWN_PRODUCER_ID,
-  ErrorCode.NOT_ENOUGH_REPLICAS,
-];
-/** Brokers give these only for a request that has stored nothing. That is not true of NOT_LEADER_OR_FOLLOWER. */
-const NOT_STORED = [
-  ...FORGOTTEN,
-  ErrorCode.INVALID_RECORD,
-  ErrorCode.INVALID_TIMESTAMP,
-  ErrorCode.INVALID_TOPIC_EXCEPTION,
-  ErrorCode.MESSAGE_TOO_LARGE,
-  ErrorCode.POLICY_VIOLATION,
-  ErrorCode.RECORD_LIST_TOO_LARGE,
-  ErrorCode.SASL_AUTHENTICATION_FAILED,
-  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  ErrorCode.UNKNOWN_TOPIC_ID,
-];
 
 export interface WriterHost {
   readonly client: KafkaClient;
@@ -65,17 +32,12 @@ export interface WriterHost {
 interface WaitingJob {
   readonly call: AddCall;
   readonly index: number;
-  next: WaitingJob | undefined;
 }
 
-/** It has the first `count` of the waiting jobs. */
-interface Batch {
+interface Batch extends OutboxBatch {
   readonly partition: number;
   readonly bytes: Uint8Array;
-  readonly count: number;
   readonly hasDelays: boolean;
-  /** The requests that may have stored it, including one in flight. */
-  doubts: number;
 }
 
 export class PartitionWriter {
@@ -86,18 +48,16 @@ export class PartitionWriter {
   readonly name: string;
   readonly #host: WriterHost;
   readonly #partition: number;
-  #first: WaitingJob | undefined;
-  #last: WaitingJob | undefined;
-  #batch: Batch | undefined;
+  readonly #outbox = new PartitionOutbox<WaitingJob, Batch>({
+    ownsEpoch: true,
+    pack: (jobs, header) => this.#pack(jobs, header),
+    isAbandoned: ({ call }) => call.hasFailed,
+    fail: (job, outcome, error) => this.#settle(job, outcome, error),
+  });
   /** The request whose response counts. */
   #request: { readonly route: Route } | undefined;
-  #identity: Identity | undefined;
-  #sequence = 0;
-  #storedMs = 0;
   /** The route whose leader has confirmed that it obeys delays. */
   #confirmed: Route | undefined;
-  /** It shrinks until a job that the broker rejects is alone in its batch. */
-  #countMax = Number.POSITIVE_INFINITY;
   #attemptMs = ATTEMPT_MS.first;
 
   constructor(partition: number, host: WriterHost) {
@@ -107,7 +67,7 @@ export class PartitionWriter {
   }
 
   get hasJobs(): boolean {
-    return this.#first !== undefined;
+    return !this.#outbox.isEmpty;
   }
 
   get hasRequest(): boolean {
@@ -115,10 +75,7 @@ export class PartitionWriter {
   }
 
   add(call: AddCall, index: number): void {
-    const job = { call, index, next: undefined };
-    if (this.#last === undefined) this.#first = job;
-    else this.#last.next = job;
-    this.#last = job;
+    this.#outbox.add({ call, index });
   }
 
   /** Sends the next request, unless one is under way to this leader. An earlier leader is not waited for. */
@@ -126,14 +83,11 @@ export class PartitionWriter {
     const { client, topic } = this.#host;
     if (this.#request && addressOf(this.#request.route.leader) === addressOf(route.leader)) return;
     this.#request = undefined;
-    if (this.#batch === undefined) {
-      while (this.#first?.call.hasFailed) this.#settleFirst('not-stored');
-      if (this.#first === undefined) return;
-      if (this.#sequence > 0 && client.clock.monotonicMs() - this.#storedMs > IDLE_MS) this.#startEpoch();
-    }
-    if (this.#identity === undefined) return this.#identify(route);
-    this.#batch ??= this.#nextBatch();
-    if (!this.#batch.hasDelays || this.#confirmed === route) return this.#produce(route, this.#batch);
+    this.#outbox.review(client.clock.monotonicMs());
+    if (this.#outbox.isEmpty) return;
+    if (this.#outbox.identity === undefined) return this.#identify(route);
+    const batch = this.#outbox.batch();
+    if (!batch.hasDelays || this.#confirmed === route) return this.#produce(route, batch);
     this.#await(route, readRules(client, route.leader, topic), ({ delayProblem }) => {
       // Another broker has said that the topic has delays, so either this one lags or the topic was replaced.
       if (delayProblem !== undefined) throw new Error(delayProblem);
@@ -141,44 +95,31 @@ export class PartitionWriter {
     });
   }
 
-  /** Fails all jobs, so that none overtakes a failed one. */
   failAll(error: Error): void {
-    this.failDoubted(error);
-    while (this.#first !== undefined) this.#settleFirst('not-stored', error);
+    this.#request = undefined;
+    this.#outbox.failAll(error);
   }
 
-  /** The jobs that remain are certainly not stored. */
   failDoubted(error: Error): void {
-    const batch = this.#batch;
     this.#request = undefined;
-    this.#batch = undefined;
-    if (!batch?.doubts) return;
-    for (let left = batch.count; left > 0; left--) this.#settleFirst('unknown', error);
-    this.#startEpoch();
+    this.#outbox.failDoubted(error);
   }
 
   #identify(route: Route): void {
     const asked = this.#host.client.askOnce(route.leader, IDENTITY_REQUEST, this.#attemptMs);
     this.#await(route, asked, ({ errorCode, producerId, producerEpoch }) => {
       expectNone(`A producer of ${this.name}`, errorCode);
-      this.#identity = { producerId, producerEpoch };
+      this.#outbox.identity = { producerId, producerEpoch };
     });
   }
 
-  #startEpoch(): void {
-    const { producerId, producerEpoch } = this.#identity!;
-    this.#identity = producerEpoch < EPOCH_MAX ? { producerId, producerEpoch: producerEpoch + 1 } : undefined;
-    this.#sequence = 0;
-    this.#batch = undefined;
-  }
-
-  #nextBatch(): Batch {
+  #pack(jobs: Iterable<WaitingJob>, header: BatchHeader): Batch {
     const records: JobRecord[] = [];
     const bytesMax = this.#host.bytesMax();
     let size = RECORD_BATCH_HEADER_BYTES;
     let hasDelays = false;
-    for (let job = this.#first; job && !job.call.hasFailed && records.length < this.#countMax; job = job.next) {
-      const record = job.call.records[job.index]!;
+    for (const { call, index } of jobs) {
+      const record = call.records[index]!;
       const isDelayed: boolean = hasDelays || record.runAtMs !== undefined;
       size += sizeOf(record);
       if (size > Math.min(bytesMax, isDelayed ? BATCH_BYTES.delayed : BATCH_BYTES.immediate) && records.length > 0)
@@ -186,8 +127,8 @@ export class PartitionWriter {
       hasDelays = isDelayed;
       records.push(record);
     }
-    const bytes = encodeRecordBatch(records, { ...this.#identity, baseSequence: this.#sequence });
-    return { partition: this.#partition, bytes, count: records.length, hasDelays, doubts: 0 };
+    const [bytes, count] = [encodeRecordBatch(records, header), records.length];
+    return { partition: this.#partition, bytes, entryCount: count, recordCount: count, hasDelays, doubts: 0 };
   }
 
   #produce(route: Route, batch: Batch): void {
@@ -206,12 +147,8 @@ export class PartitionWriter {
       }
     };
     this.#await(route, send(), (baseOffset) => {
-      const { partition, count } = batch;
-      this.#batch = undefined;
-      this.#sequence = sequenceAfter(this.#sequence, count);
-      this.#storedMs = client.clock.monotonicMs();
-      this.#countMax *= 1.25;
-      for (let at = 0; at < count; at++) this.#settleFirst({ partition, offset: baseOffset + at });
+      for (const [at, job] of this.#outbox.stored(client.clock.monotonicMs()).entries())
+        this.#settle(job, { partition: this.#partition, offset: baseOffset + at });
     });
   }
 
@@ -228,31 +165,15 @@ export class PartitionWriter {
   }
 
   #recover(route: Route, error: Error): void {
-    const batch = this.#batch;
-    const isBadBatch = isTooLarge(error) || hasCode(error, ErrorCode.INVALID_RECORD);
     this.problem = error;
     if (error === TIMED_OUT) this.#attemptMs = Math.min(2 * this.#attemptMs, ATTEMPT_MS.max);
-    if (batch?.doubts === 0) {
-      this.#batch = undefined;
-      if (this.#sequence > 0 && hasCode(error, ...FORGOTTEN)) return this.#startEpoch();
-      if (isBadBatch) {
-        if (batch.count > 1) this.#countMax = batch.count / 2;
-        else this.#settleFirst('not-stored', error);
-        return;
-      }
-    }
-    if (isBadBatch) this.failDoubted(error);
-    else if (error instanceof RequestError ? !isRetriable(error.code) : isFinalError(error)) this.failAll(error);
+    if (this.#outbox.recover(error instanceof RequestError ? error.code : ErrorCode.NETWORK_EXCEPTION, error)) return;
+    if (error instanceof RequestError ? !isRetriable(error.code) : isFinalError(error)) this.failAll(error);
     else this.#host.routes.forget(route, addressOf(route.leader));
   }
 
-  #settleFirst(outcome: AddOutcome, error?: Error): void {
-    const { call, index, next } = this.#first!;
-    this.#first = next;
-    if (next === undefined) {
-      this.#last = undefined;
-      this.#attemptMs = ATTEMPT_MS.first;
-    }
+  #settle({ call, index }: WaitingJob, outcome: AddOutcome, error?: Error): void {
+    if (this.#outbox.isEmpty) this.#attemptMs = ATTEMPT_MS.first;
     this.stalledTicks = 0;
     this.problem = undefined;
     call.settle(index, outcome, error);
