@@ -1,5 +1,4 @@
 /** The private parts of kafkajs that the repairs rely on. kafkajs publishes no types for them. */
-import type { Socket } from 'node:net';
 import type * as kafkajs from 'kafkajs';
 
 /** The modules of one copy of kafkajs, by their paths in its `src` folder. An application may have several copies. */
@@ -26,7 +25,7 @@ export interface KafkajsError extends Error {
   readonly code?: number | string;
 }
 
-type Errors = Record<
+export type Errors = Record<
   'KafkaJSError' | 'KafkaJSConnectionError' | 'KafkaJSNonRetriableError' | 'KafkaJSNumberOfRetriesExceeded',
   new (
     reason: string | Error,
@@ -35,7 +34,7 @@ type Errors = Record<
 >;
 
 export interface Encoder {
-  writeBuffer(bytes: Buffer): Encoder;
+  readonly buffer: Buffer;
 }
 
 export interface Codec {
@@ -43,7 +42,6 @@ export interface Codec {
 }
 
 export interface Connection {
-  readonly socket?: Socket;
   readonly requestQueue: { readonly pending: readonly unknown[]; scheduleCheckPendingRequests(): void };
   rejectRequests(error: Error): void;
 }
@@ -58,6 +56,7 @@ export interface ConnectionPool {
 
 export interface Broker {
   readonly connectionPool: ConnectionPool;
+  readonly allowAutoTopicCreation: boolean;
   readonly versions: kafkajs.ApiVersions;
   connect(): Promise<void>;
   disconnect(): Promise<void>;
@@ -74,7 +73,7 @@ export interface Cluster {
   /** Without an address, `build` takes the next seed. */
   readonly connectionPoolBuilder: { build(address?: { host: string; port: number }): Promise<ConnectionPool> };
   readonly brokerPool: {
-    readonly seedBroker: (Broker & { readonly allowAutoTopicCreation: boolean }) | undefined;
+    readonly seedBroker: Broker | undefined;
     readonly metadataMaxAge: number;
     createBroker(parts: { connectionPool: ConnectionPool; logger: kafkajs.Logger }): Broker;
   };

@@ -1,4 +1,97 @@
-import type { Producer, ProducerConfig } from 'kafkajs';
+/** Replaces the methods of a kafkajs producer that send. docs/internals/kafkajs-repairs.md follows a call through them. */
+import { AsyncResource } from 'node:async_hooks';
+import type { Producer, ProducerBatch, ProducerConfig, RecordMetadata } from 'kafkajs';
+import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import type { Load, Parts } from '../internals.ts';
+import { BrokerLinks } from './broker-links.ts';
+import { OpenCalls } from './open-calls.ts';
+import { ProducerIds } from './producer-ids.ts';
+import type { ProducerKit } from './producer-kit.ts';
+import { RetryBudget } from './retry-budget.ts';
+import { withSend } from './send-call.ts';
+import { SharedRequests } from './shared-requests.ts';
+import { Transactions } from './transactions.ts';
 
-export function repairProducer(_producer: Producer, _parts: Parts<ProducerConfig>, _load: Load): void {}
+export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>, load: Load): void {
+  const { cluster, idempotent = false, transactionalId, transactionTimeout = 60_000 } = parts;
+  const plain = { ...producer };
+  const kit = kitFor(producer, parts, load);
+  const ids = new ProducerIds(kit, idempotent);
+  const requests = new SharedRequests(kit, ids);
+  const plainSends = new OpenCalls();
+  const createMessageProducer = load('producer/messageProducer');
+  let status: 'connected' | 'disconnecting' | 'disconnected' = 'disconnected';
+  let disconnecting: Promise<void> | undefined;
+  /** Kafka before 0.11 has neither record batches nor idempotence. */
+  let isAncient = false;
+
+  /** kafkajs checks the arguments and the status, and then hands its own attempt to the retrier, which ignores it. */
+  function send(through: SharedRequests, batch: ProducerBatch): Promise<RecordMetadata[]> {
+    return createMessageProducer({
+      idempotent: idempotent || through !== requests,
+      getConnectionStatus: () => status,
+      retrier: () => through.send(batch),
+    }).sendBatch(batch);
+  }
+
+  async function sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
+    // Without responses, no producer notices that a leader has moved. Plain kafkajs's gateway forwards such sends.
+    const isPlain = status === 'connected' && (isAncient || batch.acks === 0);
+    return isPlain ? plainSends.add(plain.sendBatch(batch)) : send(requests, batch);
+  }
+  Object.assign(producer, withSend(sendBatch));
+
+  const transactions = transactionalId
+    ? new Transactions(kit, cluster, { transactionalId, transactionTimeoutMs: Math.trunc(transactionTimeout) }, send)
+    : undefined;
+  if (transactions !== undefined) producer.transaction = () => transactions.begin();
+
+  // `connect()` gets the producer id through these two methods.
+  if (idempotent) {
+    Object.assign(cluster, {
+      refreshMetadataIfNecessary: () => undefined,
+      findControllerBroker: () => ({ initProducerId: () => ids.renew() }),
+    });
+  }
+  producer.on(producer.events.CONNECT, () => {
+    status = 'connected';
+    const seed = cluster.brokerPool.seedBroker;
+    if (!seed?.versions) return;
+    isAncient = (seed.versions[produceApi.key]?.maxVersion ?? 0) < produceApi.versions.min;
+    if (!isAncient) kit.links.adopt(seed);
+  });
+  producer.connect = () => disconnecting?.then(plain.connect) ?? plain.connect();
+
+  async function disconnect(): Promise<void> {
+    status = 'disconnecting';
+    await Promise.all([requests.idle(), plainSends.settle(), transactions?.settle()]);
+    kit.links.closeAll();
+    await plain.disconnect();
+  }
+  producer.on(producer.events.DISCONNECT, () => {
+    status = 'disconnected';
+  });
+  producer.disconnect = () =>
+    (disconnecting ??= disconnect().finally(() => {
+      disconnecting = undefined;
+    }));
+}
+
+function kitFor(
+  producer: Producer,
+  { cluster, retry, createPartitioner }: Parts<ProducerConfig>,
+  load: Load,
+): ProducerKit {
+  const settings = { ...load(process.env.NODE_ENV === 'test' ? 'retry/defaults.test' : 'retry/defaults'), ...retry };
+  const context = new AsyncResource('KafkajsProducer');
+  return {
+    load,
+    errors: load('errors'),
+    links: new BrokerLinks(cluster, load),
+    logger: producer.logger(),
+    metadataMaxAge: cluster.brokerPool.metadataMaxAge,
+    partitioner: (createPartitioner ?? load('producer/partitioners').DefaultPartitioner)(),
+    newBudget: () => new RetryBudget(settings, load),
+    detach: (work) => context.runInAsyncScope(work),
+  };
+}
