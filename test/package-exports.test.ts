@@ -227,6 +227,54 @@ describe('the packed package', () => {
       },
     );
 
+    /** Prints how many requests ten concurrent sends take. */
+    const countRequests = (imports: string) => `${imports}
+      const kafka = new Kafka({ brokers: [process.argv.at(-1)], logLevel: 0 }), producer = kafka.producer({ idempotent: true });
+      kafka.consumer({ groupId: 'unused' });
+      const send = () => producer.send({ topic: 'counted', messages: [{ key: 'a', value: 'b' }] });
+      let count = 0;
+      producer.connect().then(send).then(async () => {
+        producer.on(producer.events.REQUEST, ({ payload }) => (count += payload.apiName === 'Produce'));
+        await Promise.all(Array.from({ length: 10 }, send));
+        await producer.disconnect();
+        console.log(String(count));
+      });`;
+    const node = (...args: string[]) =>
+      run(process.execPath, [...args, cluster.bootstrap[0]!], { cwd: application, timeout: 60_000 });
+
+    it.each([
+      [[REGISTER], 'aliased', 1],
+      [[REGISTER], 'flotilla/kafkajs', 1],
+      [['flotilla/kafkajs', REGISTER], 'kafkajs', 1],
+      [['flotilla/kafkajs'], 'kafkajs', 10],
+    ])('after %j, ten sends with the Kafka of %s take %i requests', async (preloads, source, requests) => {
+      const program = countRequests(`const { Kafka } = require('${source}');`);
+      const { stdout, stderr } = await node(...preloads.flatMap((name) => ['-r', name]), '-e', program);
+      expect(stdout).toBe(`${requests}\n`);
+      expect(stderr).not.toContain('flotilla/kafkajs');
+    });
+
+    it('is not needed in a minified bundle that uses the Kafka of flotilla/kafkajs', async () => {
+      const stdin = { contents: countRequests("import { Kafka } from 'flotilla/kafkajs';"), resolveDir: project };
+      const outfile = join(application, 'bundle.cjs');
+      await build({ stdin, outfile, bundle: true, minify: true, platform: 'node' });
+      expect(await node(outfile)).toEqual({ stdout: '1\n', stderr: '' });
+    });
+
+    it('leaves an untested version unrepaired, and warns once', async () => {
+      const copy = join(application, 'node_modules/untested');
+      cpSync(join(ROOT, 'node_modules/kafkajs'), copy, { recursive: true });
+      writeFileSync(join(copy, 'package.json'), JSON.stringify({ name: 'kafkajs', version: '2.3.0' }));
+      const { stdout, stderr } = await node(
+        '-r',
+        REGISTER,
+        '-e',
+        countRequests("const { Kafka } = require('untested');"),
+      );
+      expect(stdout).toBe('10\n');
+      expect(stderr.match(/kafkajs 2.3.0 gets Flotilla's socket factory/g)).toHaveLength(1);
+    });
+
     it('warns if kafkajs was loaded first', async () => {
       const { stderr } = await run(process.execPath, ['-r', 'aliased', '-r', REGISTER, '-e', '0'], {
         cwd: application,
@@ -279,7 +327,7 @@ describe('the packed package', () => {
 
   it('has types for ES modules and for CommonJS', async () => {
     const program = `import { Kafka } from 'kafkajs';
-      import { createSocketFactory } from 'flotilla/kafkajs';
+      import { createSocketFactory, Kafka as Repaired } from 'flotilla/kafkajs';
       import { startCluster } from 'flotilla/testing';
       import { AddJobError, openQueue, startWorker } from 'flotilla/queue';
       startWorker({ brokers: [], topic: 'a', group: 'b', ssl: true }, ({ value }) => value?.readInt8());
@@ -295,6 +343,7 @@ describe('the packed package', () => {
       startCluster().then(({ brokers }) => new Kafka({ brokers }));
       // @ts-expect-error
       startCluster().then((cluster) => cluster.advanceTime('8 days'));
+      new Repaired({ brokers: [] }) satisfies Kafka;
       new Kafka({ brokers: [], socketFactory: createSocketFactory({ silenceMs: 500 }) });
       // @ts-expect-error
       createSocketFactory({ silenceMs: '500' });`;

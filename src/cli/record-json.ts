@@ -4,7 +4,7 @@
  */
 import { textOf } from '../client/bytes-as-text.ts';
 import { partsOf } from '../client/json-parts.ts';
-import type { OutgoingRecord } from '../client/producer.ts';
+import type { OutgoingRecord } from '../client/outgoing-record.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import { isJson } from '../std/is-json.ts';
 

@@ -2,7 +2,8 @@
 import { encodeRecordBatch, type LogRecord } from '../kafka-protocol/records.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { requireOffsets } from './list-offsets.ts';
-import { type OutgoingRecord, Producer } from './producer.ts';
+import type { OutgoingRecord } from './outgoing-record.ts';
+import { Producer } from './producer.ts';
 import { readPartitions } from './read-partitions.ts';
 import type { TopicPartition } from './topic-partition.ts';
 

@@ -5,22 +5,15 @@
 
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
-import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
-import { encodeRecordBatch, type NewRecord } from '../kafka-protocol/records.ts';
+import { encodeRecordBatch } from '../kafka-protocol/records.ts';
 import { type Compressor, compressorOf } from './compressor.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf, type Leader } from './leaders.ts';
+import { type OutgoingRecord, sizeOf } from './outgoing-record.ts';
 import { partitionForKey } from './partition-for-key.ts';
 import { IDENTITY_REQUEST, type Identity, isTooLarge, produceRequest, sequenceAfter } from './produce-requests.ts';
-import { sizeOf } from './record-size.ts';
 import { expectNone } from './request-error.ts';
 import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './topic-partition.ts';
-
-export interface OutgoingRecord extends NewRecord {
-  readonly headers?: readonly RecordHeader[] | undefined;
-  /** Defaults to the key's partition. Records without a key share one partition, which rotates with each `send`. */
-  readonly partition?: number | undefined;
-}
 
 export interface Stored {
   readonly partition: number;

@@ -1,7 +1,7 @@
 /** Parses the input of `flotilla produce` into batches of records, as it arrives. */
 
 import { isUtf8 } from 'node:buffer';
-import type { OutgoingRecord } from '../../client/producer.ts';
+import type { OutgoingRecord } from '../../client/outgoing-record.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';

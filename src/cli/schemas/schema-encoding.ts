@@ -1,5 +1,5 @@
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import type { OutgoingRecord } from '../../client/producer.ts';
+import type { OutgoingRecord } from '../../client/outgoing-record.ts';
 import { recordEncoder } from '../../client/schemas/record-encoder.ts';
 import { registryOf } from '../../client/schemas/registry-of.ts';
 import { type MessageFlags, TopicSchemaConfigs } from '../../client/schemas/topic-schema-configs.ts';

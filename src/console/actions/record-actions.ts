@@ -1,7 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { registryPath, type VersionJson } from '../../admin-api/registry-client.ts';
-import { compressionOfCopies, type OutgoingRecord, Producer } from '../../client/producer.ts';
+import type { OutgoingRecord } from '../../client/outgoing-record.ts';
+import { compressionOfCopies, Producer } from '../../client/producer.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import { registryOf } from '../../client/schemas/registry-of.ts';
 import { TopicSchemaConfigs } from '../../client/schemas/topic-schema-configs.ts';

@@ -26,6 +26,8 @@ export class BrokerLinks {
   readonly #cluster: Cluster;
   readonly #errors: Errors;
   readonly #Encoder: Modules['protocol/encoder'];
+  /** Without sequence numbers, only the same connection keeps a retry after the request that has timed out. */
+  readonly #hasSequences: boolean;
   readonly #links = new Map<string, Link>();
   /** By broker id. A short list does not replace these, because an isolated broker lists only its own side. */
   readonly #addresses = new Map<number, Endpoint>();
@@ -33,7 +35,8 @@ export class BrokerLinks {
   #turn = 0;
   #closeCount = 0;
 
-  constructor(cluster: Cluster, load: Load) {
+  constructor(cluster: Cluster, load: Load, hasSequences: boolean) {
+    this.#hasSequences = hasSequences;
     this.#cluster = cluster;
     this.#errors = load('errors');
     this.#Encoder = load('protocol/encoder');
@@ -69,8 +72,8 @@ export class BrokerLinks {
     return address;
   }
 
-  /** `work` starts once the broker is connected. A connection that outlives a timeout keeps its requests in order. */
-  async use<T>(address: Endpoint, work: (broker: Broker) => Promise<T>, outlivesTimeout = false): Promise<T> {
+  /** `work` starts once the broker is connected. */
+  async use<T>(address: Endpoint, work: (broker: Broker) => Promise<T>): Promise<T> {
     const name = nameOf(address);
     const known = this.#links.get(name);
     if (known?.hasConnected && !isOpen(known)) this.#close(name, known);
@@ -80,7 +83,8 @@ export class BrokerLinks {
       return await work(await link.connected);
     } catch (error) {
       const { name: kind } = error as KafkajsError;
-      const isHarmless = kind === 'KafkaJSProtocolError' || (outlivesTimeout && kind === 'KafkaJSRequestTimeoutError');
+      const isHarmless =
+        kind === 'KafkaJSProtocolError' || (!this.#hasSequences && kind === 'KafkaJSRequestTimeoutError');
       if (!isHarmless || !link.hasConnected) this.#close(name, link);
       throw error;
     }

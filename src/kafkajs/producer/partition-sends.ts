@@ -3,9 +3,9 @@
  * new records as duplicates, or stores a retry twice. Here each partition has an outbox, which keeps a batch as it is.
  */
 import type { RecordMetadata } from 'kafkajs';
+import { sizeOf } from '../../client/outgoing-record.ts';
 import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from '../../client/partition-outbox.ts';
 import { TOO_LARGE } from '../../client/produce-requests.ts';
-import { sizeOf } from '../../client/record-size.ts';
 import type { DecodedResponseOf } from '../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { produceApi } from '../../kafka-protocol/messages/produce.ts';

@@ -140,6 +140,21 @@ describe('a repaired producer', () => {
     expect(await valuesIn(cluster, 'strict')).toHaveLength(60);
   });
 
+  test('splits a backlog into requests that the broker accepts, and learns the limit of a topic', async () => {
+    const topics = { wide: 8, narrow: { partitions: 1, configs: { 'max.message.bytes': '1000' } } };
+    const properties = { ...PATIENT, 'socket.request.max.bytes': 2 ** 21 };
+    const own = await clusterForTest({ brokers: 1, topics, properties });
+    const producer = await open({ retry: FEW_RETRIES }, own);
+    const fill = (topic: string, bytes: number) =>
+      Promise.all(numbers(40).map(() => put(producer, topic, 'x'.repeat(bytes))));
+    await fill('wide', 300_000);
+    await fill('narrow', 600);
+    const before = producer.count();
+    await fill('narrow', 600);
+    expect(producer.count() - before).toBe(40);
+    expect(await valuesIn(own, 'wide')).toHaveLength(40);
+  });
+
   test('keeps a denied, missing or misnamed topic from the other calls', async () => {
     for (const topic of ['denied', 'allowed']) await cluster.createTopic(topic, 3);
     const producer = await open({ allowAutoTopicCreation: false, retry: FEW_RETRIES });

@@ -79,7 +79,7 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
 
 function kitFor(
   producer: Producer,
-  { cluster, retry, createPartitioner }: Parts<ProducerConfig>,
+  { cluster, retry, createPartitioner, idempotent = false }: Parts<ProducerConfig>,
   load: Load,
 ): ProducerKit {
   const settings = { ...load(process.env.NODE_ENV === 'test' ? 'retry/defaults.test' : 'retry/defaults'), ...retry };
@@ -87,7 +87,7 @@ function kitFor(
   return {
     load,
     errors: load('errors'),
-    links: new BrokerLinks(cluster, load),
+    links: new BrokerLinks(cluster, load, idempotent),
     logger: producer.logger(),
     metadataMaxAge: cluster.brokerPool.metadataMaxAge,
     partitioner: (createPartitioner ?? load('producer/partitioners').DefaultPartitioner)(),

@@ -2,7 +2,7 @@
  * The bug: kafkajs encodes a send again at each retry, with new timestamps and with whatever its objects hold by then.
  * Here a call of `send` or `sendBatch` is copied once, when it is made.
  */
-import type { Message, Producer, ProducerBatch, RecordMetadata } from 'kafkajs';
+import type { Message, Producer, ProducerBatch, ProducerRecord, RecordMetadata } from 'kafkajs';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import type { Codec } from '../internals.ts';
 import type { ProducerKit } from './producer-kit.ts';
@@ -89,7 +89,7 @@ export class SendCall {
 export function withSend(sendBatch: Producer['sendBatch']): Pick<Producer, 'send' | 'sendBatch'> {
   return {
     sendBatch,
-    send: async ({ topic, messages, acks, timeout, compression }) =>
+    send: async ({ topic, messages, acks, timeout, compression }: Partial<ProducerRecord> = {}) =>
       sendBatch({ acks, timeout, compression, topicMessages: [{ topic, messages }] } as ProducerBatch),
   };
 }

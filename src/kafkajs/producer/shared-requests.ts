@@ -23,6 +23,8 @@ const LATE_MS = 500;
 const OFFLINE_RECHECK_MS = 3000;
 /** More would make each request smaller. */
 const REQUESTS_PER_BROKER = 2;
+/** The rest of a backlog waits here, where it cannot time out. */
+const BURST_BYTES = 4 * SHARED_BYTES_MAX;
 
 /** Gives partitions their producer id, and adds them to the transaction. */
 export interface Admission {
@@ -99,7 +101,7 @@ export class SharedRequests {
     this.#isAwake = false;
     const atMs = nowMs();
     const doubtful = new Set(this.#partitioning.awaitedTopics);
-    const attempts: Attempt[] = [];
+    const ready: PartitionSends[] = [];
     const newcomers: PartitionSends[] = [];
     for (const sends of this.#active) {
       if (this.#inAdmission.has(sends)) continue;
@@ -111,13 +113,28 @@ export class SharedRequests {
       }
       if (this.#mayHaveMoved(topic, leader, atMs)) doubtful.add(topic);
       if (leader === undefined || !this.#canSend(sends, leader, atMs)) continue;
-      if (this.#admission.isAdmitted(sends)) attempts.push(sends.begin(leader));
+      if (this.#admission.isAdmitted(sends)) ready.push(sends);
       else newcomers.push(sends);
     }
-    for (const request of requestsOf(attempts)) void this.#request(request);
+    for (const request of requestsOf(this.#begin(ready))) void this.#request(request);
     if (newcomers.length > 0) void this.#admit(newcomers);
     this.#leaders.refresh([...doubtful]);
     this.#rest();
+  }
+
+  /** A partition that gets its turn goes to the back. */
+  #begin(ready: readonly PartitionSends[]): Attempt[] {
+    const bytesByBroker = new Map<string, number>();
+    return ready.flatMap((sends) => {
+      const leader = sends.leader!;
+      const bytes = bytesByBroker.get(leader.name) ?? 0;
+      if (bytes >= BURST_BYTES) return [];
+      const attempt = sends.begin(leader);
+      bytesByBroker.set(leader.name, bytes + attempt.batch.sizeBytes);
+      this.#active.delete(sends);
+      this.#active.add(sends);
+      return attempt;
+    });
   }
 
   #mayHaveMoved({ learnedMs, hasOffline }: Topic, leader: Leader | undefined, atMs: number): boolean {
@@ -160,7 +177,7 @@ export class SharedRequests {
       );
     await Promise.all(attempts.map(encode));
     try {
-      await this.#kit.links.use(leader, (broker) => this.#produce(broker, encoded), this.#admission.kind === 'plain');
+      await this.#kit.links.use(leader, (broker) => this.#produce(broker, encoded));
     } catch (error) {
       for (const attempt of attempts) attempt.sends.failed(attempt, error as Error);
     }

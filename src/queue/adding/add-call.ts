@@ -1,5 +1,5 @@
 /** One call of `add`. It ends when each of its jobs has an outcome. */
-import { sizeOf } from '../../client/record-size.ts';
+import { sizeOf } from '../../client/outgoing-record.ts';
 import type { AddOutcome, StoredJob } from '../queue.d.cts';
 import type { JobRecord } from './job-record.ts';
 

@@ -1,6 +1,5 @@
 /** Validates the jobs that a caller adds, and copies them into records. */
-import type { OutgoingRecord } from '../../client/producer.ts';
-import { sizeOf } from '../../client/record-size.ts';
+import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';

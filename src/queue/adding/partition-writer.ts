@@ -1,9 +1,9 @@
 /** Stores the jobs of one partition: it sends the batches of an outbox to the leader. */
 import { isConnectionRefused, TIMED_OUT } from '../../client/connection.ts';
 import { addressOf, isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
+import { sizeOf } from '../../client/outgoing-record.ts';
 import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from '../../client/partition-outbox.ts';
 import { IDENTITY_REQUEST, produceRequest } from '../../client/produce-requests.ts';
-import { sizeOf } from '../../client/record-size.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';

@@ -2,7 +2,8 @@ import type { NewTopic } from '../../broker/cluster/controller/change-requests.t
 import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { forgetLeaders } from '../../client/leaders.ts';
-import { type OutgoingRecord, Producer } from '../../client/producer.ts';
+import type { OutgoingRecord } from '../../client/outgoing-record.ts';
+import { Producer } from '../../client/producer.ts';
 import { expectNone } from '../../client/request-error.ts';
 import { noSuchPartition } from '../../client/topic-partition.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';

@@ -1,0 +1,15 @@
+import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
+import type { NewRecord } from '../kafka-protocol/records.ts';
+
+export interface OutgoingRecord extends NewRecord {
+  readonly headers?: readonly RecordHeader[] | undefined;
+  /** Defaults to the key's partition. Records without a key share one partition, which rotates with each `send`. */
+  readonly partition?: number | undefined;
+}
+
+/** An upper bound on the record's encoded size. */
+export function sizeOf({ key, value, headers = [] }: OutgoingRecord): number {
+  let bytes = 40 + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return bytes;
+}
