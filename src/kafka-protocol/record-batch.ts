@@ -55,6 +55,11 @@ export class RecordBatch {
     return new RecordBatch(bytes.subarray(position, position + sizeBytes));
   }
 
+  /** For reading the header of bytes that are not validated yet. Undefined if they are too short for one. */
+  static unchecked(bytes: Uint8Array): RecordBatch | undefined {
+    return bytes.length < RECORD_BATCH_HEADER_BYTES ? undefined : new RecordBatch(bytes);
+  }
+
   get sizeBytes(): number {
     return this.bytes.length;
   }
@@ -193,12 +198,6 @@ export function stampedHeader(batch: RecordBatch, stamp: Stamp): Uint8Array {
 /** The codec in the header that `bytes` start with, which is not validated. Undefined if they are too short. */
 export function claimedCodec(bytes: Uint8Array): number | undefined {
   return bytes.length < RECORD_BATCH_HEADER_BYTES ? undefined : bytes[CRC_START + 1]! & CODEC_MASK;
-}
-
-/** The leader epoch in bytes that are not validated yet, if they are long enough for a batch. */
-export function claimedLeaderEpoch(bytes: Uint8Array): number | undefined {
-  if (bytes.length < RECORD_BATCH_HEADER_BYTES) return undefined;
-  return new DataView(bytes.buffer, bytes.byteOffset).getInt32(12);
 }
 
 /** A copy of the batch with other records. In the header, only codec, count, length and CRC change. */

@@ -327,7 +327,7 @@ test('a gateway retries a batch after a retriable error, and finally forwards th
     const result = await produce(
       connection,
       topic,
-      encodeRecordBatch([{ timestamp: 1, value: null }], { leaderEpoch }),
+      encodeRecordBatch([{ timestamp: 1, value: null }], { leaderEpoch, producerEpoch: 0 }),
     );
     const retries = (await count('retried_batches')) - retried;
     expect((await count('forwarded_requests')) - forwarded, `${result}`).toBe(retries + 1);

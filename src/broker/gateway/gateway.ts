@@ -29,7 +29,7 @@ import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
 import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
-import { isKafkajs, isKafkajsFetch, mayHaveGateway } from '../network/known-clients.ts';
+import { isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
@@ -229,7 +229,7 @@ export class Gateway {
     const shedding = new ProducerShedding(this.#parts);
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as ProduceRequest;
-      const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
+      const isFromKafkajs = isKafkajsProduce(request, context);
       const { direct } = context;
       if (direct !== undefined && direct.resendsSafely !== false)
         direct.resendsSafely = resendsSafely(request, isFromKafkajs);

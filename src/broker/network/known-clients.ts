@@ -4,7 +4,8 @@
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
-import { claimedLeaderEpoch } from '../../kafka-protocol/record-batch.ts';
+import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
+import { NO_TIMESTAMP, RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
 import type { RequestContext } from './dispatch.ts';
 
@@ -18,6 +19,7 @@ const KAFKAJS_VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.FindCoordinator]: 2,
   [ApiKey.ApiVersions]: 2,
   [ApiKey.DeleteRecords]: 1,
+  [ApiKey.InitProducerId]: 1,
   [ApiKey.EndTxn]: 1,
   [ApiKey.TxnOffsetCommit]: 1,
 };
@@ -25,13 +27,16 @@ const KAFKAJS_VERSIONS: Readonly<Record<number, number>> = {
 /** The default ids of clients that send the same requests. Dashboards and alerts rely on the leaders that they see. */
 const OTHER_CLIENT_IDS: readonly (string | null)[] = ['sarama', 'kafka_exporter'];
 
+const SARAMA = { softwareName: 'sarama', produceTimeoutMs: 10_000 };
+const FIRST_EPOCH = { ordinary: 0, probablySarama: 1, notKafkajs: 2 };
+
 const PLATFORMATIC = { softwareName: 'platformatic-kafka', metadataVersion: 12 };
 
 export type Sender = Pick<RequestContext, 'apiVersion' | 'connection' | 'clientId'>;
 
 /**
  * kafkajs does not report its software name. It sends ApiVersions v2 to its seed broker only, and uses the API versions
- * of Kafka 2.3. A few old clients also match; a gateway serves them correctly too.
+ * of Kafka 2.3. A few old clients also match, so the rules for storing records depend on `isKafkajsBatch`.
  */
 export function isKafkajs(apiKey: number, sender: Sender): boolean {
   const hasVersions = sender.apiVersion === KAFKAJS_VERSIONS[apiKey] && mayHaveGateway(apiKey, sender);
@@ -51,9 +56,33 @@ export function mayHaveGateway(apiKey: number, { apiVersion, connection }: Sende
   return apiVersionsVersion === KAFKAJS_VERSIONS[ApiKey.ApiVersions] && apiVersion <= KAFKAJS_VERSIONS[apiKey]!;
 }
 
-/** Java's client writes -1 as a batch's leader epoch, kafkajs 0. The bytes are not validated yet. */
-export function isKafkajsBatch(records: Uint8Array, sender: Sender): boolean {
-  return isKafkajs(ApiKey.Produce, sender) && claimedLeaderEpoch(records) === 0;
+/**
+ * The epoch of a new producer without a transactional id. Sarama's Produce can equal kafkajs's byte for byte, and be
+ * the first request on its connection. Its InitProducerId differs, and the epoch carries that fact to every broker.
+ */
+export function firstProducerEpoch(transactionTimeoutMs: number, sender: Sender): number {
+  const { apiVersionsVersion, softwareName } = sender.connection;
+  const mayBeSarama = apiVersionsVersion === undefined || softwareName === SARAMA.softwareName;
+  if (transactionTimeoutMs !== 0 || !mayBeSarama) return FIRST_EPOCH.ordinary;
+  return isKafkajs(ApiKey.InitProducerId, sender) ? FIRST_EPOCH.probablySarama : FIRST_EPOCH.notKafkajs;
+}
+
+/** In doubt this is true, because kafkajs can lose records without its rules. `timeoutMs` is that of the request. */
+export function isKafkajsBatch(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
+  const batch = isKafkajs(ApiKey.Produce, sender) ? RecordBatch.unchecked(records) : undefined;
+  // Java's client writes -1.
+  if (batch?.leaderEpoch !== 0) return false;
+  // Older releases of sarama leave the maximum unset.
+  if (batch.maxTimestamp === NO_TIMESTAMP && batch.baseTimestamp > 0) return false;
+  // Outside transactions kafkajs keeps its first epoch. It also writes 0 without idempotence, where sarama writes -1.
+  if (batch.isTransactional || batch.producerEpoch === FIRST_EPOCH.ordinary) return true;
+  // kafkajs gets this epoch with `transactionTimeout: 0`.
+  return batch.producerEpoch === FIRST_EPOCH.probablySarama && timeoutMs !== SARAMA.produceTimeoutMs;
+}
+
+export function isKafkajsProduce({ topicData, timeoutMs }: ProduceRequest, sender: Sender): boolean {
+  const records = topicData[0]?.partitionData[0]?.records;
+  return records ? isKafkajsBatch(records, timeoutMs, sender) : isKafkajs(ApiKey.Produce, sender);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * InitProducerId (22): assigns a producer id and epoch.
  *
- * An idempotent producer always gets a new id with epoch 0 (KIP-360). A transactional id gets its next epoch, which
+ * An idempotent producer always gets a new id (KIP-360). A transactional id gets its next epoch, which
  * fences the previous producer. An open transaction is aborted first.
  *
  * Version notes: 3+ may carry the client's current id and epoch; 4+ PRODUCER_FENCED.
@@ -9,6 +9,7 @@
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
+import { firstProducerEpoch } from '../../../broker/network/known-clients.ts';
 import { CLUSTER, TOPIC, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type InitProducerIdRequest, initProducerIdApi } from '../../../kafka-protocol/messages/init-producer-id.ts';
@@ -39,7 +40,7 @@ export function initProducerIdHandler(transactions: TransactionCoordinator, clus
       }
       const { errorCode, producerId } = await cluster.allocateProducerId(ALLOCATE_TIMEOUT_MS);
       if (errorCode !== ErrorCode.NONE) return failed(errorCode);
-      return { errorCode, producerId, producerEpoch: 0 };
+      return { errorCode, producerId, producerEpoch: firstProducerEpoch(request.transactionTimeoutMs, context) };
     },
   });
 }

@@ -138,7 +138,7 @@ export async function offlinePartition(seed: number): Promise<void> {
   const gateway = random.pick(nodes.filter((node) => node !== lost));
   const kafkajs = new WireClient(cluster, gateway);
   const beganMs = time.now;
-  const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: null }], { leaderEpoch: 0 });
+  const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: null }], { leaderEpoch: 0, producerEpoch: 0 });
   const topicData = ['orders', 'clicks'].map((name) => ({ name, partitionData: [{ index: 0, records }] }));
   const { responses } = await kafkajs.request(produceApi, 7, { acks: -1, timeoutMs: STEP_MS, topicData });
   expectCode('ListOffsets', await kafkajs.listEnd('clicks'), ErrorCode.NOT_LEADER_OR_FOLLOWER);

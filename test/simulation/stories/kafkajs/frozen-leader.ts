@@ -69,6 +69,7 @@ export async function frozenLeader(seed: number): Promise<void> {
 async function startFlood({ clients, time }: StoryCluster, gateway: SimulatedNode, acks: number) {
   const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: Buffer.alloc(RECORD_BYTES) }], {
     leaderEpoch: 0,
+    producerEpoch: 0,
   });
   const body = { acks, timeoutMs: 30_000, topicData: [{ name: FROZEN, partitionData: [{ index: 0, records }] }] };
   const sockets: Socket[] = [];

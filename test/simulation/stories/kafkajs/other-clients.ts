@@ -24,6 +24,7 @@ export async function otherClients(seed: number): Promise<void> {
   await checkMetadata(cluster);
   await checkForwarding(cluster);
   await checkSequences(cluster);
+  await checkSarama(cluster);
   await checkEmptyProduce(cluster);
 }
 
@@ -98,5 +99,34 @@ async function checkSequences(cluster: StoryCluster): Promise<void> {
       await client.produce(TOPIC, 'late', { ...batch, baseSequence: 5 }, version),
       expected,
     );
+  }
+}
+
+/** Sarama and kafkajs share an address and a client id. Each request has a new connection to a random broker. */
+async function checkSarama(cluster: StoryCluster): Promise<void> {
+  const cases = [
+    { name: 'sarama 2.1', version: 1, initTimeoutMs: 0, produceTimeoutMs: 10_000, isKafkajs: false },
+    { name: 'sarama 2.4', version: 2, initTimeoutMs: 0, produceTimeoutMs: 30_000, isKafkajs: false },
+    { name: 'kafkajs with a timeout', version: 1, initTimeoutMs: 60_000, produceTimeoutMs: 10_000, isKafkajs: true },
+    {
+      name: 'kafkajs with no transactionTimeout',
+      version: 1,
+      initTimeoutMs: 0,
+      produceTimeoutMs: 5_000,
+      isKafkajs: true,
+    },
+  ];
+  for (const clientId of ['orders', 'ui']) {
+    for (const { name, version, initTimeoutMs, produceTimeoutMs, isKafkajs } of cases) {
+      const client = (): WireClient =>
+        new WireClient(cluster, cluster.random.pick(cluster.nodes), { clientId, produceTimeoutMs });
+      const batch = { ...(await client().newProducer(initTimeoutMs, version)), baseSequence: 0 };
+      const first = await client().produce(TOPIC, 'first', batch);
+      const second = await client().produce(TOPIC, 'other bytes', batch);
+      for (const response of [first, second]) expectCode(name, response, NONE);
+      const isAppended = second.baseOffset > first.baseOffset;
+      if (isAppended !== isKafkajs)
+        throw new Violation(`${name}, as ${clientId}, gets another client's sequence rules`);
+    }
   }
 }

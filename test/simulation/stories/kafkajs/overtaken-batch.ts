@@ -26,7 +26,10 @@ export async function overtakenBatch(seed: number): Promise<void> {
   const socket = await cluster.step(cluster.clients.connect(gateway.port, undefined, 'wire'));
   const connection = new Connection(socket, { timers: time, clientId: 'shop', broken: cluster.client.options.broken });
   const send = (value: string, ...topics: string[]): Promise<unknown> => {
-    const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: Buffer.from(value) }], { leaderEpoch: 0 });
+    const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: Buffer.from(value) }], {
+      leaderEpoch: 0,
+      producerEpoch: 0,
+    });
     const topicData = topics.map((name) => ({ name, partitionData: [{ index: 0, records }] }));
     return connection.request(produceApi, 7, { acks: -1, timeoutMs: STEP_MS, topicData }, STEP_MS);
   };

@@ -22,6 +22,7 @@ export interface Identity {
   readonly apiVersions?: number | undefined;
   readonly user?: string;
   readonly clientId?: string;
+  readonly produceTimeoutMs?: number;
 }
 
 /** All requests are for partition 0. */
@@ -71,9 +72,9 @@ export class WireClient {
 
   produceRequest(topic: string, value: string, batch: BatchOptions) {
     const record = { timestamp: this.#cluster.time.wallMs(), value: Buffer.from(value) };
-    const records = encodeRecordBatch([record], { leaderEpoch: 0, ...batch });
+    const records = encodeRecordBatch([record], { leaderEpoch: 0, producerEpoch: 0, ...batch });
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
-    return { acks: -1, timeoutMs: TIMEOUT_MS, topicData };
+    return { acks: -1, timeoutMs: this.#identity.produceTimeoutMs ?? TIMEOUT_MS, topicData };
   }
 
   async fetch(topic: string, fetchOffset = 0) {
@@ -98,9 +99,9 @@ export class WireClient {
     return (await this.request(deleteRecordsApi, 1, { topics, timeoutMs: TIMEOUT_MS })).topics[0]!.partitions[0]!;
   }
 
-  async newProducer(): Promise<BatchOptions> {
-    const request = { transactionalId: null, transactionTimeoutMs: 60_000 };
-    const { errorCode, producerId, producerEpoch } = await this.request(initProducerIdApi, 1, request);
+  async newProducer(transactionTimeoutMs = 60_000, version = 1): Promise<BatchOptions> {
+    const request = { transactionalId: null, transactionTimeoutMs };
+    const { errorCode, producerId, producerEpoch } = await this.request(initProducerIdApi, version, request);
     expectCode('InitProducerId', { errorCode }, ErrorCode.NONE);
     return { producerId, producerEpoch };
   }
