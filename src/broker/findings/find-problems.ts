@@ -6,6 +6,7 @@ import { clusterFindings } from './cluster-findings.ts';
 import { placementFindings } from './placement-findings.ts';
 import { recompressionFindings } from './recompression-findings.ts';
 import { retentionFindings } from './retention-findings.ts';
+import { serialProducerFindings } from './serial-producer-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &
@@ -24,6 +25,6 @@ export function findProblems(sources: ProblemSources, ofModules: Finders = []): 
  * Yields unsorted findings in steps, so that the caller can let the event loop run. Most steps visit all partitions.
  */
 export function* findProblemsInSteps(sources: ProblemSources, ofModules: Finders = []): Generator<readonly Finding[]> {
-  const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings];
+  const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, serialProducerFindings];
   for (const find of [...finders, recompressionFindings, retentionFindings, ...ofModules]) yield [...find(sources)];
 }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../std/environment.ts';
 import { FetchedTopics } from './fetched-topics.ts';
+import { SerialProducers } from './serial-producers.ts';
 
 /** Why a gateway closed a client's connection. */
 export type CloseReason = 'paused' | 'cut_off' | 'empty_request' | 'rewind' | 'starved' | 'stopping';
@@ -20,8 +21,10 @@ export class GatewayMetrics {
     stopping: 0,
   };
   readonly fetchedTopics: FetchedTopics;
+  readonly serialProducers: SerialProducers;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.fetchedTopics = new FetchedTopics(clock);
+    this.serialProducers = new SerialProducers(clock);
   }
 }

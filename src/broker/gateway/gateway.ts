@@ -239,7 +239,9 @@ export class Gateway {
       if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
       const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
       if (redirect !== undefined) return redirect;
-      return this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
+      const response = this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
+      if (response instanceof Promise) this.#parts.metrics.serialProducers.observe(request, context, response);
+      return response;
     };
     return { ...ordinary, handle };
   }
