@@ -10,7 +10,7 @@ import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { MetadataRequest, MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
-import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
+import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messages/produce.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
@@ -29,7 +29,7 @@ import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
 import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
-import { isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
+import { hasSaramaTimeout, isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
@@ -236,7 +236,7 @@ export class Gateway {
       if (isFromKafkajs && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
-      if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
+      if (request.topicData.length === 0) return rejectEmpty(this.#parts, request, context);
       const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
       if (redirect !== undefined) return redirect;
       const response = this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
@@ -270,6 +270,19 @@ export class Gateway {
         : ordinary.handle(request, context);
     return { ...ordinary, handle };
   }
+}
+
+/**
+ * kafkajs must see a Produce without partitions fail. Sarama sends one at each change of its epoch, and mixes up its
+ * sequences if the connection closes then. It ignores an error for a partition that it did not send, unlike kafkajs.
+ */
+function rejectEmpty(parts: GatewayParts, request: ProduceRequest, context: RequestContext): ProduceResponse | undefined {
+  if (request.acks !== 0 && hasSaramaTimeout(request)) {
+    const failure = { index: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset: -1, recordErrors: [] };
+    return { responses: [{ name: '', partitionResponses: [failure] }], nodeEndpoints: [] };
+  }
+  closeClient(parts, context, 'empty_request');
+  return undefined;
 }
 
 /**

@@ -15,6 +15,7 @@ import { assert } from '../../std/assert.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
+import { mayReuseSequences } from '../network/known-clients.ts';
 import { storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
 import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
@@ -110,6 +111,8 @@ function produce(
       const { index, records } = partitionData[position]!;
       unanswered++;
       const done = (result: ProduceResult): void => {
+        if (result.errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER && mayReuseSequences(records!, context))
+          return done(failedProduce(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER));
         assert(partitionResponses[position] === undefined, 'A partition answered a Produce twice');
         if (result.errorCode !== ErrorCode.NONE) failure = result;
         else count(services.records, records!);

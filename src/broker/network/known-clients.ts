@@ -56,14 +56,28 @@ export function mayHaveGateway(apiKey: number, { apiVersion, connection }: Sende
   return apiVersionsVersion === KAFKAJS_VERSIONS[ApiKey.ApiVersions] && apiVersion <= KAFKAJS_VERSIONS[apiKey]!;
 }
 
+/** Also true for most connections of kafkajs. */
+function mayBeSarama({ connection }: Sender): boolean {
+  return connection.apiVersionsVersion === undefined || connection.softwareName === SARAMA.softwareName;
+}
+
+/** After a retry, sarama can send new records with an old sequence, so that sequence does not prove a duplicate. */
+export function mayReuseSequences(records: Uint8Array, sender: Sender): boolean {
+  const hasOldVersion = sender.apiVersion <= KAFKAJS_VERSIONS[ApiKey.Produce]!;
+  return hasOldVersion && mayBeSarama(sender) && RecordBatch.unchecked(records)?.leaderEpoch === 0;
+}
+
+export function hasSaramaTimeout({ timeoutMs }: ProduceRequest): boolean {
+  return timeoutMs === SARAMA.produceTimeoutMs;
+}
+
 /**
  * The epoch of a new producer without a transactional id. Sarama's Produce can equal kafkajs's byte for byte, and be
  * the first request on its connection. Its InitProducerId differs, and the epoch carries that fact to every broker.
  */
 export function firstProducerEpoch(transactionTimeoutMs: number, sender: Sender): number {
-  const { apiVersionsVersion, softwareName } = sender.connection;
-  const mayBeSarama = apiVersionsVersion === undefined || softwareName === SARAMA.softwareName;
-  if (transactionTimeoutMs !== 0 || !mayBeSarama) return FIRST_EPOCH.ordinary;
+  const needsMark = transactionTimeoutMs === 0 && mayBeSarama(sender) && !OTHER_CLIENT_IDS.includes(sender.clientId);
+  if (!needsMark) return FIRST_EPOCH.ordinary;
   return isKafkajs(ApiKey.InitProducerId, sender) ? FIRST_EPOCH.probablySarama : FIRST_EPOCH.notKafkajs;
 }
 

@@ -25,6 +25,7 @@ export async function otherClients(seed: number): Promise<void> {
   await checkForwarding(cluster);
   await checkSequences(cluster);
   await checkSarama(cluster);
+  await checkOldSequence(cluster);
   await checkEmptyProduce(cluster);
 }
 
@@ -76,6 +77,9 @@ async function checkEmptyProduce(cluster: StoryCluster): Promise<void> {
   await new WireClient(cluster, node, { apiVersions: 3 }).request(produceApi, 7, request);
   const response = await new WireClient(cluster, node).requestOrClose(produceApi, 7, request);
   if (response !== undefined) throw new Violation('kafkajs gets a response to a Produce without partitions');
+  const { responses } = await new WireClient(cluster, node).request(produceApi, 7, { ...request, timeoutMs: 10_000 });
+  const errorCode = responses[0]?.partitionResponses[0]?.errorCode;
+  expectCode("An empty Produce that may be sarama's", { errorCode }, NOT_LEADER_OR_FOLLOWER);
 }
 
 async function checkSequences(cluster: StoryCluster): Promise<void> {
@@ -129,4 +133,14 @@ async function checkSarama(cluster: StoryCluster): Promise<void> {
         throw new Violation(`${name}, as ${clientId}, gets another client's sequence rules`);
     }
   }
+}
+
+/** Sarama takes DUPLICATE_SEQUENCE_NUMBER for success, also for new records that it has not numbered. */
+async function checkOldSequence(cluster: StoryCluster): Promise<void> {
+  const client = new WireClient(cluster, cluster.random.pick(cluster.nodes), { clientId: 'sarama' });
+  const producer = await client.newProducer(0);
+  for (let baseSequence = 0; baseSequence < 6; baseSequence++)
+    await client.produce(TOPIC, 'old', { ...producer, baseSequence });
+  const response = await client.produce(TOPIC, 'new', { ...producer, baseSequence: 0 });
+  expectCode('An old sequence of sarama', response, OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
