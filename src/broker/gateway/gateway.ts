@@ -29,7 +29,13 @@ import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
 import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
-import { hasSaramaTimeout, isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
+import {
+  hasSaramaTimeout,
+  isKafkajs,
+  isKafkajsFetch,
+  isKafkajsProduce,
+  mayHaveGateway,
+} from '../network/known-clients.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
@@ -276,7 +282,11 @@ export class Gateway {
  * kafkajs must see a Produce without partitions fail. Sarama sends one at each change of its epoch, and mixes up its
  * sequences if the connection closes then. It ignores an error for a partition that it did not send, unlike kafkajs.
  */
-function rejectEmpty(parts: GatewayParts, request: ProduceRequest, context: RequestContext): ProduceResponse | undefined {
+function rejectEmpty(
+  parts: GatewayParts,
+  request: ProduceRequest,
+  context: RequestContext,
+): ProduceResponse | undefined {
   if (request.acks !== 0 && hasSaramaTimeout(request)) {
     const failure = { index: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset: -1, recordErrors: [] };
     return { responses: [{ name: '', partitionResponses: [failure] }], nodeEndpoints: [] };

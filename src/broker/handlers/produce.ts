@@ -16,10 +16,11 @@ import { LEVEL } from '../../std/feature-level.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { mayReuseSequences } from '../network/known-clients.ts';
-import { storedRecordCount } from '../partition/log/stored-batch.ts';
+import { storedProducerId, storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
 import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
+import { mayBeFalseDuplicate } from './false-duplicates.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
 import { endpointsOf, localPartition, otherLeaderHint } from './partition-access.ts';
 
@@ -110,8 +111,12 @@ function produce(
     for (let position = 0; position < partitionData.length; position++) {
       const { index, records } = partitionData[position]!;
       unanswered++;
+      const stream =
+        records !== null && mayReuseSequences(records, request.timeoutMs, context)
+          ? `${storedProducerId(records, 0)} ${topic?.topicId} ${index}`
+          : undefined;
       const done = (result: ProduceResult): void => {
-        if (result.errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER && mayReuseSequences(records!, context))
+        if (stream !== undefined && mayBeFalseDuplicate(context.connection, stream, result))
           return done(failedProduce(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER));
         assert(partitionResponses[position] === undefined, 'A partition answered a Produce twice');
         if (result.errorCode !== ErrorCode.NONE) failure = result;

@@ -62,9 +62,11 @@ function mayBeSarama({ connection }: Sender): boolean {
 }
 
 /** After a retry, sarama can send new records with an old sequence, so that sequence does not prove a duplicate. */
-export function mayReuseSequences(records: Uint8Array, sender: Sender): boolean {
+export function mayReuseSequences(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
   const hasOldVersion = sender.apiVersion <= KAFKAJS_VERSIONS[ApiKey.Produce]!;
-  return hasOldVersion && mayBeSarama(sender) && RecordBatch.unchecked(records)?.leaderEpoch === 0;
+  if (!hasOldVersion || !mayBeSarama(sender) || isKafkajsBatch(records, timeoutMs, sender)) return false;
+  const batch = RecordBatch.unchecked(records);
+  return batch?.leaderEpoch === 0 && batch.producerId >= 0;
 }
 
 export function hasSaramaTimeout({ timeoutMs }: ProduceRequest): boolean {

@@ -143,4 +143,10 @@ async function checkOldSequence(cluster: StoryCluster): Promise<void> {
     await client.produce(TOPIC, 'old', { ...producer, baseSequence });
   const response = await client.produce(TOPIC, 'new', { ...producer, baseSequence: 0 });
   expectCode('An old sequence of sarama', response, OUT_OF_ORDER_SEQUENCE_NUMBER);
+  const connection = await cluster.settle(client.connect(), STEP_MS, 'No connection');
+  for (const expected of [NONE, OUT_OF_ORDER_SEQUENCE_NUMBER]) {
+    const request = client.produceRequest(TOPIC, `new ${expected}`, { ...producer, baseSequence: 6 });
+    const { responses } = await cluster.settle(connection.request(produceApi, 7, request), STEP_MS, 'No response');
+    expectCode('A sequence that sarama uses twice', responses[0]!.partitionResponses[0]!, expected);
+  }
 }
