@@ -44,7 +44,7 @@ test('names a producer that sends back to back, until a minute after it has stop
 
 test.each([
   ['a burst', { forMs: 25_000 }],
-  ['a producer with time to spare', { gapMs: 5 }],
+  ['a producer with time to spare', { gapMs: 10 }],
   ['large requests', { bytes: 20_000 }],
   ['a producer without idempotence', { producerId: -1 }],
   ['a stalled cluster', { responseMs: 500 }],

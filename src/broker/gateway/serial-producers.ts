@@ -7,7 +7,8 @@ const WINDOW_MS = 30_000;
 const RECENT_MS = 60_000;
 /** A waiting send needs about this long to follow a response, so that much of each gap counts as busy. */
 const TURNAROUND_MS = 2;
-const BUSY_SHARE_MIN = 0.8;
+/** A busy client spends a good part of each round trip on its own work. */
+const BUSY_SHARE_MIN = 0.6;
 /** With fewer requests in a window, the producer waits for a slow cluster. */
 const REQUESTS_MIN = 300;
 const AVERAGE_BYTES_MAX = 4096;
