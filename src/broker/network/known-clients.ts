@@ -83,7 +83,7 @@ export function firstProducerEpoch(transactionTimeoutMs: number, sender: Sender)
   return isKafkajs(ApiKey.InitProducerId, sender) ? FIRST_EPOCH.probablySarama : FIRST_EPOCH.notKafkajs;
 }
 
-/** In doubt this is true, because kafkajs can lose records without its rules. `timeoutMs` is that of the request. */
+/** In doubt this is true, because kafkajs cannot recover without its rules. `timeoutMs` is that of the request. */
 export function isKafkajsBatch(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
   const batch = isKafkajs(ApiKey.Produce, sender) ? RecordBatch.unchecked(records) : undefined;
   // Java's client writes -1.

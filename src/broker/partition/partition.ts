@@ -21,6 +21,7 @@ import type { PageOwner } from '../../std/page-owner.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { Holder } from '../limits/holders.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
+import { confirmDuplicate, needsConfirmation } from './confirm-duplicate.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
@@ -421,6 +422,9 @@ export class Partition implements PartitionLog {
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
+      confirmDuplicate: needsConfirmation(batch, options)
+        ? (result) => confirmDuplicate(this, batch, result)
+        : undefined,
       done: sequence === undefined ? done : this.#notingFailure(sequence, options, done),
     };
     if (!batch.isTransactional) return this.#queue.add(queued);

@@ -51,6 +51,8 @@ export interface QueuedBatch {
   readonly timeoutMs: number | undefined;
   /** How many voters must flush before the response, or 0 for a majority. */
   readonly requiredFlushes: number;
+  /** If set, it has the last word on a duplicate. It never rejects. */
+  readonly confirmDuplicate?: ((result: ProduceResult) => Promise<ProduceResult>) | undefined;
   readonly done: (result: ProduceResult) => void;
 }
 
@@ -326,13 +328,10 @@ export class ProduceQueue {
       if (waiting.isAnswered) continue;
       waiting.isAnswered = true;
       const { baseOffset, logAppendTimeMs } = result;
-      waiting.batch.done({
-        errorCode: ErrorCode.NONE,
-        baseOffset,
-        logAppendTimeMs,
-        logStartOffset,
-        errorMessage: null,
-      });
+      const success = { errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset, errorMessage: null };
+      const { confirmDuplicate, done } = waiting.batch;
+      if (result.isDuplicate && confirmDuplicate !== undefined) void confirmDuplicate(success).then(done);
+      else done(success);
     }
   }
 

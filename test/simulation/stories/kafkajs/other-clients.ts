@@ -1,4 +1,5 @@
 /** Clients that differ from kafkajs in a single respect get true leaders, error 6 and error 45. */
+import { gzipSync } from 'node:zlib';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
@@ -8,6 +9,7 @@ import { StoryCluster } from '../story-cluster.ts';
 import { STEP_MS } from './kafkajs-stage.ts';
 import { expectCode, type Identity, WireClient } from './wire-client.ts';
 
+const GZIP = { codec: 1, compress: (bytes: Uint8Array) => gzipSync(bytes) };
 const TOPIC = 'spread';
 const SETTLED_MS = 2_000;
 const OTHER_API_VERSIONS = [0, 1, 3, 4];
@@ -126,11 +128,16 @@ async function checkSarama(cluster: StoryCluster): Promise<void> {
         new WireClient(cluster, cluster.random.pick(cluster.nodes), { clientId, produceTimeoutMs });
       const batch = { ...(await client().newProducer(initTimeoutMs, version)), baseSequence: 0 };
       const first = await client().produce(TOPIC, 'first', batch);
+      const retry = await client().produce(TOPIC, 'first', { ...batch, ...(isKafkajs ? {} : { compression: GZIP }) });
+      for (const response of [first, retry]) expectCode(name, response, NONE);
+      if (retry.baseOffset !== first.baseOffset) throw new Violation(`A retry of ${name} is stored again`);
       const second = await client().produce(TOPIC, 'other bytes', batch);
-      for (const response of [first, second]) expectCode(name, response, NONE);
-      const isAppended = second.baseOffset > first.baseOffset;
-      if (isAppended !== isKafkajs)
-        throw new Violation(`${name}, as ${clientId}, gets another client's sequence rules`);
+      expectCode(
+        `New records of ${name} with a used sequence`,
+        second,
+        isKafkajs ? NONE : OUT_OF_ORDER_SEQUENCE_NUMBER,
+      );
+      if (second.baseOffset === first.baseOffset) throw new Violation(`New records of ${name} are taken for a retry`);
     }
   }
 }
@@ -145,7 +152,7 @@ async function checkOldSequence(cluster: StoryCluster): Promise<void> {
   expectCode('An old sequence of sarama', response, OUT_OF_ORDER_SEQUENCE_NUMBER);
   const connection = await cluster.settle(client.connect(), STEP_MS, 'No connection');
   for (const expected of [NONE, OUT_OF_ORDER_SEQUENCE_NUMBER]) {
-    const request = client.produceRequest(TOPIC, `new ${expected}`, { ...producer, baseSequence: 6 });
+    const request = client.produceRequest(TOPIC, 'equal', { ...producer, baseSequence: 6 });
     const { responses } = await cluster.settle(connection.request(produceApi, 7, request), STEP_MS, 'No response');
     expectCode('A sequence that sarama uses twice', responses[0]!.partitionResponses[0]!, expected);
   }
