@@ -1,4 +1,41 @@
 import type { Consumer, ConsumerConfig } from 'kafkajs';
-import type { Load, Parts } from '../internals.ts';
+import type { Load, Parts, RetrySettings } from '../internals.ts';
+import { repairBrokenHandshake } from './broken-handshake.ts';
+import { repairCommitDuringRejoin } from './commit-during-rejoin.ts';
+import { repairCommitOrder } from './commit-order.ts';
+import { repairFinalCrash } from './final-crash.ts';
+import { repairGrowingBackoff } from './growing-backoff.ts';
+import { repairIgnoredStop } from './ignored-stop.ts';
+import type { ConsumerCluster, ConsumerConnection } from './internals.ts';
+import { repairLongWait } from './long-wait.ts';
+import { repairLostSeed } from './lost-seed.ts';
+import { repairMovedCoordinator } from './moved-coordinator.ts';
+import { repairMovedLeader } from './moved-leader.ts';
+import { forEachRunner } from './runner-hook.ts';
+import { repairStaleSocket } from './stale-socket.ts';
+import { wrap } from './wrap.ts';
 
-export function repairConsumer(_consumer: Consumer, _parts: Parts<ConsumerConfig>, _load: Load): void {}
+export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>, load: Load): void {
+  const cluster = parts.cluster as ConsumerCluster;
+  const retry: RetrySettings = { ...load('retry/defaults'), ...parts.retry };
+  repairLostSeed(cluster);
+  wrap(cluster.connectionPoolBuilder, 'build', async (build, address) => {
+    const connections = await build(address);
+    for (const connection of connections.pool as ConsumerConnection[]) {
+      repairStaleSocket(connection);
+      repairBrokenHandshake(connection);
+    }
+    return connections;
+  });
+  const repairStopOf = repairIgnoredStop(consumer);
+  forEachRunner(cluster, load, (runner) => {
+    const coordinator = repairMovedCoordinator(runner, retry, load);
+    repairMovedLeader(runner, coordinator, retry);
+    repairCommitOrder(runner, coordinator);
+    repairCommitDuringRejoin(runner, load);
+    repairGrowingBackoff(runner);
+    repairFinalCrash(runner);
+    repairLongWait(runner, parts);
+    repairStopOf(runner);
+  });
+}

@@ -1,0 +1,45 @@
+/**
+ * The bug: a consumer that is joining or crashing ignores `stop()` and `disconnect()`, and runs on. One that is
+ * replacing its fetchers, because a broker has come or gone, blocks the process in an endless loop.
+ */
+import type { Consumer } from 'kafkajs';
+import type { Runner } from './internals.ts';
+import { wrap } from './wrap.ts';
+
+interface Run {
+  /** Repeats the call with which the application has ended the run. */
+  end?: () => Promise<void>;
+}
+
+/** Returns the repair for each of the consumer's runners. */
+export function repairIgnoredStop(consumer: Consumer): (runner: Runner) => void {
+  const { stop } = consumer;
+  let current: Run = {};
+  for (const name of ['stop', 'disconnect'] as const) {
+    wrap(consumer, name, (end) => {
+      current.end = end;
+      return end();
+    });
+  }
+
+  return (runner) => {
+    const run: Run = {};
+    current = run;
+    wrap(runner, 'start', async (start) => {
+      await start();
+      if (!run.end || !runner.running) return;
+      await runner.stop();
+      if (current === run) await run.end();
+    });
+    wrap(runner, 'onCrash', async (crash, error) => {
+      if (current !== run) return;
+      await crash(error);
+      // This cancels the restart.
+      if (current === run && run.end) await stop();
+    });
+    wrap(runner, 'fetch', (fetch, nodeId) => {
+      if (!runner.running) void runner.fetchManager.stop();
+      return fetch(nodeId);
+    });
+  };
+}

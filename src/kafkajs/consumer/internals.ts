@@ -1,0 +1,74 @@
+/** The private parts of kafkajs's consumer that the repairs rely on. */
+import type { Socket } from 'node:net';
+import type { Batch } from 'kafkajs';
+import type { Broker, Cluster, Connection, KafkajsError } from '../internals.ts';
+
+export interface PartitionOffset {
+  /** Automatic commits have it as a string. */
+  readonly partition: number | string;
+}
+
+export interface Offsets {
+  readonly topics: readonly { readonly topic: string; readonly partitions: readonly PartitionOffset[] }[];
+}
+
+export type GroupApi = 'joinGroup' | 'syncGroup' | 'heartbeat' | 'leaveGroup' | 'offsetFetch' | 'offsetCommit';
+
+export interface GroupBroker extends Record<GroupApi, (request: object) => Promise<unknown>> {
+  isConnected(): boolean;
+}
+
+export type ConsumerCluster = Cluster & {
+  readonly brokerPool: {
+    readonly brokers: Readonly<Record<string, Broker>>;
+    findBroker(broker: { nodeId: string }): Promise<Broker & GroupBroker>;
+  };
+  getNodeIds(): string[];
+  refreshMetadata(): Promise<void>;
+  removeBroker(address: { host: string; port: number }): void;
+  findGroupCoordinator(group: { groupId: string }): Promise<GroupBroker>;
+};
+
+/** Each join creates a new one. */
+export interface OffsetManager {
+  readonly memberId: string;
+  readonly generationId: number;
+  readonly memberAssignment: Readonly<Record<string, readonly number[]>>;
+  readonly resolvedOffsets: Readonly<Record<string, Readonly<Record<number, unknown>>>>;
+}
+
+export interface ConsumerGroup {
+  readonly groupId: string;
+  readonly offsetManager: OffsetManager;
+  cluster: ConsumerCluster;
+  maxWaitTime: number;
+  /** The time of the last heartbeat. */
+  lastRequest: number;
+  joinAndSync(): Promise<void>;
+  fetch(nodeId: string): Promise<Batch[]>;
+  recoverFromFetch(error: KafkajsError): Promise<void>;
+  commitOffsets(offsets?: Offsets): Promise<void>;
+}
+
+/** Each `run()` and each restart creates a new runner with a new group. It has a fetcher for each broker. */
+export interface Runner {
+  readonly consumerGroup: ConsumerGroup;
+  readonly running: boolean;
+  /** `start` runs the fetchers until they are stopped, or until one fails. */
+  readonly fetchManager: { start(): Promise<void>; stop(): Promise<void> };
+  start(): Promise<void>;
+  stop(): Promise<void>;
+  onCrash(error: KafkajsError): Promise<void>;
+  fetch(nodeId: string): Promise<Batch[]>;
+  handleBatch(batch: Batch): Promise<void>;
+  commitOffsets(offsets: Offsets): Promise<void> | undefined;
+}
+
+export interface ConsumerConnection extends Connection {
+  readonly socket?: Socket;
+  isConnected(): boolean;
+  connect(): Promise<unknown>;
+  disconnect(): Promise<unknown>;
+  authenticate(): Promise<void>;
+  send(exchange: { readonly request: { readonly apiName: string } }): Promise<unknown>;
+}

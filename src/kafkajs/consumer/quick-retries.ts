@@ -1,0 +1,33 @@
+import type { RetrySettings } from '../internals.ts';
+
+const PAUSE_STEP_MS = 50;
+const PAUSE_MS_MAX = 250;
+const DURATION_MS_MAX = 10_000;
+
+/**
+ * Paces the attempts during a failover, whose end a doubling backoff would miss by seconds. They last as long as the
+ * application's retries would. After that, kafkajs gets every error until an attempt succeeds.
+ */
+export class QuickRetries {
+  readonly #durationMs: number;
+  #failures = 0;
+  #endMs = 0;
+
+  constructor({ retries, initialRetryTime, multiplier, maxRetryTime }: RetrySettings) {
+    const backoffs = multiplier === 1 ? retries : (multiplier ** retries - 1) / (multiplier - 1);
+    this.#durationMs = Math.min(backoffs * initialRetryTime, retries * maxRetryTime, DURATION_MS_MAX);
+  }
+
+  reset(): void {
+    this.#failures = 0;
+  }
+
+  /** Resolves to false if the time is up. The first retry is immediate. */
+  async waitForNext(): Promise<boolean> {
+    const pauseMs = Math.min(this.#failures++ * PAUSE_STEP_MS, PAUSE_MS_MAX);
+    if (pauseMs === 0) this.#endMs = performance.now() + this.#durationMs;
+    else if (performance.now() < this.#endMs) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    else return false;
+    return true;
+  }
+}
