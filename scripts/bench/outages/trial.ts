@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs';
-import { createSocketFactory } from '../../../src/kafkajs/sockets/socket-factory.ts';
+import { Kafka as RepairedKafka } from '../../../src/kafkajs/kafkajs.ts';
 import { compileShim, shimEnvironment } from '../../../test/chaos/faults/compile.ts';
 import { ShimControl } from '../../../test/chaos/faults/shim-control.ts';
 import { until } from '../../../test/support/until.ts';
@@ -58,19 +58,19 @@ function controlDisks(): Map<number, ShimControl> {
 async function startClients(brokers: string[]): Promise<void> {
   const names = new ClientNames(brokers, victim);
   const kinds = [
-    { kind: 'kafkajs', hasFactory: false, autoCommit: true },
-    { kind: 'kafkajs, socket factory', hasFactory: true, autoCommit: true },
-    { kind: 'The same, `commitOffsets()`', hasFactory: true, autoCommit: false },
+    { kind: 'kafkajs', Client: Kafka, autoCommit: true },
+    { kind: 'kafkajs, repaired', Client: RepairedKafka, autoCommit: true },
+    { kind: 'The same, `commitOffsets()`', Client: RepairedKafka, autoCommit: false },
   ];
   for (const isGatewayHit of [true, false]) {
-    for (const { kind, hasFactory, autoCommit } of kinds) {
+    for (const { kind, Client, autoCommit } of kinds) {
       const open = async (): Promise<Kafka> => {
         const config: KafkaConfig = {
           brokers,
           clientId: await names.clientId(isGatewayHit),
           logLevel: logLevel.NOTHING,
         };
-        return new Kafka(hasFactory ? { ...config, socketFactory: createSocketFactory() } : config);
+        return new Client(config);
       };
       const groupId = await names.groupId(!isGatewayHit);
       void consume(await open(), groupId, autoCommit, timeline.add(kind, 'delivery'));
