@@ -54,12 +54,14 @@ export interface ConsumerGroup {
 export interface Runner {
   readonly consumerGroup: ConsumerGroup;
   readonly running: boolean;
+  readonly autoCommit: boolean;
   /** `start` runs the fetchers until they are stopped, or until one fails. */
   readonly fetchManager: { start(): Promise<void>; stop(): Promise<void> };
   start(): Promise<void>;
   stop(): Promise<void>;
   onCrash(error: KafkajsError): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
+  autoCommitOffsets(): Promise<void> | undefined;
   handleBatch(batch: Batch): Promise<void>;
   commitOffsets(offsets: Offsets): Promise<void> | undefined;
 }

@@ -12,6 +12,7 @@ import { repairLostSeed } from './lost-seed.ts';
 import { repairMovedCoordinator } from './moved-coordinator.ts';
 import { repairMovedLeader } from './moved-leader.ts';
 import { forEachRunner } from './runner-hook.ts';
+import { repairSerialCommits } from './serial-commits.ts';
 import { repairStaleSocket } from './stale-socket.ts';
 import { wrap } from './wrap.ts';
 
@@ -34,6 +35,7 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     repairCommitOrder(runner, coordinator);
     repairCommitDuringRejoin(runner, load);
     repairGrowingBackoff(runner);
+    repairSerialCommits(runner);
     repairFinalCrash(runner);
     repairLongWait(runner, parts);
     repairStopOf(runner);

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { clusterWithTopic, SLOW, watchedConsumer } from '../../../test/support/repaired-consumer.ts';
+import { until } from '../../../test/support/until.ts';
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+
+async function withBacklog(partitions: number): ReturnType<typeof watchedConsumer> {
+  const cluster = await clusterWithTopic(partitions);
+  await cluster.produce(
+    't',
+    Array.from({ length: partitions }, (_, partition) => ({ partition, value: 'a' })),
+  );
+  return watchedConsumer(cluster);
+}
+
+it('quick batches share commits, which come before the next fetch', async () => {
+  const { run, intercept, committed, seen } = await withBacklog(20);
+  await run();
+  (await intercept(ApiKey.Fetch)).send();
+  const next = await intercept(ApiKey.Fetch);
+  const { commits } = seen;
+  expect(await committed()).toEqual(Array(20).fill(1));
+  next.send();
+  expect(commits).toBe(seen.commits);
+  expect(commits).toBeLessThan(10);
+});
+
+it('a slow handler does not hold up the commit of the batch before it', async () => {
+  const { run, seen } = await withBacklog(2);
+  await run({ eachMessage: () => until(() => seen.commits === seen.values.length) });
+  await expect.poll(() => seen.commits, SLOW).toBe(2);
+});
+
+it('a stop commits what was handled, and nothing else', async () => {
+  const { consumer, run, committed } = await withBacklog(3);
+  await new Promise((resolve) => void run({ eachMessage: async () => resolve(consumer.stop()) }));
+  expect((await committed()).sort()).toEqual([-1, -1, 1]);
+});
+
+it('a commit does not undo a seek', async () => {
+  const { consumer, run, seen } = await withBacklog(2);
+  await run({
+    async eachMessage({ topic, partition }) {
+      if (seen.values.length === 0) consumer.seek({ topic, partition, offset: '0' });
+    },
+  });
+  await expect.poll(() => seen.values, SLOW).toHaveLength(3);
+});

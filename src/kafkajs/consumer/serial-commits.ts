@@ -1,0 +1,55 @@
+/**
+ * The bug: a consumer waits for an automatic commit after each partition's batch, so a fetch of a hundred partitions
+ * takes a hundred round trips. Here batches that are handled in quick succession share a commit.
+ */
+import type { Runner } from './internals.ts';
+import { wrap } from './wrap.ts';
+
+/** A commit is sent at most this long after its first batch began. A slower batch is committed as soon as it ends. */
+const WINDOW_MS = 20;
+
+export function repairSerialCommits(runner: Runner): void {
+  if (!runner.autoCommit) return;
+  const group = runner.consumerGroup;
+  let windowEndMs: number | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  let isOwed = false;
+  let inFlight: Promise<void> | undefined;
+
+  async function flush(): Promise<void> {
+    clearTimeout(timer);
+    timer = undefined;
+    if (inFlight) await inFlight;
+    if (!isOwed) return inFlight;
+    isOwed = false;
+    windowEndMs = undefined;
+    try {
+      inFlight = group.commitOffsets();
+      await inFlight;
+    } finally {
+      inFlight = undefined;
+    }
+  }
+
+  /** After an error the commit is still owed, so the next fetch repeats it. */
+  function tryToFlush(): Promise<void> {
+    return flush().catch(() => {
+      isOwed = true;
+    });
+  }
+
+  wrap(runner, 'handleBatch', (handle, batch) => {
+    if (!batch.isEmpty()) windowEndMs ??= performance.now() + WINDOW_MS;
+    return handle(batch);
+  });
+  runner.autoCommitOffsets = async (): Promise<void> => {
+    isOwed = true;
+    const leftMs = (windowEndMs ?? 0) - performance.now();
+    if (leftMs <= 0) await flush();
+    else timer ??= setTimeout(tryToFlush, leftMs);
+  };
+  // A seek takes effect in a fetch.
+  wrap(runner, 'fetch', (fetch, nodeId) => flush().then(() => fetch(nodeId)));
+  wrap(runner.fetchManager, 'start', (start) => start().finally(tryToFlush));
+  wrap(group, 'joinAndSync', (join) => tryToFlush().then(join));
+}
