@@ -21,6 +21,7 @@ export interface GroupBroker extends Record<GroupApi, (request: object) => Promi
 export type ConsumerCluster = Cluster & {
   readonly brokerPool: {
     readonly brokers: Readonly<Record<string, Broker>>;
+    metadataExpireAt: number | null;
     findBroker(broker: { nodeId: string }): Promise<Broker & GroupBroker>;
   };
   getNodeIds(): string[];

@@ -30,6 +30,8 @@ export function repairMovedCoordinator(runner: Runner, retry: RetrySettings, loa
   const retriesByApi = new Map<string, QuickRetries>();
   let known: GroupBroker | undefined;
   let search: Promise<GroupBroker> | undefined;
+  let coordinatorId: number | undefined;
+  /** The broker that was used last, which is the one that has failed when a search begins. */
   let lastNodeId: string | undefined;
   let isStopping = false;
 
@@ -51,6 +53,9 @@ export function repairMovedCoordinator(runner: Runner, retry: RetrySettings, loa
     if (nodeId < 0) throw load('protocol/error').createErrorFromCode(COORDINATOR_NOT_AVAILABLE);
     const address = brokerPool.brokers[nodeId]?.connectionPool;
     if (address?.host !== host || address.port !== port) await cluster.refreshMetadata();
+    // The former coordinator has probably lost its partitions too.
+    else if (nodeId !== (coordinatorId ?? nodeId)) brokerPool.metadataExpireAt = null;
+    coordinatorId = nodeId;
     known = await connectTo(`${nodeId}`);
     return known;
   }
