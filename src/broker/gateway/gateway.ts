@@ -239,10 +239,11 @@ export class Gateway {
       const { direct } = context;
       if (direct !== undefined && direct.resendsSafely !== false)
         direct.resendsSafely = resendsSafely(request, isFromKafkajs);
-      if (isFromKafkajs && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
+      const isEmpty = request.topicData.length === 0;
+      if (isFromKafkajs && !isEmpty && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
-      if (request.topicData.length === 0) return rejectEmpty(this.#parts, request, context);
+      if (isEmpty) return rejectEmpty(this.#parts, request, context);
       const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
       if (redirect !== undefined) return redirect;
       const response = this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
