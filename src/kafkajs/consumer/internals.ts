@@ -1,6 +1,6 @@
 /** The private parts of kafkajs's consumer that the repairs rely on. */
 import type { Socket } from 'node:net';
-import type { Batch } from 'kafkajs';
+import type { Batch, EachBatchHandler } from 'kafkajs';
 import type { Broker, Cluster, Connection, KafkajsError } from '../internals.ts';
 
 export interface PartitionOffset {
@@ -48,6 +48,7 @@ export interface ConsumerGroup {
   joinAndSync(): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
   recoverFromFetch(error: KafkajsError): Promise<void>;
+  uncommittedOffsets(): Offsets;
   commitOffsets(offsets?: Offsets): Promise<void>;
 }
 
@@ -56,6 +57,7 @@ export interface Runner {
   readonly consumerGroup: ConsumerGroup;
   readonly running: boolean;
   readonly autoCommit: boolean;
+  eachBatch: EachBatchHandler | null;
   /** `start` runs the fetchers until they are stopped, or until one fails. */
   readonly fetchManager: { start(): Promise<void>; stop(): Promise<void> };
   start(): Promise<void>;

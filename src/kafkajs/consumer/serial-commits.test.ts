@@ -30,6 +30,21 @@ it('a slow handler does not hold up the commit of the batch before it', async ()
   await expect.poll(() => seen.commits, SLOW).toBe(2);
 });
 
+it('a shared commit leaves out what a running eachBatch has resolved', async () => {
+  const { consumer, committed, seen } = await withBacklog(2);
+  let batches = 0;
+  const during = await new Promise<number[]>((resolve) => {
+    void consumer.run({
+      async eachBatch({ batch, resolveOffset }) {
+        resolveOffset(batch.lastOffset());
+        if (++batches === 2) resolve(await until(() => seen.commits > 0).then(committed));
+      },
+    });
+  });
+  expect(during.sort()).toEqual([-1, 1]);
+  await expect.poll(committed, SLOW).toEqual([1, 1]);
+});
+
 it('a stop commits what was handled, and nothing else', async () => {
   const { consumer, run, committed } = await withBacklog(3);
   await new Promise((resolve) => void run({ eachMessage: async () => resolve(consumer.stop()) }));

@@ -2,7 +2,8 @@
  * The bug: a consumer waits for an automatic commit after each partition's batch, so a fetch of a hundred partitions
  * takes a hundred round trips. Here batches that are handled in quick succession share a commit.
  */
-import type { Runner } from './internals.ts';
+import type { Batch } from 'kafkajs';
+import type { Offsets, Runner } from './internals.ts';
 import { wrap } from './wrap.ts';
 
 /** A commit is sent at most this long after its first batch began. A slower batch is committed as soon as it ends. */
@@ -15,6 +16,17 @@ export function repairSerialCommits(runner: Runner): void {
   let timer: NodeJS.Timeout | undefined;
   let isOwed = false;
   let inFlight: Promise<void> | undefined;
+  const inHandler = new Set<Batch>();
+
+  /** `eachBatch` may resolve offsets before it has stored its results. */
+  function finishedOffsets(): Offsets {
+    const open = new Set(Array.from(inHandler, ({ topic, partition }) => `${topic}/${partition}`));
+    const topics = group.uncommittedOffsets().topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.filter(({ partition }) => !open.has(`${topic}/${partition}`)),
+    }));
+    return { topics: topics.filter(({ partitions }) => partitions.length > 0) };
+  }
 
   async function flush(): Promise<void> {
     clearTimeout(timer);
@@ -24,7 +36,7 @@ export function repairSerialCommits(runner: Runner): void {
     isOwed = false;
     windowEndMs = undefined;
     try {
-      inFlight = group.commitOffsets();
+      inFlight = group.commitOffsets(finishedOffsets());
       await inFlight;
     } finally {
       inFlight = undefined;
@@ -38,6 +50,16 @@ export function repairSerialCommits(runner: Runner): void {
     });
   }
 
+  const { eachBatch } = runner;
+  runner.eachBatch &&= async (payload): Promise<void> => {
+    const { batch } = payload;
+    inHandler.add(batch);
+    try {
+      await eachBatch!.call(runner, payload);
+    } finally {
+      inHandler.delete(batch);
+    }
+  };
   wrap(runner, 'handleBatch', (handle, batch) => {
     if (!batch.isEmpty()) windowEndMs ??= performance.now() + WINDOW_MS;
     return handle(batch);
