@@ -125,14 +125,15 @@ export class Context {
       ready = 'serving',
       configs = {},
       isKept = false,
+      topic = `bench-${process.pid}-${topicsMade++}`,
     }: {
+      readonly topic?: string;
       readonly ready?: 'serving' | 'empty' | 'led';
       readonly configs?: Readonly<Record<string, string>>;
       /** The topic outlives the cell. */
       readonly isKept?: boolean;
     } = {},
   ): Promise<TopicLeaders & { readonly topic: string }> {
-    const topic = `bench-${process.pid}-${topicsMade++}`;
     const { endpoints } = this.system;
     const [bootstrap] = endpoints;
     if (!isKept) this.#topics.push(topic);

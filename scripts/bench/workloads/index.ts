@@ -1,5 +1,6 @@
 /** In running order. Workloads that share warm clusters are adjacent. */
 
+import { services } from '../services/services.ts';
 import type { Workload } from '../workload.ts';
 import { backup } from './backup.ts';
 import { clients, connections, fanOut } from './clients.ts';
@@ -36,6 +37,7 @@ export const WORKLOADS: readonly Workload[] = [
   fanOut,
   trickle,
   kafkajs,
+  services,
   reconnect,
   recordSize,
   batchSize,
