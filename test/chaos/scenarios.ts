@@ -53,6 +53,7 @@ import {
   startTwice,
 } from './nemesis/process-faults.ts';
 import { killWorkersAndBrokers } from './nemesis/queue-faults.ts';
+import { disturbSharedProducer } from './nemesis/shared-producer-faults.ts';
 import { changeMembership, churnTopics, deleteRecords } from './nemesis/topic-faults.ts';
 import { killAtSteps } from './nemesis/transaction-faults.ts';
 import { interruptMove, mixUpVolumes, WAL_DIR } from './nemesis/volume-faults.ts';
@@ -513,6 +514,18 @@ export const SCENARIOS: readonly Scenario[] = [
     act: deleteRecords,
     shrinking: true,
     ...smallFiles,
+  },
+  {
+    name: 'shared-producer',
+    proves: 'Kills, lost and late responses: 100 callers of a repaired producer have each record stored once, in order',
+    act: disturbSharedProducer,
+    clientLinks: true,
+  },
+  {
+    name: 'shared-producer-transactions',
+    proves: 'Kills, lost and late responses: 100 concurrent sends of a transaction are stored once, in order',
+    act: (context) => disturbSharedProducer(context, true),
+    clientLinks: true,
   },
   {
     name: 'queue',
