@@ -206,11 +206,18 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     clients: { bun: fromNpm('bun@1.5'), deno: fromNpm('deno@2.9') },
   },
   nestjs: {
-    minutes: 1,
+    minutes: 2,
     needs: [],
     tests: ['nestjs.verify.ts'],
     programs: { 'nestjs-modules': 'test/verify/nestjs/install.sh' },
   },
+  opentelemetry: {
+    minutes: 1,
+    needs: [],
+    tests: ['opentelemetry/opentelemetry.verify.ts'],
+    programs: { 'opentelemetry-modules': 'test/verify/opentelemetry/install.sh' },
+  },
+  'web-service': { minutes: 1, needs: [], tests: ['web-service.verify.ts'], programs: {} },
   runbooks: {
     minutes: 15,
     needs: ['curl', 'java', 'mvn', 'python3'],

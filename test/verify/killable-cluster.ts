@@ -15,7 +15,7 @@ const FAILOVER_CLOSES = /is stopping|The coordinator has changed|reaches no majo
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
-/** Lives as long as the test file that creates it. */
+/** Lives as long as the test file or suite that creates it. */
 export class KillableCluster {
   /** Also for the files of the programs. */
   readonly directory = mkdtempSync(join(tmpdir(), 'flotilla-programs-'));

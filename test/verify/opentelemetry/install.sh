@@ -1,0 +1,9 @@
+#!/bin/sh
+# Installs OpenTelemetry with its instrumentation of kafkajs, and the command opentelemetry-modules, which prints where it is.
+set -e
+there=$TOOLS/opentelemetry
+mkdir -p "$there" "$TOOLS/bin"
+npm install --loglevel=error --ignore-scripts --save-exact --prefix "$there" \
+  @opentelemetry/api@1.9.0 @opentelemetry/instrumentation-kafkajs@0.32.0 @opentelemetry/sdk-trace-node@2.2.0
+printf '#!/bin/sh\necho "%s/node_modules"\n' "$there" > "$TOOLS/bin/opentelemetry-modules"
+chmod +x "$TOOLS/bin/opentelemetry-modules"
