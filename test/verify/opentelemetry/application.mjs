@@ -4,9 +4,9 @@ import { trace } from '@opentelemetry/api';
 import { exporter } from './tracing.cjs';
 
 const { library, brokers, topic, calls } = JSON.parse(process.argv[2]);
-// OpenTelemetry instruments what is loaded with `require`.
+// Without its loader hook, OpenTelemetry instruments kafkajs only when `require` loads it.
 const require = createRequire(import.meta.url);
-const { Kafka } = require(library);
+const { Kafka } = library === 'kafkajs' ? require(library) : await import(library);
 const { logLevel } = require('kafkajs');
 const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING });
 
