@@ -16,7 +16,7 @@ const FAULTS: readonly Fault[] = [
   {
     kind: 'lost responses',
     async act(context, broker) {
-      await context.sleepBetween(200, 600);
+      await context.sleepBetween(500, 900);
       context.cluster.clientLink(broker).reset();
     },
     hits: ({ sockets }) => sockets.interrupted,
@@ -29,7 +29,7 @@ const FAULTS: readonly Fault[] = [
   {
     kind: 'kill',
     async act(context, broker) {
-      await context.sleepBetween(0, 300);
+      await context.sleepBetween(500, 900);
       await context.cluster.kill(broker);
       context.cluster.clientLink(broker).reset();
       context.cluster.healLinks();
