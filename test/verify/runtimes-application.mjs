@@ -1,12 +1,12 @@
 import 'flotilla/kafkajs/register';
-import { createSocketFactory } from 'flotilla/kafkajs';
+import { Kafka } from 'flotilla/kafkajs';
 import { startWorker } from 'flotilla/queue';
 import { startCluster } from 'flotilla/testing';
 import kafkajs from 'kafkajs';
 
 const cluster = await startCluster({ topics: { jobs: 1 } });
 const { brokers } = cluster;
-const kafka = new kafkajs.Kafka({ brokers, socketFactory: createSocketFactory(), logLevel: kafkajs.logLevel.NOTHING });
+const kafka = new Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING });
 const producer = kafka.producer({ idempotent: true });
 await producer.connect();
 await producer.send({ topic: 'jobs', messages: [{ value: 'before' }] });
