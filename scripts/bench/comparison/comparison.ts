@@ -1,6 +1,8 @@
 /** The workloads of the table in docs/performance.md. */
 import { randomUUID } from 'node:crypto';
 import { usageBetween } from '../machine.ts';
+import { VARIANTS } from '../services/clients.ts';
+import { shareProducer } from '../services/shared-producer.ts';
 import { type Cell, type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import { brokersCpu, recordsPerSecond, residentMemory } from '../workloads/figures.ts';
 import { columnOf, measureTool, produceForAWhile } from '../workloads/tools.ts';
@@ -38,6 +40,11 @@ export const comparison: Workload = {
     cell('backlog', 'kafkajs, reading a backlog', (context) => readBacklog(context, 'plaintext')),
     cell('backlog-tls', 'kafkajs, reading a backlog, TLS', (context) => readBacklog(context, 'TLS')),
     cell('delivery', 'kafkajs, send to delivery', (context) => sendAndDeliver(context, 400, 10)),
+    ...VARIANTS.map((variant) =>
+      cell(`callers-${variant}`, `kafkajs, 100 idempotent callers, ${variant}`, (context) =>
+        shareProducer(context, variant, { callers: 100, records: 1 }),
+      ),
+    ),
     cell('idle', 'Idle', idle),
     cell('java-consumer', 'Java consumer', consume),
     cell('java-producer', 'Java producer, defaults', produceWithDefaults),
