@@ -69,6 +69,8 @@ export interface Broker {
 
 /** Each producer and each consumer has its own. */
 export interface Cluster {
+  /** Not a part of kafkajs: the `retry` option of the client, which applies to reconnecting. */
+  readonly clientRetry?: kafkajs.RetryOptions | undefined;
   readonly rootLogger: kafkajs.Logger;
   /** Without an address, `build` takes the next seed. */
   readonly connectionPoolBuilder: { build(address?: { host: string; port: number }): Promise<ConnectionPool> };

@@ -40,7 +40,10 @@ export class Kafka extends Client {
     this.#retry = config.retry;
     const key = Object.getOwnPropertySymbols(this).find(({ description }) => description?.endsWith(':createCluster'))!;
     const createCluster = Reflect.get(this, key) as (options: object) => Cluster;
-    Reflect.set(this, key, (options: object): Cluster => (this.#newestCluster = createCluster(options)));
+    Reflect.set(this, key, (options: object): Cluster => {
+      this.#newestCluster = Object.assign(createCluster(options), { clientRetry: this.#retry });
+      return this.#newestCluster;
+    });
   }
 
   #partsOf<Config extends Pick<KafkaConfig, 'retry'>>(config: Config): Parts<Config> {

@@ -6,13 +6,15 @@
 import { readFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
 import { join } from 'node:path';
+import type { KafkaConfig } from 'kafkajs';
 import { entryOf } from '../std/entry-of.ts';
 import { type Repairs, repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
 
 /** The module of kafkajs that defines `Kafka`, and how it names the functions that make its parts. */
 const CLIENT_FILE = join('/src', 'index.js');
-const PARTS = new Map<string, keyof Repairs | 'socketFactory'>([
+const PARTS = new Map<string, keyof Repairs | 'socketFactory' | 'cluster'>([
+  ['./cluster', 'cluster'],
   ['./network/socketFactory', 'socketFactory'],
   ['./producer', 'producer'],
   ['./consumer', 'consumer'],
@@ -29,6 +31,17 @@ function versionOfClient(file: string | null | undefined): string | undefined {
   }
 }
 
+function keepingRetry(Cluster: new (options: KafkaConfig) => object): unknown {
+  return class extends Cluster {
+    readonly clientRetry: KafkaConfig['retry'];
+
+    constructor(options: KafkaConfig) {
+      super(options);
+      this.clientRetry = options.retry;
+    }
+  };
+}
+
 const copies = new Map<Module | undefined, Repairs>();
 const ordinary = Module.prototype.require;
 Module.prototype.require = function (this: Module | undefined, id: string): unknown {
@@ -36,6 +49,7 @@ Module.prototype.require = function (this: Module | undefined, id: string): unkn
   const version = part && versionOfClient(this?.filename);
   if (part === undefined || version === undefined) return ordinary.call(this, id);
   if (part === 'socketFactory') return createSocketFactory;
+  if (part === 'cluster') return keepingRetry(ordinary.call(this, id));
   const repairs = entryOf(copies, this, () => repairsFor(version, (path) => ordinary.call(this, `./${path}`)));
   const create = ordinary.call(this, id);
   return (parts: never): unknown => repairs[part](create(parts), parts);

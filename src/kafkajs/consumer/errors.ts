@@ -21,3 +21,9 @@ export const needsRejoin = (error: unknown): boolean => isOneOf(error, STALE_MEM
 export function rootCauseOf(error: KafkajsError): KafkajsError {
   return error.cause ? rootCauseOf(error.cause as KafkajsError) : error;
 }
+
+/** When the client has run out of retries to reach a seed, the consumer still has its own. */
+export function withoutClientRetries(error: unknown): KafkajsError {
+  const cause = rootCauseOf(error as KafkajsError);
+  return isUnreachable(cause) ? cause : (error as KafkajsError);
+}

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { clusterWithTopic, SLOW, watchedConsumer } from '../../../test/support/repaired-consumer.ts';
-import { until } from '../../../test/support/until.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 
 it('a consumer that is stopped while it joins delivers nothing, and leaves', async () => {
@@ -17,14 +16,11 @@ it('a consumer that is stopped while it joins delivers nothing, and leaves', asy
   expect([seen.values, next.seen.assignments]).toEqual([[], [[0]]]);
 });
 
-it('a consumer that is disconnected while it crashes does not restart', async () => {
+it('a consumer that reconnects in its crash listener still restarts', async () => {
   const cluster = await clusterWithTopic();
   await cluster.produce('t', [{ value: 'a' }]);
-  const { consumer, run, seen } = await watchedConsumer(cluster, { retry: { retries: 0, initialRetryTime: 1 } });
-  consumer.on('consumer.crash', () => consumer.disconnect());
-  await run({ eachMessage: () => Promise.reject(new Error('Always')) });
-  await until(() => seen.restarts.length > 0);
-  await (await watchedConsumer(cluster)).run();
-  await cluster.waitForLag('g', 0, SLOW);
-  expect(seen.assignments).toHaveLength(1);
+  const { consumer, run, seen } = await watchedConsumer(cluster, { retry: { retries: 0, initialRetryTime: 300 } });
+  consumer.on('consumer.crash', () => consumer.disconnect().then(consumer.connect));
+  await run({ eachMessage: () => (seen.restarts.length > 0 ? Promise.resolve() : Promise.reject(new Error('Once'))) });
+  await expect.poll(() => seen.values, SLOW).toEqual(['a']);
 });

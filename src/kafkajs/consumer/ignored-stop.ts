@@ -1,5 +1,5 @@
 /**
- * The bug: a consumer that is joining or crashing ignores `stop()` and `disconnect()`, and runs on. One that is
+ * The bug: a consumer that is joining ignores `stop()` and `disconnect()`, and runs on. One that is
  * replacing its fetchers, because a broker has come or gone, blocks the process in an endless loop.
  */
 import type { Consumer } from 'kafkajs';
@@ -8,12 +8,11 @@ import { wrap } from './wrap.ts';
 
 interface Run {
   /** Repeats the call with which the application has ended the run. */
-  end?: () => Promise<void>;
+  end?: (() => Promise<void>) | undefined;
 }
 
 /** Returns the repair for each of the consumer's runners. */
 export function repairIgnoredStop(consumer: Consumer): (runner: Runner) => void {
-  const { stop } = consumer;
   let current: Run = {};
   for (const name of ['stop', 'disconnect'] as const) {
     wrap(consumer, name, (end) => {
@@ -21,6 +20,10 @@ export function repairIgnoredStop(consumer: Consumer): (runner: Runner) => void 
       return end();
     });
   }
+  wrap(consumer, 'connect', (connect) => {
+    current.end = undefined;
+    return connect();
+  });
 
   return (runner) => {
     const run: Run = {};
@@ -32,10 +35,7 @@ export function repairIgnoredStop(consumer: Consumer): (runner: Runner) => void 
       if (current === run) await run.end();
     });
     wrap(runner, 'onCrash', async (crash, error) => {
-      if (current !== run) return;
-      await crash(error);
-      // This cancels the restart.
-      if (current === run && run.end) await stop();
+      if (current === run) await crash(error);
     });
     wrap(runner, 'fetch', (fetch, nodeId) => {
       if (!runner.running) void runner.fetchManager.stop();

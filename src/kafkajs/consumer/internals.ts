@@ -41,6 +41,8 @@ export interface OffsetManager {
 export interface ConsumerGroup {
   readonly groupId: string;
   readonly offsetManager: OffsetManager;
+  /** Null once it has left. */
+  memberId: string | null;
   cluster: ConsumerCluster;
   maxWaitTime: number;
   /** The time of the last heartbeat. */

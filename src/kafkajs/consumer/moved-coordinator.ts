@@ -4,7 +4,7 @@
  */
 import { entryOf } from '../../std/entry-of.ts';
 import type { Load, RetrySettings } from '../internals.ts';
-import { isOneOf, isTimeout, isUnreachable } from './errors.ts';
+import { isOneOf, isTimeout, isUnreachable, withoutClientRetries } from './errors.ts';
 import type { ConsumerCluster, GroupApi, GroupBroker, Runner } from './internals.ts';
 import { QuickRetries } from './quick-retries.ts';
 import { wrap } from './wrap.ts';
@@ -78,7 +78,8 @@ export function repairMovedCoordinator(runner: Runner, retry: RetrySettings, loa
         const response = await send(known?.isConnected() ? known : await findOnce());
         retries.reset();
         return response;
-      } catch (error) {
+      } catch (thrown) {
+        const error = withoutClientRetries(thrown);
         if (isFailover(error) || isTimeout(error)) forget();
         if (!isFailover(error) || (isStopping && attempt > 0) || !(await retries.waitForNext())) throw error;
       }

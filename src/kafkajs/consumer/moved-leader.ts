@@ -4,7 +4,7 @@
  */
 import { entryOf } from '../../std/entry-of.ts';
 import type { KafkajsError, RetrySettings } from '../internals.ts';
-import { isOneOf, isTimeout, isUnreachable } from './errors.ts';
+import { isOneOf, isTimeout, isUnreachable, withoutClientRetries } from './errors.ts';
 import type { Runner } from './internals.ts';
 import type { Coordinator } from './moved-coordinator.ts';
 import { QuickRetries } from './quick-retries.ts';
@@ -28,7 +28,7 @@ export function repairMovedLeader(runner: Runner, coordinator: Coordinator, retr
       group.lastRequest = 0;
     }
     await group.cluster.refreshMetadata().catch((failure: unknown) => {
-      if (!isUnreachable(failure)) throw failure;
+      if (!isUnreachable(withoutClientRetries(failure))) throw failure;
     });
   }
 
@@ -41,7 +41,7 @@ export function repairMovedLeader(runner: Runner, coordinator: Coordinator, retr
       return batches;
     } catch (error) {
       const retries = entryOf(retriesByNode, nodeId, () => new QuickRetries(retry));
-      await recover(error as KafkajsError, retries);
+      await recover(withoutClientRetries(error), retries);
       return [];
     }
   });

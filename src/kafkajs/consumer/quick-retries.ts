@@ -1,4 +1,5 @@
 import type { RetrySettings } from '../internals.ts';
+import { durationOf } from '../retry-settings.ts';
 
 const PAUSE_STEP_MS = 50;
 const PAUSE_MS_MAX = 250;
@@ -13,9 +14,8 @@ export class QuickRetries {
   #failures = 0;
   #endMs = 0;
 
-  constructor({ retries, initialRetryTime, multiplier, maxRetryTime }: RetrySettings) {
-    const backoffs = multiplier === 1 ? retries : (multiplier ** retries - 1) / (multiplier - 1);
-    this.#durationMs = Math.min(backoffs * initialRetryTime, retries * maxRetryTime, DURATION_MS_MAX);
+  constructor(settings: RetrySettings) {
+    this.#durationMs = Math.min(durationOf(settings), DURATION_MS_MAX);
   }
 
   reset(): void {

@@ -8,6 +8,7 @@ import { repairGrowingBackoff } from './growing-backoff.ts';
 import { repairIgnoredStop } from './ignored-stop.ts';
 import type { ConsumerCluster, ConsumerConnection } from './internals.ts';
 import { repairLongWait } from './long-wait.ts';
+import { repairLostMemberId } from './lost-member-id.ts';
 import { repairLostSeed } from './lost-seed.ts';
 import { repairMovedCoordinator } from './moved-coordinator.ts';
 import { repairMovedLeader } from './moved-leader.ts';
@@ -29,6 +30,7 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     return connections;
   });
   const repairStopOf = repairIgnoredStop(consumer);
+  const repairMemberIdOf = repairLostMemberId();
   forEachRunner(cluster, load, (runner) => {
     const coordinator = repairMovedCoordinator(runner, retry, load);
     repairMovedLeader(runner, coordinator, retry);
@@ -38,6 +40,7 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     repairSerialCommits(runner);
     repairFinalCrash(runner);
     repairLongWait(runner, parts);
+    repairMemberIdOf(runner);
     repairStopOf(runner);
   });
 }

@@ -80,6 +80,7 @@ export class Partitioning {
       if (call.hasFailed || drafts.size === 0) this.#waiting.delete(waiting);
       else for (const topic of drafts.keys()) blocked.set(topic, waiting);
     }
+    for (const topic of this.#latest.keys()) if (!blocked.has(topic)) this.#leaders.forgetIfUnknown(topic);
     this.#latest = blocked;
   }
 

@@ -247,6 +247,25 @@ describe('a repaired producer', () => {
     expect(await valuesIn(own, 'safe')).toHaveLength(9);
   });
 
+  test('ends as the last of overlapping connects and disconnects says', async () => {
+    const producer = await open();
+    await Promise.all([producer.disconnect(), producer.connect(), producer.disconnect()]);
+    await expect(put(producer, 'overlapping', 'a')).rejects.toThrow('The producer is disconnected');
+    await Promise.all([producer.disconnect(), producer.connect()]);
+    expect(await put(producer, 'overlapping', 'b')).toHaveLength(1);
+  });
+
+  test("uses the client's retries while no broker is reachable", async () => {
+    const own = await clusterForTest({ brokers: 1, topics: { outage: 1 } });
+    let errors = 0;
+    const producer = await open({ retry: FEW_RETRIES }, own, { logLevel: 1, logCreator: () => () => errors++ });
+    await own.kill(1);
+    const sent = outcomes([put(producer, 'outage', 'a')]);
+    await Promise.race([sent, until(() => errors > 4)]);
+    await own.restart(1);
+    expect(await sent).toEqual(['stored']);
+  });
+
   test('is plain kafkajs when the repairs are turned off', async () => {
     vi.stubEnv('FLOTILLA_NO_KAFKAJS_REPAIRS', '1');
     onTestFinished(() => void vi.unstubAllEnvs());

@@ -3,25 +3,33 @@ import { AsyncResource } from 'node:async_hooks';
 import type { Producer, ProducerBatch, ProducerConfig, RecordMetadata } from 'kafkajs';
 import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import type { Load, Parts } from '../internals.ts';
+import { durationOf, retrySettings } from '../retry-settings.ts';
 import { BrokerLinks } from './broker-links.ts';
 import { OpenCalls } from './open-calls.ts';
 import { ProducerIds } from './producer-ids.ts';
 import type { ProducerKit } from './producer-kit.ts';
-import { RetryBudget } from './retry-budget.ts';
+import { nowMs } from './real-time.ts';
+import { RetryBudget, type RetryPolicy } from './retry-budget.ts';
 import { withSend } from './send-call.ts';
 import { SharedRequests } from './shared-requests.ts';
 import { Transactions } from './transactions.ts';
 
+/** With unlimited retries, a disconnect would otherwise last as long as an outage. */
+const DISCONNECT_MS = 30_000;
+
 export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>, load: Load): void {
   const { cluster, idempotent = false, transactionalId, transactionTimeout = 60_000 } = parts;
   const plain = { ...producer };
-  const kit = kitFor(producer, parts, load);
+  const outageMs = durationOf(retrySettings(cluster.clientRetry, load));
+  const policy: RetryPolicy = { ...retrySettings(parts.retry, load), outageMs, endMs: Number.POSITIVE_INFINITY };
+  const kit = kitFor(producer, parts, policy, load);
   const ids = new ProducerIds(kit, idempotent);
   const requests = new SharedRequests(kit, ids);
   const plainSends = new OpenCalls();
   const createMessageProducer = load('producer/messageProducer');
   let status: 'connected' | 'disconnecting' | 'disconnected' = 'disconnected';
-  let disconnecting: Promise<void> | undefined;
+  /** Calls of `connect()` and `disconnect()` during a disconnect take their turns after it. */
+  let lastTurn: Promise<void> | undefined;
   /** Kafka before 0.11 has neither record batches nor idempotence. */
   let isAncient = false;
 
@@ -36,7 +44,8 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
 
   async function sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
     // Without responses, no producer notices that a leader has moved. Plain kafkajs's gateway forwards such sends.
-    const isPlain = status === 'connected' && (isAncient || batch.acks === 0);
+    const hasAcks = batch.acks === undefined || Math.abs(batch.acks) === 1;
+    const isPlain = status === 'connected' && (isAncient || !hasAcks);
     return isPlain ? plainSends.add(plain.sendBatch(batch)) : send(requests, batch);
   }
   Object.assign(producer, withSend(sendBatch));
@@ -60,29 +69,36 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
     isAncient = (seed.versions[produceApi.key]?.maxVersion ?? 0) < produceApi.versions.min;
     if (!isAncient) kit.links.adopt(seed);
   });
-  producer.connect = () => disconnecting?.then(plain.connect) ?? plain.connect();
-
-  async function disconnect(): Promise<void> {
-    status = 'disconnecting';
-    await Promise.all([requests.idle(), plainSends.settle(), transactions?.settle()]);
-    kit.links.closeAll();
-    await plain.disconnect();
-  }
   producer.on(producer.events.DISCONNECT, () => {
     status = 'disconnected';
   });
-  producer.disconnect = () =>
-    (disconnecting ??= disconnect().finally(() => {
-      disconnecting = undefined;
-    }));
+
+  async function disconnect(): Promise<void> {
+    status = 'disconnecting';
+    policy.endMs = nowMs() + DISCONNECT_MS;
+    await Promise.all([requests.idle(), plainSends.settle(), transactions?.settle()]);
+    policy.endMs = Number.POSITIVE_INFINITY;
+    kit.links.closeAll();
+    await plain.disconnect();
+  }
+
+  function inTurn(work: () => Promise<void>): Promise<void> {
+    const turn = (lastTurn?.then(work, work) ?? work()).finally(() => {
+      if (lastTurn === turn) lastTurn = undefined;
+    });
+    lastTurn = turn;
+    return turn;
+  }
+  producer.connect = () => (lastTurn === undefined ? plain.connect() : inTurn(plain.connect));
+  producer.disconnect = () => inTurn(disconnect);
 }
 
 function kitFor(
   producer: Producer,
-  { cluster, retry, createPartitioner, idempotent = false }: Parts<ProducerConfig>,
+  { cluster, createPartitioner, idempotent = false }: Parts<ProducerConfig>,
+  policy: RetryPolicy,
   load: Load,
 ): ProducerKit {
-  const settings = { ...load(process.env.NODE_ENV === 'test' ? 'retry/defaults.test' : 'retry/defaults'), ...retry };
   const context = new AsyncResource('KafkajsProducer');
   return {
     load,
@@ -91,7 +107,7 @@ function kitFor(
     logger: producer.logger(),
     metadataMaxAge: cluster.brokerPool.metadataMaxAge,
     partitioner: (createPartitioner ?? load('producer/partitioners').DefaultPartitioner)(),
-    newBudget: () => new RetryBudget(settings, load),
+    newBudget: () => new RetryBudget(policy, load),
     detach: (work) => context.runInAsyncScope(work),
   };
 }

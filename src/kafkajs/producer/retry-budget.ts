@@ -14,32 +14,46 @@ export interface Failure {
   readonly error: KafkajsError;
   /** A leader or coordinator is being replaced, as far as the client can tell. */
   readonly isFailover: boolean;
+  /** No broker responds. */
+  readonly isOutage?: boolean;
+}
+
+export interface RetryPolicy extends RetrySettings {
+  /** In an outage, kafkajs also uses the retries of its client, which last this long. */
+  readonly outageMs: number;
+  /** No retry follows this time. A disconnect sets it. */
+  endMs: number;
 }
 
 export class RetryBudget {
   /** When the current backoff ends. */
   dueMs = 0;
-  readonly #settings: RetrySettings;
+  readonly #settings: RetryPolicy;
   readonly #load: Load;
   #firstFailureMs: number | undefined;
+  #hasMetOutage = false;
   #retryCount = 0;
   #retryTime: number;
 
-  constructor(settings: RetrySettings, load: Load) {
+  constructor(settings: RetryPolicy, load: Load) {
     this.#settings = settings;
     this.#load = load;
     this.#retryTime = this.#jittered(settings.initialRetryTime);
   }
 
   /** Returns the error for the application if this failure is the last. */
-  spend({ error, isFailover }: Failure): Error | undefined {
+  spend({ error, isFailover, isOutage = false }: Failure): Error | undefined {
     if (!isRetriable(error)) return error;
-    const { retries, multiplier, maxRetryTime } = this.#settings;
+    const { retries, multiplier, maxRetryTime, outageMs, endMs } = this.#settings;
     const [atMs, retryCount, retryTime] = [nowMs(), this.#retryCount, this.#retryTime];
     this.#firstFailureMs ??= atMs;
-    if (atMs < this.dueMs || (isFailover && atMs < this.#firstFailureMs + FAILOVER_MS)) return undefined;
-    const hasRetry = retryCount < retries;
-    if (!hasRetry) return new (this.#load('errors').KafkaJSNumberOfRetriesExceeded)(error, { retryCount, retryTime });
+    this.#hasMetOutage ||= isOutage;
+    const failingMs = atMs - this.#firstFailureMs;
+    const isFree = atMs < this.dueMs || (isFailover && failingMs < FAILOVER_MS);
+    const hasRetry = isFree || retryCount < retries || (this.#hasMetOutage && failingMs < outageMs);
+    if (!hasRetry || atMs > endMs)
+      return new (this.#load('errors').KafkaJSNumberOfRetriesExceeded)(error, { retryCount, retryTime });
+    if (isFree || retryCount >= retries) return undefined;
     this.dueMs = atMs + retryTime;
     this.#retryCount++;
     this.#retryTime = Math.min(this.#jittered(retryTime) * multiplier, maxRetryTime);

@@ -46,7 +46,6 @@ export class SendCall {
     this.compression = compression;
     this.codec = compression ? load('protocol/message/compression').lookupCodec(compression) : null;
     const invalid = (text: string): Error => new errors.KafkaJSNonRetriableError(`Invalid ${text}`);
-    if (this.acks !== -1 && this.acks !== 1) throw invalid(`acks ${acks}. Use the number -1, 0 or 1`);
     if (Math.abs(this.timeoutMs) > TIMEOUT_MS_MAX) throw invalid(`timeout ${timeout}. Use at most ${TIMEOUT_MS_MAX}`);
     if (compression && !this.codec) throw invalid(`compression ${compression}. Use one of CompressionTypes`);
     this.result = new Promise((resolve, reject) => {

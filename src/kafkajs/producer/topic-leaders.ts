@@ -64,6 +64,11 @@ export class TopicLeaders {
     }));
   }
 
+  /** Applications can make up any number of names. */
+  forgetIfUnknown(topic: Topic): void {
+    if (topic.partitions.length === 0 && this.#topics.get(topic.name) === topic) this.#topics.delete(topic.name);
+  }
+
   /** Looks the topics up, unless that has just been done. */
   refresh(topics: readonly Topic[]): void {
     const atMs = nowMs();
@@ -77,7 +82,7 @@ export class TopicLeaders {
       (metadata) => metadata && this.#learn(topics, metadata),
       (error: KafkajsError) => {
         const isFailover = this.#failuresInARow++ < this.#kit.links.brokerCount;
-        this.#onLookup(new Map(topics.map((topic) => [topic, { error, isFailover }])));
+        this.#onLookup(new Map(topics.map((topic) => [topic, { error, isFailover, isOutage: !isFailover }])));
       },
     );
   }
