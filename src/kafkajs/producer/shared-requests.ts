@@ -21,8 +21,6 @@ const TICK_MS = 20;
 const LATE_MS = 500;
 /** The partitioner avoids a partition without a leader, so no send would notice its return. */
 const OFFLINE_RECHECK_MS = 3000;
-/** More would make each request smaller. */
-const REQUESTS_PER_BROKER = 2;
 /** The rest of a backlog waits here, where it cannot time out. */
 const BURST_BYTES = 4 * SHARED_BYTES_MAX;
 
@@ -142,10 +140,10 @@ export class SharedRequests {
     return atMs - (this.#inFlight.get(leader.name)?.[0] ?? atMs) > LATE_MS;
   }
 
-  /** A former leader is waited for only until it is late. */
+  /** A busy broker gets nothing more, because fewer and larger requests are faster. A former leader is awaited until it is late. */
   #canSend({ attempt }: PartitionSends, leader: Leader, atMs: number): boolean {
     if (attempt && (attempt.leader.name === leader.name || atMs - attempt.startMs < LATE_MS)) return false;
-    return (this.#inFlight.get(leader.name)?.length ?? 0) < REQUESTS_PER_BROKER;
+    return !this.#inFlight.get(leader.name)?.length;
   }
 
   #rest(): void {
