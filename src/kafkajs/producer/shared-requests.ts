@@ -140,7 +140,10 @@ export class SharedRequests {
     return atMs - (this.#inFlight.get(leader.name)?.[0] ?? atMs) > LATE_MS;
   }
 
-  /** A busy broker gets nothing more, because fewer and larger requests are faster. A former leader is awaited until it is late. */
+  /**
+   * A busy broker gets nothing more, because fewer and larger requests are faster. A former leader is awaited until it
+   * is late.
+   */
   #canSend({ attempt }: PartitionSends, leader: Leader, atMs: number): boolean {
     if (attempt && (attempt.leader.name === leader.name || atMs - attempt.startMs < LATE_MS)) return false;
     return !this.#inFlight.get(leader.name)?.length;
