@@ -45,6 +45,21 @@ it('a shared commit leaves out what a running eachBatch has resolved', async () 
   await expect.poll(committed, SLOW).toEqual([1, 1]);
 });
 
+it('what a failed handler has resolved is committed before the next batch', async () => {
+  const { consumer, seen } = await withBacklog(2);
+  let batches = 0;
+  const commits = await new Promise<number>((resolve) => {
+    void consumer.run({
+      async eachBatch({ batch, resolveOffset }) {
+        if (++batches > 1) return resolve(seen.commits);
+        resolveOffset(batch.lastOffset());
+        throw new Error('The handler has failed');
+      },
+    });
+  });
+  expect(commits).toBe(1);
+});
+
 it('a stop commits what was handled, and nothing else', async () => {
   const { consumer, run, committed } = await withBacklog(3);
   await new Promise((resolve) => void run({ eachMessage: async () => resolve(consumer.stop()) }));

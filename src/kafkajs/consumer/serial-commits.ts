@@ -62,7 +62,11 @@ export function repairSerialCommits(runner: Runner): void {
   };
   wrap(runner, 'handleBatch', (handle, batch) => {
     if (!batch.isEmpty()) windowEndMs ??= performance.now() + WINDOW_MS;
-    return handle(batch);
+    // The process may be about to end, so an error does not wait for the window.
+    return handle(batch).catch(async (error: unknown) => {
+      await tryToFlush();
+      throw error;
+    });
   });
   runner.autoCommitOffsets = async (): Promise<void> => {
     isOwed = true;
