@@ -197,9 +197,8 @@ describe('a gateway without a replica', () => {
 
   test('closes the connection at a Produce without partitions', async () => {
     const connection = await connectionOf('kafkajs', 1);
-    await expect(connection.request(produceApi, 7, { acks: -1, timeoutMs: 1, topicData: [] })).rejects.toThrow(
-      /closed/,
-    );
+    const request = { acks: -1, timeoutMs: 30_000, topicData: [] };
+    await expect(connection.request(produceApi, 7, request)).rejects.toThrow(/closed/);
     expect((await cluster.metric(1, 'gateway_closed_connections_total')).get('reason="empty_request"')).toBe(1);
   });
 

@@ -30,7 +30,7 @@ import { produceHandler } from '../handlers/produce.ts';
 import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import {
-  hasSaramaTimeout,
+  hasKafkajsTimeout,
   isKafkajs,
   isKafkajsFetch,
   isKafkajsProduce,
@@ -288,7 +288,7 @@ function rejectEmpty(
   request: ProduceRequest,
   context: RequestContext,
 ): ProduceResponse | undefined {
-  if (request.acks !== 0 && hasSaramaTimeout(request)) {
+  if (request.acks !== 0 && !hasKafkajsTimeout(request)) {
     const failure = { index: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset: -1, recordErrors: [] };
     return { responses: [{ name: '', partitionResponses: [failure] }], nodeEndpoints: [] };
   }

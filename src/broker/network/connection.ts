@@ -81,6 +81,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   readonly openedMs: number;
   apiVersionsVersion: number | undefined;
   softwareName: string | undefined;
+  metadataVersion: number | undefined;
   withheldResponses = 0;
   mayIdle = false;
   holdsLocks: (() => boolean) | undefined;
@@ -352,6 +353,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#unservedBytes -= sizeBytes;
     const waitingSinceMs = this.#frameTimes.take();
     if (apiKey === ApiKey.ApiVersions) this.apiVersionsVersion ??= apiVersion;
+    if (apiKey === ApiKey.Metadata) this.metadataVersion = apiVersion;
     if (apiKey !== ApiKey.Metadata && apiKey !== ApiKey.FindCoordinator) this.deadEndSinceMs = undefined;
 
     if (this.#isClosed && !isPipelined) {

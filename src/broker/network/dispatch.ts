@@ -21,6 +21,8 @@ export interface ConnectionFacts {
   readonly apiVersionsVersion: number | undefined;
   /** The client library, as named by ApiVersions v3+. */
   readonly softwareName?: string | undefined;
+  /** The version of its latest Metadata request. */
+  readonly metadataVersion?: number | undefined;
 }
 
 /** A client's own connection to this broker, for state that lasts as long as it does. */

@@ -27,7 +27,11 @@ const KAFKAJS_VERSIONS: Readonly<Record<number, number>> = {
 /** The default ids of clients that send the same requests. Dashboards and alerts rely on the leaders that they see. */
 const OTHER_CLIENT_IDS: readonly (string | null)[] = ['sarama', 'kafka_exporter'];
 
-const SARAMA = { softwareName: 'sarama', produceTimeoutMs: 10_000 };
+/** The default `timeout` of a send. */
+const KAFKAJS_TIMEOUT_MS = 30_000;
+/** Clients of Kafka 2.1 pair this version with kafkajs's version of Produce. */
+const LOOKALIKE_METADATA_VERSION = 7;
+const SARAMA_SOFTWARE_NAME = 'sarama';
 const FIRST_EPOCH = { ordinary: 0, probablySarama: 1, notKafkajs: 2 };
 
 const PLATFORMATIC = { softwareName: 'platformatic-kafka', metadataVersion: 12 };
@@ -58,7 +62,7 @@ export function mayHaveGateway(apiKey: number, { apiVersion, connection }: Sende
 
 /** Also true for most connections of kafkajs. */
 function mayBeSarama({ connection }: Sender): boolean {
-  return connection.apiVersionsVersion === undefined || connection.softwareName === SARAMA.softwareName;
+  return connection.apiVersionsVersion === undefined || connection.softwareName === SARAMA_SOFTWARE_NAME;
 }
 
 /** After a retry, sarama can send new records with an old sequence, so that sequence does not prove a duplicate. */
@@ -69,21 +73,23 @@ export function mayReuseSequences(records: Uint8Array, timeoutMs: number, sender
   return batch?.leaderEpoch === 0 && batch.producerId >= 0;
 }
 
-export function hasSaramaTimeout({ timeoutMs }: ProduceRequest): boolean {
-  return timeoutMs === SARAMA.produceTimeoutMs;
+export function hasKafkajsTimeout({ timeoutMs }: ProduceRequest): boolean {
+  return timeoutMs === KAFKAJS_TIMEOUT_MS;
 }
 
 /**
- * The epoch of a new producer without a transactional id. Sarama's Produce can equal kafkajs's byte for byte, and be
- * the first request on its connection. Its InitProducerId differs, and the epoch carries that fact to every broker.
+ * The epoch of a new producer without a transactional id. A Produce of sarama or kafka-python can equal kafkajs's byte
+ * for byte, and be the first request on its connection. Their InitProducerId differs, or the Metadata before it, and
+ * the epoch carries that fact to every broker.
  */
 export function firstProducerEpoch(transactionTimeoutMs: number, sender: Sender): number {
-  const needsMark = transactionTimeoutMs === 0 && mayBeSarama(sender) && !OTHER_CLIENT_IDS.includes(sender.clientId);
-  if (!needsMark) return FIRST_EPOCH.ordinary;
+  if (OTHER_CLIENT_IDS.includes(sender.clientId)) return FIRST_EPOCH.ordinary;
+  if (sender.connection.metadataVersion === LOOKALIKE_METADATA_VERSION) return FIRST_EPOCH.notKafkajs;
+  if (transactionTimeoutMs !== 0 || !mayBeSarama(sender)) return FIRST_EPOCH.ordinary;
   return isKafkajs(ApiKey.InitProducerId, sender) ? FIRST_EPOCH.probablySarama : FIRST_EPOCH.notKafkajs;
 }
 
-/** In doubt this is true, because kafkajs cannot recover without its rules. `timeoutMs` is that of the request. */
+/** True unless something shows another client, because kafkajs needs its rules. `timeoutMs` is that of the request. */
 export function isKafkajsBatch(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
   const batch = isKafkajs(ApiKey.Produce, sender) ? RecordBatch.unchecked(records) : undefined;
   // Java's client writes -1.
@@ -93,7 +99,7 @@ export function isKafkajsBatch(records: Uint8Array, timeoutMs: number, sender: S
   // Outside transactions kafkajs keeps its first epoch. It also writes 0 without idempotence, where sarama writes -1.
   if (batch.isTransactional || batch.producerEpoch === FIRST_EPOCH.ordinary) return true;
   // kafkajs gets this epoch with `transactionTimeout: 0`.
-  return batch.producerEpoch === FIRST_EPOCH.probablySarama && timeoutMs !== SARAMA.produceTimeoutMs;
+  return batch.producerEpoch === FIRST_EPOCH.probablySarama && timeoutMs === KAFKAJS_TIMEOUT_MS;
 }
 
 export function isKafkajsProduce({ topicData, timeoutMs }: ProduceRequest, sender: Sender): boolean {

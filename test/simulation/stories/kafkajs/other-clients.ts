@@ -1,6 +1,7 @@
 /** Clients that differ from kafkajs in a single respect get true leaders, error 6 and error 45. */
 import { gzipSync } from 'node:zlib';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { createTopic, exemptClients } from '../../cluster/kafkajs/kafkajs-admin.ts';
@@ -27,6 +28,7 @@ export async function otherClients(seed: number): Promise<void> {
   await checkForwarding(cluster);
   await checkSequences(cluster);
   await checkSarama(cluster);
+  await checkKafkaPython(cluster);
   await checkOldSequence(cluster);
   await checkEmptyProduce(cluster);
 }
@@ -75,11 +77,11 @@ async function checkForwarding(cluster: StoryCluster): Promise<void> {
 /** After a response, kafkajs would count the broker as done, and skip it when a retry has records for it. */
 async function checkEmptyProduce(cluster: StoryCluster): Promise<void> {
   const node = cluster.random.pick(cluster.nodes);
-  const request = { acks: -1, timeoutMs: SETTLED_MS, topicData: [] };
+  const request = { acks: -1, timeoutMs: 30_000, topicData: [] };
   await new WireClient(cluster, node, { apiVersions: 3 }).request(produceApi, 7, request);
   const response = await new WireClient(cluster, node).requestOrClose(produceApi, 7, request);
   if (response !== undefined) throw new Violation('kafkajs gets a response to a Produce without partitions');
-  const { responses } = await new WireClient(cluster, node).request(produceApi, 7, { ...request, timeoutMs: 10_000 });
+  const { responses } = await new WireClient(cluster, node).request(produceApi, 7, { ...request, timeoutMs: 5_000 });
   const errorCode = responses[0]?.partitionResponses[0]?.errorCode;
   expectCode("An empty Produce that may be sarama's", { errorCode }, NOT_LEADER_OR_FOLLOWER);
 }
@@ -112,13 +114,14 @@ async function checkSequences(cluster: StoryCluster): Promise<void> {
 async function checkSarama(cluster: StoryCluster): Promise<void> {
   const cases = [
     { name: 'sarama 2.1', version: 1, initTimeoutMs: 0, produceTimeoutMs: 10_000, isKafkajs: false },
+    { name: 'sarama with a timeout', version: 1, initTimeoutMs: 0, produceTimeoutMs: 5_000, isKafkajs: false },
     { name: 'sarama 2.4', version: 2, initTimeoutMs: 0, produceTimeoutMs: 30_000, isKafkajs: false },
     { name: 'kafkajs with a timeout', version: 1, initTimeoutMs: 60_000, produceTimeoutMs: 10_000, isKafkajs: true },
     {
       name: 'kafkajs with no transactionTimeout',
       version: 1,
       initTimeoutMs: 0,
-      produceTimeoutMs: 5_000,
+      produceTimeoutMs: 30_000,
       isKafkajs: true,
     },
   ];
@@ -140,6 +143,21 @@ async function checkSarama(cluster: StoryCluster): Promise<void> {
       if (second.baseOffset === first.baseOffset) throw new Violation(`New records of ${name} are taken for a retry`);
     }
   }
+}
+
+/** Only the Metadata request before its InitProducerId differs from kafkajs's. */
+async function checkKafkaPython(cluster: StoryCluster): Promise<void> {
+  const client = (): WireClient => new WireClient(cluster, cluster.random.pick(cluster.nodes));
+  const start = async () => {
+    const connection = await client().connect();
+    await connection.request(metadataApi, 7, { topics: [], allowAutoTopicCreation: false });
+    return connection.request(initProducerIdApi, 1, { transactionalId: null, transactionTimeoutMs: 60_000 });
+  };
+  const { producerId, producerEpoch } = await cluster.settle(start(), STEP_MS, 'No producer id');
+  const batch = { producerId, producerEpoch, baseSequence: 0 };
+  expectCode('kafka-python', await client().produce(TOPIC, 'first', batch), NONE);
+  const reused = await client().produce(TOPIC, 'other bytes', batch);
+  expectCode('New records of kafka-python with a used sequence', reused, OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
 /** Sarama takes DUPLICATE_SEQUENCE_NUMBER for success, also for new records that it has not numbered. */
