@@ -143,7 +143,7 @@ export function missingPartition(
   { name, partitions }: Pick<Topic, 'name' | 'partitions'>,
   partition: number,
 ): Error {
-  const message = `Topic ${name} has no partition ${partition}. Use one from 0 to ${partitions.length - 1}`;
+  const message = `Topic ${name} has no partition ${partition}. Its partitions are numbered from 0 to ${partitions.length - 1}`;
   return Object.assign(protocolError(kit, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), { message, retriable: false });
 }
 
