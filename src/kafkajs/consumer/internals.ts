@@ -28,10 +28,12 @@ export type ConsumerCluster = Cluster & {
   refreshMetadata(): Promise<void>;
   removeBroker(address: { host: string; port: number }): void;
   findGroupCoordinator(group: { groupId: string }): Promise<GroupBroker>;
+  fetchTopicsOffset(topics: readonly { topic: string; fromBeginning?: boolean }[]): Promise<Offsets['topics']>;
 };
 
 /** Each join creates a new one. */
 export interface OffsetManager {
+  readonly coordinator: GroupBroker;
   readonly memberId: string;
   readonly generationId: number;
   readonly memberAssignment: Readonly<Record<string, readonly number[]>>;
@@ -49,6 +51,8 @@ export interface ConsumerGroup {
   lastRequest: number;
   joinAndSync(): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
+  /** Each fetch starts with this. It applies the seeks of its partitions, and finds every missing position. */
+  seekOffsets(partitions: object): Promise<void>;
   recoverFromFetch(error: KafkajsError): Promise<void>;
   uncommittedOffsets(): Offsets;
   commitOffsets(offsets?: Offsets): Promise<void>;
@@ -58,6 +62,8 @@ export interface ConsumerGroup {
 export interface Runner {
   readonly consumerGroup: ConsumerGroup;
   readonly running: boolean;
+  /** During a stop, this stays true until the handlers have ended. */
+  readonly consuming: boolean;
   readonly autoCommit: boolean;
   eachBatch: EachBatchHandler | null;
   /** `start` runs the fetchers until they are stopped, or until one fails. */

@@ -3,7 +3,9 @@ import type { Load, Parts, RetrySettings } from '../internals.ts';
 import { repairBrokenHandshake } from './broken-handshake.ts';
 import { repairCommitDuringRejoin } from './commit-during-rejoin.ts';
 import { repairCommitOrder } from './commit-order.ts';
+import { repairDroppedCommit } from './dropped-commit.ts';
 import { repairFinalCrash } from './final-crash.ts';
+import { repairForgottenStart } from './forgotten-start.ts';
 import { repairGrowingBackoff } from './growing-backoff.ts';
 import { repairIgnoredStop } from './ignored-stop.ts';
 import type { ConsumerCluster, ConsumerConnection } from './internals.ts';
@@ -36,6 +38,8 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     repairMovedLeader(runner, coordinator, retry);
     repairCommitOrder(runner, coordinator);
     repairCommitDuringRejoin(runner, load);
+    repairDroppedCommit(runner);
+    repairForgottenStart(runner);
     repairGrowingBackoff(runner);
     repairSerialCommits(runner);
     repairFinalCrash(runner);
