@@ -16,7 +16,7 @@ import { RequestMetrics } from '../broker/metrics/request-metrics.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import { admissionLimits, clientAddress } from '../broker/network/client-address.ts';
 import { ClientListener } from '../broker/network/client-listener.ts';
-import type { HandlerTable } from '../broker/network/dispatch.ts';
+import type { AnyHandler, HandlerTable } from '../broker/network/dispatch.ts';
 import { MemoryBudget } from '../broker/network/memory-budget.ts';
 import { RateLimitedLog } from '../broker/network/rate-limited-log.ts';
 import { SaslServers } from '../broker/network/sasl-servers.ts';
@@ -172,11 +172,12 @@ export class ClientFront {
       space: () => disk.space(),
     };
     const ofModules = parts.flatMap((each) => each.handlers?.(handlerServices) ?? []);
-    const commit = ofModules.find(({ api }) => api.key === ApiKey.OffsetCommit)!;
+    const ofModule = (apiKey: number): AnyHandler => ofModules.find(({ api }) => api.key === apiKey)!;
     this.#gateway = new Gateway(handlerServices, {
       channel: raft.forwarding,
       coordinators,
-      commit,
+      commit: ofModule(ApiKey.OffsetCommit),
+      initProducerId: ofModule(ApiKey.InitProducerId),
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
@@ -185,7 +186,8 @@ export class ClientFront {
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    for (const handler of ofModules) if (handler !== commit) handlers.add(handler);
+    const replaced = new Set(this.#gateway.handlers.map(({ api }) => api.key));
+    for (const handler of ofModules) if (!replaced.has(handler.api.key)) handlers.add(handler);
     if (machine.wrapHandler !== undefined) handlers.wrap(machine.wrapHandler);
     return handlers;
   }

@@ -195,10 +195,12 @@ describe('a gateway without a replica', () => {
     }
   });
 
-  test('closes the connection at a Produce without partitions', async () => {
+  test('fails a Produce without partitions, and closes the connection if no response is expected', async () => {
     const connection = await connectionOf('kafkajs', 1);
-    const request = { acks: -1, timeoutMs: 30_000, topicData: [] };
-    await expect(connection.request(produceApi, 7, request)).rejects.toThrow(/closed/);
+    const request = { acks: -1, timeoutMs: 1, topicData: [] };
+    const { responses } = await connection.request(produceApi, 7, request);
+    expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    await expect(connection.request(produceApi, 7, { ...request, acks: 0 })).rejects.toThrow(/closed/);
     expect((await cluster.metric(1, 'gateway_closed_connections_total')).get('reason="empty_request"')).toBe(1);
   });
 
@@ -251,6 +253,20 @@ test('a send is not mistaken for an identical earlier one that failed but was st
   for (const value of ['ON', 'OFF', 'ON', 'OFF']) await expect(send(value, 2_000)).rejects.toThrow();
   await send('ON', 10);
   expect([await recordsOf(topic), await recordsOf(small)]).toEqual([5, 1]);
+});
+
+test('a producer with a transactionTimeout of 0 continues after a failed send, whichever broker it met first', async () => {
+  const [topic, small] = [await createTopic(1), await createTopic(1, { 'max.message.bytes': '1000' })];
+  for (const seed of cluster.bootstrap) {
+    const kafka = new kafkajs.Kafka({ clientId: `app-${seed}`, brokers: [seed], logLevel: kafkajs.logLevel.NOTHING });
+    const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+    const producer = await connected(kafka.producer({ idempotent: true, transactionTimeout: 0, createPartitioner }));
+    const messages = [{ value: 'x'.repeat(2_000) }];
+    const topicMessages = [topic, small].map((name) => ({ topic: name, messages }));
+    await expect(producer.sendBatch({ timeout: 10_000, topicMessages })).rejects.toThrow();
+    await producer.send({ timeout: 10_000, topic, messages: [{ value: 'next' }] });
+  }
+  expect(await recordsOf(topic)).toBe(2 * cluster.ids.length);
 });
 
 test('one Fetch waits for all leaders, and a record at any of them ends the wait', async () => {

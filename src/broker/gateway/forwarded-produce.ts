@@ -106,7 +106,7 @@ export class ForwardedProduce implements ProduceRoute {
     const { rewinds, random } = this.#parts;
     const pipeline = this.#produceContext.pipelineOf(groupId);
     const isIdempotent = isIdempotentBatch(records);
-    const isFromKafkajs = isKafkajsBatch(records, this.#options.timeoutMs, this.#context);
+    const isFromKafkajs = isKafkajsBatch(records, this.#context);
     const tracker = isFromKafkajs && isIdempotent ? pipeline.trackerOf(records) : undefined;
     const { openedMs } = this.#context.connection;
     this.#batches.push({

@@ -18,7 +18,7 @@ export const RETRY_MS = 50;
 const CLOSE_MESSAGES: Readonly<Record<CloseReason, string>> = {
   paused: 'This gateway was paused or cut off, so the client may have retried its request through another one',
   cut_off: 'This gateway cannot reach a partition leader, but another broker may be able to',
-  empty_request: 'A Produce request has no partitions; after a response, kafkajs would skip this broker in its retry',
+  empty_request: 'A Produce request with acks=0 has no partitions',
   stopping: 'This broker is stopping, and another one can serve the consumer',
   starved: 'This broker is starved of CPU or bandwidth, and a healthy one can serve the consumer',
   rewind: 'A batch may be a delayed copy of an old request; a client that still waits for it will send it again',

@@ -29,14 +29,9 @@ import { metadataHandler } from '../handlers/metadata.ts';
 import { produceHandler } from '../handlers/produce.ts';
 import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
-import {
-  hasKafkajsTimeout,
-  isKafkajs,
-  isKafkajsFetch,
-  isKafkajsProduce,
-  mayHaveGateway,
-} from '../network/known-clients.ts';
+import { isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
+import { ClientStarts, withFirstEpoch } from './client-starts.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
 import { batchService } from './forwarded-batches.ts';
@@ -61,6 +56,8 @@ export interface GatewayOptions {
   readonly coordinators: readonly Coordinator[];
   /** The ordinary handler of OffsetCommit. */
   readonly commit: AnyHandler;
+  /** The ordinary handler of InitProducerId. */
+  readonly initProducerId: AnyHandler;
   readonly random: Random;
   readonly metrics: GatewayMetrics;
   /** Limits the batches that other gateways have pending here. */
@@ -93,7 +90,11 @@ export class Gateway {
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const groups = coordinators.find(({ definition }) => definition.keyType === GROUP_KEY_TYPE)!;
-    const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
+    const starts = new ClientStarts(clock);
+    const served = new Map<number, CallService>([
+      [ApiKey.Produce, batchService(services, forwardedMemory, clock)],
+      [ApiKey.InitProducerId, starts.service],
+    ]);
     for (const each of [fetch, ...offsets, forwardedCommitHandler(options.commit, groups)])
       served.set(each.api.key, leaderService(each, { channel, timers, responseMemory, onFailure }));
     const onStatus = (): void => this.#reviewConsumersSoon();
@@ -123,7 +124,8 @@ export class Gateway {
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
     this.#prompts = new MetadataRefreshTrigger(clock);
     this.handlers = [
-      this.#metadata(),
+      this.#metadata(starts),
+      withFirstEpoch(this.#parts, starts, options.initProducerId),
       withConnectionOrder(this.#produce(), services),
       this.#fetch(fetch),
       withForwardedCommits(this.#parts, options.commit, groups),
@@ -209,7 +211,7 @@ export class Gateway {
     return this.#isEnabled && !isExemptClient(clientId ?? '', cluster.image.brokerConfigs.get(''), config);
   }
 
-  #metadata(): AnyHandler {
+  #metadata(starts: ClientStarts): AnyHandler {
     const ordinary = metadataHandler(this.#parts);
     const nameGateway = async (request: MetadataRequest, context: RequestContext): Promise<unknown> => {
       const response = (await ordinary.handle(request, context)) as MetadataResponse | undefined;
@@ -222,10 +224,11 @@ export class Gateway {
       // This applies at any feature level, because other brokers may know of a raise before this one does.
       return this.#homes.suspendPreferences(this.#parts.choice.withoutLeavingBrokers(named), context.listener);
     };
-    const handle = (request: unknown, context: RequestContext): unknown =>
-      isKafkajs(ApiKey.Metadata, context)
-        ? nameGateway(request as MetadataRequest, context)
-        : ordinary.handle(request, context);
+    const handle = (body: unknown, context: RequestContext): unknown => {
+      const request = body as MetadataRequest;
+      starts.observe(request, context);
+      return isKafkajs(ApiKey.Metadata, context) ? nameGateway(request, context) : ordinary.handle(request, context);
+    };
     return { ...ordinary, handle };
   }
 
@@ -288,7 +291,7 @@ function rejectEmpty(
   request: ProduceRequest,
   context: RequestContext,
 ): ProduceResponse | undefined {
-  if (request.acks !== 0 && !hasKafkajsTimeout(request)) {
+  if (request.acks !== 0) {
     const failure = { index: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset: -1, recordErrors: [] };
     return { responses: [{ name: '', partitionResponses: [failure] }], nodeEndpoints: [] };
   }

@@ -112,7 +112,7 @@ function produce(
       const { index, records } = partitionData[position]!;
       unanswered++;
       const stream =
-        records !== null && mayReuseSequences(records, request.timeoutMs, context)
+        records !== null && mayReuseSequences(records, context)
           ? `${storedProducerId(records, 0)} ${topic?.topicId} ${index}`
           : undefined;
       const done = (result: ProduceResult): void => {

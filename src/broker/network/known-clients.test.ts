@@ -18,11 +18,15 @@ test.each([
   ['kafkajs without a timeout, at its seed broker', 0, 0, sender(1, 2)],
   ['a repaired kafkajs', 0, 60_000, sender(3)],
   ['a client with another name', 0, 0, sender(4, 3, 'kgo')],
-  ['sarama at version 2.1', 1, 0, sender(1)],
-  ['sarama before its ApiVersions', 2, 0, sender(2)],
-  ['sarama after its ApiVersions', 2, 0, sender(2, 3, 'sarama')],
-])('%s starts at epoch %i', (_, epoch, transactionTimeoutMs, from) => {
-  expect(firstProducerEpoch(transactionTimeoutMs, from)).toBe(epoch);
+  ['sarama before its ApiVersions', 1, 0, sender(2)],
+  ['sarama after its ApiVersions', 1, 0, sender(2, 3, 'sarama')],
+])('%s starts at epoch %i, without a question to other brokers', async (_, epoch, transactionTimeoutMs, from) => {
+  expect(await firstProducerEpoch(transactionTimeoutMs, from, () => expect.unreachable())).toBe(epoch);
+});
+
+test('an InitProducerId that both could have sent is taken for sarama unless kafkajs has started', async () => {
+  expect(await firstProducerEpoch(0, sender(1), async () => true)).toBe(0);
+  expect(await firstProducerEpoch(0, sender(1), async () => false)).toBe(1);
 });
 
 test.each([

@@ -4,6 +4,7 @@
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
+import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts';
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import { NO_TIMESTAMP, RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { TOOL_CLIENT_ID } from '../../kafka-protocol/tool-client-id.ts';
@@ -27,16 +28,16 @@ const KAFKAJS_VERSIONS: Readonly<Record<number, number>> = {
 /** The default ids of clients that send the same requests. Dashboards and alerts rely on the leaders that they see. */
 const OTHER_CLIENT_IDS: readonly (string | null)[] = ['sarama', 'kafka_exporter'];
 
-/** The default `timeout` of a send. */
-const KAFKAJS_TIMEOUT_MS = 30_000;
 /** Clients of Kafka 2.1 pair this version with kafkajs's version of Produce. */
 const LOOKALIKE_METADATA_VERSION = 7;
 const SARAMA_SOFTWARE_NAME = 'sarama';
-const FIRST_EPOCH = { ordinary: 0, probablySarama: 1, notKafkajs: 2 };
+const FIRST_EPOCH = { ordinary: 0, notKafkajs: 1 };
 
 const PLATFORMATIC = { softwareName: 'platformatic-kafka', metadataVersion: 12 };
 
 export type Sender = Pick<RequestContext, 'apiVersion' | 'connection' | 'clientId'>;
+/** A lookalike can send the same Produce requests as kafkajs. */
+export type Starter = 'kafkajs' | 'lookalike';
 
 /**
  * kafkajs does not report its software name. It sends ApiVersions v2 to its seed broker only, and uses the API versions
@@ -66,15 +67,17 @@ function mayBeSarama({ connection }: Sender): boolean {
 }
 
 /** After a retry, sarama can send new records with an old sequence, so that sequence does not prove a duplicate. */
-export function mayReuseSequences(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
+export function mayReuseSequences(records: Uint8Array, sender: Sender): boolean {
   const hasOldVersion = sender.apiVersion <= KAFKAJS_VERSIONS[ApiKey.Produce]!;
-  if (!hasOldVersion || !mayBeSarama(sender) || isKafkajsBatch(records, timeoutMs, sender)) return false;
+  if (!hasOldVersion || !mayBeSarama(sender) || isKafkajsBatch(records, sender)) return false;
   const batch = RecordBatch.unchecked(records);
   return batch?.leaderEpoch === 0 && batch.producerId >= 0;
 }
 
-export function hasKafkajsTimeout({ timeoutMs }: ProduceRequest): boolean {
-  return timeoutMs === KAFKAJS_TIMEOUT_MS;
+/** A new kafkajs client asks for all topics. One that is running names its own. */
+export function starterOf({ topics }: MetadataRequest, sender: Sender): Starter | undefined {
+  if (sender.apiVersion === LOOKALIKE_METADATA_VERSION) return 'lookalike';
+  return topics === null && isKafkajs(ApiKey.Metadata, sender) ? 'kafkajs' : undefined;
 }
 
 /**
@@ -82,29 +85,32 @@ export function hasKafkajsTimeout({ timeoutMs }: ProduceRequest): boolean {
  * for byte, and be the first request on its connection. Their InitProducerId differs, or the Metadata before it, and
  * the epoch carries that fact to every broker.
  */
-export function firstProducerEpoch(transactionTimeoutMs: number, sender: Sender): number {
+export async function firstProducerEpoch(
+  transactionTimeoutMs: number,
+  sender: Sender,
+  hasKafkajsStarted: () => Promise<boolean>,
+): Promise<number> {
   if (OTHER_CLIENT_IDS.includes(sender.clientId)) return FIRST_EPOCH.ordinary;
   if (sender.connection.metadataVersion === LOOKALIKE_METADATA_VERSION) return FIRST_EPOCH.notKafkajs;
   if (transactionTimeoutMs !== 0 || !mayBeSarama(sender)) return FIRST_EPOCH.ordinary;
-  return isKafkajs(ApiKey.InitProducerId, sender) ? FIRST_EPOCH.probablySarama : FIRST_EPOCH.notKafkajs;
+  const isFromKafkajs = isKafkajs(ApiKey.InitProducerId, sender) && (await hasKafkajsStarted());
+  return isFromKafkajs ? FIRST_EPOCH.ordinary : FIRST_EPOCH.notKafkajs;
 }
 
-/** True unless something shows another client, because kafkajs needs its rules. `timeoutMs` is that of the request. */
-export function isKafkajsBatch(records: Uint8Array, timeoutMs: number, sender: Sender): boolean {
+/** True unless something shows another client, because kafkajs needs its rules. */
+export function isKafkajsBatch(records: Uint8Array, sender: Sender): boolean {
   const batch = isKafkajs(ApiKey.Produce, sender) ? RecordBatch.unchecked(records) : undefined;
   // Java's client writes -1.
   if (batch?.leaderEpoch !== 0) return false;
   // Older releases of sarama leave the maximum unset.
   if (batch.maxTimestamp === NO_TIMESTAMP && batch.baseTimestamp > 0) return false;
   // Outside transactions kafkajs keeps its first epoch. It also writes 0 without idempotence, where sarama writes -1.
-  if (batch.isTransactional || batch.producerEpoch === FIRST_EPOCH.ordinary) return true;
-  // kafkajs gets this epoch with `transactionTimeout: 0`.
-  return batch.producerEpoch === FIRST_EPOCH.probablySarama && timeoutMs === KAFKAJS_TIMEOUT_MS;
+  return batch.isTransactional || batch.producerEpoch === FIRST_EPOCH.ordinary;
 }
 
-export function isKafkajsProduce({ topicData, timeoutMs }: ProduceRequest, sender: Sender): boolean {
+export function isKafkajsProduce({ topicData }: ProduceRequest, sender: Sender): boolean {
   const records = topicData[0]?.partitionData[0]?.records;
-  return records ? isKafkajsBatch(records, timeoutMs, sender) : isKafkajs(ApiKey.Produce, sender);
+  return records ? isKafkajsBatch(records, sender) : isKafkajs(ApiKey.Produce, sender);
 }
 
 /**

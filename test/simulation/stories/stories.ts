@@ -47,6 +47,7 @@ import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
 import { guardedGateway } from './kafkajs/guarded-gateway.ts';
+import { lookalikeProducers } from './kafkajs/lookalike-producers.ts';
 import { otherClients } from './kafkajs/other-clients.ts';
 import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
@@ -207,6 +208,7 @@ export const STORIES = {
   lateRequests,
   lateRetry,
   leaderBeginsAgain,
+  lookalikeProducers,
   mergedFiles,
   replacedColumn,
   movedCoordinator,

@@ -9,7 +9,7 @@ import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
-import { brokerId, type GroupId } from '../../../src/std/brands.ts';
+import { brokerId, type GroupId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ClusterOracle } from '../cluster/cluster-oracle.ts';
 import { CopiedBroker } from '../cluster/copied-broker.ts';
@@ -334,6 +334,10 @@ export class StoryCluster {
   replicaOf(node: SimulatedNode, topic = CONSUMER_OFFSETS_TOPIC): RaftGroup | undefined {
     const id = this.groupIdOf(topic);
     return id === undefined ? undefined : node.driver?.get(id);
+  }
+
+  get controller(): SimulatedNode | undefined {
+    return this.nodes.find(({ driver }) => driver?.get(METADATA_GROUP_ID)?.isReady);
   }
 
   /** The node among `some` that is a ready leader. */

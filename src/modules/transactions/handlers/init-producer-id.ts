@@ -9,7 +9,6 @@
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
-import { firstProducerEpoch } from '../../../broker/network/known-clients.ts';
 import { CLUSTER, TOPIC, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type InitProducerIdRequest, initProducerIdApi } from '../../../kafka-protocol/messages/init-producer-id.ts';
@@ -40,7 +39,7 @@ export function initProducerIdHandler(transactions: TransactionCoordinator, clus
       }
       const { errorCode, producerId } = await cluster.allocateProducerId(ALLOCATE_TIMEOUT_MS);
       if (errorCode !== ErrorCode.NONE) return failed(errorCode);
-      return { errorCode, producerId, producerEpoch: firstProducerEpoch(request.transactionTimeoutMs, context) };
+      return { errorCode, producerId, producerEpoch: 0 };
     },
   });
 }

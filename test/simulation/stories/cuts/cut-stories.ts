@@ -5,7 +5,6 @@
 
 import { describeClusterApi } from '../../../../src/kafka-protocol/messages/describe-cluster.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
-import { METADATA_GROUP_ID } from '../../../../src/std/brands.ts';
 import type { HeldFaultName } from '../../cluster/progress/held-faults.ts';
 import { producerIdProbe } from '../../cluster/progress/probes.ts';
 import { ProgressCheck } from '../../cluster/progress/progress-check.ts';
@@ -39,7 +38,7 @@ async function holdFault(seed: number, fault: HeldFaultName): Promise<void> {
   const { time, random, network, oracle, nodes } = cluster;
   await cluster.form();
   while (nodes.length < brokers) await cluster.join();
-  const victim = seed % 3 === 0 ? random.pick(nodes) : controllerOf(cluster);
+  const victim = seed % 3 === 0 ? random.pick(nodes) : cluster.controller!;
   const others = random.shuffle(nodes.filter((node) => node !== victim));
   const scene = { time, random, network, victim, others, flushMs: 0 };
   const clients = { client: cluster.client.options, oracle, hasKafkajs: true, log: () => undefined };
@@ -64,7 +63,7 @@ async function lateLink(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { random, network, nodes, time } = cluster;
   await cluster.form();
-  const [restarted, other] = nodes.filter((node) => node !== controllerOf(cluster)) as [SimulatedNode, SimulatedNode];
+  const [restarted, other] = nodes.filter((node) => node !== cluster.controller!) as [SimulatedNode, SimulatedNode];
   restarted.crash(random, false);
   cluster.cut(restarted, other);
   await time.runFor(2 * LISTING_MS);
@@ -79,15 +78,11 @@ async function lateLink(seed: number): Promise<void> {
 async function cutController(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
-  const controller = controllerOf(cluster);
+  const controller = cluster.controller!;
   const asked = cluster.nodes.find((node) => node !== controller)!;
   cluster.cut(controller, asked);
   const probe = producerIdProbe(new TrustingClient(cluster.client.options, asked.port, true));
   await cluster.retry(async () => (await probe()) || undefined, BOUNDS.sendMs, 'A producer gets no id');
-}
-
-function controllerOf({ nodes }: StoryCluster): SimulatedNode {
-  return nodes.find(({ driver }) => driver?.get(METADATA_GROUP_ID)?.isReady)!;
 }
 
 /** A broker restarts in isolation, and gets one link back. Then the broker behind the remaining cut dies. */

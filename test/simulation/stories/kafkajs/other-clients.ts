@@ -1,7 +1,5 @@
 /** Clients that differ from kafkajs in a single respect get true leaders, error 6 and error 45. */
-import { gzipSync } from 'node:zlib';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
-import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { createTopic, exemptClients } from '../../cluster/kafkajs/kafkajs-admin.ts';
@@ -10,7 +8,6 @@ import { StoryCluster } from '../story-cluster.ts';
 import { STEP_MS } from './kafkajs-stage.ts';
 import { expectCode, type Identity, WireClient } from './wire-client.ts';
 
-const GZIP = { codec: 1, compress: (bytes: Uint8Array) => gzipSync(bytes) };
 const TOPIC = 'spread';
 const SETTLED_MS = 2_000;
 const OTHER_API_VERSIONS = [0, 1, 3, 4];
@@ -27,9 +24,6 @@ export async function otherClients(seed: number): Promise<void> {
   await checkMetadata(cluster);
   await checkForwarding(cluster);
   await checkSequences(cluster);
-  await checkSarama(cluster);
-  await checkKafkaPython(cluster);
-  await checkOldSequence(cluster);
   await checkEmptyProduce(cluster);
 }
 
@@ -74,16 +68,16 @@ async function checkForwarding(cluster: StoryCluster): Promise<void> {
   for (const identity of [{}, { apiVersions: 2 }, { clientId: 'ui' }]) await expectAll(identity, NONE);
 }
 
-/** After a response, kafkajs would count the broker as done, and skip it when a retry has records for it. */
+/** After a success, kafkajs would count the broker as done, and skip it when a retry has records for it. */
 async function checkEmptyProduce(cluster: StoryCluster): Promise<void> {
   const node = cluster.random.pick(cluster.nodes);
-  const request = { acks: -1, timeoutMs: 30_000, topicData: [] };
-  await new WireClient(cluster, node, { apiVersions: 3 }).request(produceApi, 7, request);
-  const response = await new WireClient(cluster, node).requestOrClose(produceApi, 7, request);
-  if (response !== undefined) throw new Violation('kafkajs gets a response to a Produce without partitions');
-  const { responses } = await new WireClient(cluster, node).request(produceApi, 7, { ...request, timeoutMs: 5_000 });
-  const errorCode = responses[0]?.partitionResponses[0]?.errorCode;
-  expectCode("An empty Produce that may be sarama's", { errorCode }, NOT_LEADER_OR_FOLLOWER);
+  for (const timeoutMs of [1, 10_000, 30_000]) {
+    const request = { acks: -1, timeoutMs, topicData: [] };
+    await new WireClient(cluster, node, { apiVersions: 3 }).request(produceApi, 7, request);
+    const { responses } = await new WireClient(cluster, node).request(produceApi, 7, request);
+    const errorCode = responses[0]?.partitionResponses[0]?.errorCode;
+    expectCode('An empty Produce of kafkajs or sarama', { errorCode }, NOT_LEADER_OR_FOLLOWER);
+  }
 }
 
 async function checkSequences(cluster: StoryCluster): Promise<void> {
@@ -107,71 +101,5 @@ async function checkSequences(cluster: StoryCluster): Promise<void> {
       await client.produce(TOPIC, 'late', { ...batch, baseSequence: 5 }, version),
       expected,
     );
-  }
-}
-
-/** Sarama and kafkajs share an address and a client id. Each request has a new connection to a random broker. */
-async function checkSarama(cluster: StoryCluster): Promise<void> {
-  const cases = [
-    { name: 'sarama 2.1', version: 1, initTimeoutMs: 0, produceTimeoutMs: 10_000, isKafkajs: false },
-    { name: 'sarama with a timeout', version: 1, initTimeoutMs: 0, produceTimeoutMs: 5_000, isKafkajs: false },
-    { name: 'sarama 2.4', version: 2, initTimeoutMs: 0, produceTimeoutMs: 30_000, isKafkajs: false },
-    { name: 'kafkajs with a timeout', version: 1, initTimeoutMs: 60_000, produceTimeoutMs: 10_000, isKafkajs: true },
-    {
-      name: 'kafkajs with no transactionTimeout',
-      version: 1,
-      initTimeoutMs: 0,
-      produceTimeoutMs: 30_000,
-      isKafkajs: true,
-    },
-  ];
-  for (const clientId of ['orders', 'ui']) {
-    for (const { name, version, initTimeoutMs, produceTimeoutMs, isKafkajs } of cases) {
-      const client = (): WireClient =>
-        new WireClient(cluster, cluster.random.pick(cluster.nodes), { clientId, produceTimeoutMs });
-      const batch = { ...(await client().newProducer(initTimeoutMs, version)), baseSequence: 0 };
-      const first = await client().produce(TOPIC, 'first', batch);
-      const retry = await client().produce(TOPIC, 'first', { ...batch, ...(isKafkajs ? {} : { compression: GZIP }) });
-      for (const response of [first, retry]) expectCode(name, response, NONE);
-      if (retry.baseOffset !== first.baseOffset) throw new Violation(`A retry of ${name} is stored again`);
-      const second = await client().produce(TOPIC, 'other bytes', batch);
-      expectCode(
-        `New records of ${name} with a used sequence`,
-        second,
-        isKafkajs ? NONE : OUT_OF_ORDER_SEQUENCE_NUMBER,
-      );
-      if (second.baseOffset === first.baseOffset) throw new Violation(`New records of ${name} are taken for a retry`);
-    }
-  }
-}
-
-/** Only the Metadata request before its InitProducerId differs from kafkajs's. */
-async function checkKafkaPython(cluster: StoryCluster): Promise<void> {
-  const client = (): WireClient => new WireClient(cluster, cluster.random.pick(cluster.nodes));
-  const start = async () => {
-    const connection = await client().connect();
-    await connection.request(metadataApi, 7, { topics: [], allowAutoTopicCreation: false });
-    return connection.request(initProducerIdApi, 1, { transactionalId: null, transactionTimeoutMs: 60_000 });
-  };
-  const { producerId, producerEpoch } = await cluster.settle(start(), STEP_MS, 'No producer id');
-  const batch = { producerId, producerEpoch, baseSequence: 0 };
-  expectCode('kafka-python', await client().produce(TOPIC, 'first', batch), NONE);
-  const reused = await client().produce(TOPIC, 'other bytes', batch);
-  expectCode('New records of kafka-python with a used sequence', reused, OUT_OF_ORDER_SEQUENCE_NUMBER);
-}
-
-/** Sarama takes DUPLICATE_SEQUENCE_NUMBER for success, also for new records that it has not numbered. */
-async function checkOldSequence(cluster: StoryCluster): Promise<void> {
-  const client = new WireClient(cluster, cluster.random.pick(cluster.nodes), { clientId: 'sarama' });
-  const producer = await client.newProducer(0);
-  for (let baseSequence = 0; baseSequence < 6; baseSequence++)
-    await client.produce(TOPIC, 'old', { ...producer, baseSequence });
-  const response = await client.produce(TOPIC, 'new', { ...producer, baseSequence: 0 });
-  expectCode('An old sequence of sarama', response, OUT_OF_ORDER_SEQUENCE_NUMBER);
-  const connection = await cluster.settle(client.connect(), STEP_MS, 'No connection');
-  for (const expected of [NONE, OUT_OF_ORDER_SEQUENCE_NUMBER]) {
-    const request = client.produceRequest(TOPIC, 'equal', { ...producer, baseSequence: 6 });
-    const { responses } = await cluster.settle(connection.request(produceApi, 7, request), STEP_MS, 'No response');
-    expectCode('A sequence that sarama uses twice', responses[0]!.partitionResponses[0]!, expected);
   }
 }
