@@ -116,8 +116,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lookalikeProducers',
     file: 'src/broker/gateway/client-starts.ts',
-    find: 'return { ...response, producerEpoch };',
-    replace: 'return response;',
+    find: 'await firstProducerEpoch(transactionTimeoutMs, context, hasKafkajsStarted)',
+    replace: '0',
   },
   {
     name: 'kafkajs-is-sarama',
@@ -125,7 +125,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lookalikeProducers',
     file: 'src/broker/gateway/client-starts.ts',
-    find: '.filter((broker) => broker !== brokerId)',
+    find: '.filter((broker) => broker !== cluster.brokerId)',
     replace: '.filter(() => false)',
   },
   {
@@ -134,8 +134,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lookalikeProducers',
     file: 'src/broker/gateway/client-starts.ts',
-    find: 'kafkajs: 600_000',
-    replace: 'kafkajs: Number.POSITIVE_INFINITY',
+    find: 'call.catch(() => UNKNOWN_AGES)',
+    replace: 'call.catch(() => ({}))',
   },
   {
     name: 'kafka-python-is-kafkajs',

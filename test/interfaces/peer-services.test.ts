@@ -14,6 +14,7 @@ import { MEMBERSHIP } from '../../src/broker/cluster/membership/broker-registrar
 import { DESCRIBE, RELAY } from '../../src/broker/cluster/membership/broker-routes.ts';
 import { PREFER } from '../../src/broker/cluster/placement/preferred-leaders.ts';
 import { WALL_CLOCK } from '../../src/broker/cluster/time/cluster-clock.ts';
+import { CLIENT_STARTS } from '../../src/broker/gateway/client-starts.ts';
 import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts';
 import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
 import * as scrub from '../../src/broker/partition/scrub/scrub-peers.ts';
@@ -70,6 +71,11 @@ const MEMBERS = '{"voters":[{"replicaId":3,"brokerId":2,"storeId":"s"}],"votersO
 const batches = hex('abcd');
 const EMPTY = [{}, '{}'] as const;
 
+golden(
+  CLIENT_STARTS,
+  [{ checksum: 7 }, '{"checksum":7}'],
+  [{ kafkajs: 5, lookalike: 9 }, '{"kafkajs":5,"lookalike":9}'],
+);
 golden(MEASURE_NETWORK, EMPTY, [
   {
     report: {

@@ -31,7 +31,7 @@ import { withConnectionOrder } from '../handlers/producer-connections.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { isKafkajs, isKafkajsFetch, isKafkajsProduce, mayHaveGateway } from '../network/known-clients.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
-import { ClientStarts, withFirstEpoch } from './client-starts.ts';
+import { ClientStarts } from './client-starts.ts';
 import { ConsumerFetches } from './consumer-fetches.ts';
 import { forwardOffsets } from './forward-offsets.ts';
 import { batchService } from './forwarded-batches.ts';
@@ -90,11 +90,7 @@ export class Gateway {
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const groups = coordinators.find(({ definition }) => definition.keyType === GROUP_KEY_TYPE)!;
-    const starts = new ClientStarts(clock);
-    const served = new Map<number, CallService>([
-      [ApiKey.Produce, batchService(services, forwardedMemory, clock)],
-      [ApiKey.InitProducerId, starts.service],
-    ]);
+    const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory, clock)]]);
     for (const each of [fetch, ...offsets, forwardedCommitHandler(options.commit, groups)])
       served.set(each.api.key, leaderService(each, { channel, timers, responseMemory, onFailure }));
     const onStatus = (): void => this.#reviewConsumersSoon();
@@ -123,9 +119,10 @@ export class Gateway {
     );
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
     this.#prompts = new MetadataRefreshTrigger(clock);
+    const starts = new ClientStarts(services);
     this.handlers = [
       this.#metadata(starts),
-      withFirstEpoch(this.#parts, starts, options.initProducerId),
+      starts.withFirstEpoch(options.initProducerId),
       withConnectionOrder(this.#produce(), services),
       this.#fetch(fetch),
       withForwardedCommits(this.#parts, options.commit, groups),

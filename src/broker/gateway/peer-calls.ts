@@ -2,8 +2,7 @@
  * Calls between gateways and leaders on the forward channel, and what brokers tell each other about being a gateway.
  *
  *     message = kind int8 | body
- *     status  = reach int32 | epoch int32 | wants a status in return bool
- *               | stranded consumers: optional int32 array | serves InitProducerId: optional bool
+ *     status  = reach int32 | epoch int32 | wants a status in return bool | stranded consumers: optional int32 array
  *     call    = slot int32 | serial int64 | epoch int32 | API key int16 | request
  *     reply   = slot int32 | serial int64 | outcome int8 | response
  *     hurry, cancel = slot int32 | serial int64
@@ -11,7 +10,6 @@
  * A broker raises its epoch for a peer whenever it misses that peer's heartbeats, and rejects calls of older epochs.
  * Their clients may have moved to another gateway, so serving them could write old records after newer ones.
  */
-import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
@@ -50,17 +48,9 @@ interface OpenCall {
   readonly done: (outcome: CallOutcome) => void;
 }
 
-interface PeerStatus {
-  readonly reach: number;
-  readonly epoch: number;
-  readonly stranded: readonly number[];
-  /** False up to 0.4.0, where that call would stop the broker. */
-  readonly servesInitProducerId: boolean;
-}
-
 /** State for one connection to a peer. Calls are in arrays: a long-lived Map would keep their records alive. */
 interface PeerLink {
-  status: PeerStatus | undefined;
+  status: { readonly reach: number; readonly epoch: number; readonly stranded: readonly number[] } | undefined;
   readonly calls: (OpenCall | undefined)[];
   readonly freeSlots: number[];
   readonly served: ({ readonly serial: number; readonly control: CallControl } | undefined)[];
@@ -137,7 +127,6 @@ export class PeerCalls {
   call(to: BrokerId, apiKey: number, request: WriteBody, done: OpenCall['done']): CallControl | undefined {
     if (!this.canCall(to)) return undefined;
     const link = this.#links.get(to)!;
-    if (apiKey === ApiKey.InitProducerId && !link.status!.servesInitProducerId) return undefined;
     const slot = link.freeSlots.at(-1) ?? link.calls.length;
     assert(link.calls[slot] === undefined, 'A slot has one call, or a reply could reach the wrong request');
     const call: OpenCall = { serial: ++this.#serial, done };
@@ -164,8 +153,7 @@ export class PeerCalls {
       const epoch = reader.int32();
       const wantsStatus = reader.bool();
       const count = reader.remaining === 0 ? 0 : reader.int32();
-      const stranded = Array.from({ length: count }, () => reader.int32());
-      link.status = { reach, epoch, stranded, servesInitProducerId: reader.remaining > 0 && reader.bool() };
+      link.status = { reach, epoch, stranded: Array.from({ length: count }, () => reader.int32()) };
       if (wantsStatus) this.#sendStatus(from, false);
       this.#options.onStatus();
       this.announce();
@@ -238,7 +226,6 @@ export class PeerCalls {
     writer.bool(wantsStatus);
     writer.int32(this.#stranded.length);
     for (const key of this.#stranded) writer.int32(key);
-    writer.bool(this.#options.services.has(ApiKey.InitProducerId));
     this.#options.channel.send(peer, writer.finish());
   }
 
