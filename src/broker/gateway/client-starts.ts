@@ -22,8 +22,6 @@ export const CLIENT_STARTS = definePeerService({
 
 const CLIENT_IDS_MAX = 10_000;
 const CALL_TIMEOUT_MS = 1_000;
-/** If both start at about the same time, both get kafkajs's rules, without which kafkajs cannot continue. */
-const KAFKAJS_LEAD_MS = 5_000;
 /** When an application repeats a failed `connect()`, kafkajs reuses metadata of up to this age. */
 const METADATA_AGE_MS_MAX = 300_000;
 /** Assumed for a broker that does not respond or has just started. Only a recent lookalike outweighs it. */
@@ -71,7 +69,8 @@ export class ClientStarts {
     const ages = [this.#agesOf(checksum), ...(await Promise.all(calls.map((call) => call.catch(() => UNKNOWN_AGES))))];
     const latest = (starter: Starter): number =>
       Math.min(...ages.map((each) => each[starter] ?? Number.POSITIVE_INFINITY));
-    return latest('kafkajs') < latest('lookalike') + KAFKAJS_LEAD_MS;
+    // In doubt both get kafkajs's rules, without which kafkajs cannot continue.
+    return latest('kafkajs') < Math.max(METADATA_AGE_MS_MAX, latest('lookalike'));
   }
 
   #agesOf(checksum: number): Times {

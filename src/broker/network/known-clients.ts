@@ -74,7 +74,7 @@ export function mayReuseSequences(records: Uint8Array, sender: Sender): boolean 
   return batch?.leaderEpoch === 0 && batch.producerId >= 0;
 }
 
-/** A new kafkajs client asks for all topics. One that is running names its own. */
+/** A new kafkajs client asks for all topics, as an admin client does. A running producer names its own. */
 export function starterOf({ topics }: MetadataRequest, sender: Sender): Starter | undefined {
   if (sender.apiVersion === LOOKALIKE_METADATA_VERSION) return 'lookalike';
   return topics === null && isKafkajs(ApiKey.Metadata, sender) ? 'kafkajs' : undefined;

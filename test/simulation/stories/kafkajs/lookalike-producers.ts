@@ -27,12 +27,12 @@ const CASES = [
   { name: 'sarama 2.1', before: ['sarama'], isKafkajs: false },
   { name: 'sarama 2.4', before: [], initVersion: 2, isKafkajs: false },
   { name: 'sarama without Metadata.Full', before: [], isKafkajs: false },
-  { name: 'sarama after kafkajs', before: ['kafkajs', 'wait', 'sarama', 'runningKafkajs'], isKafkajs: false },
+  { name: 'sarama after kafkajs', before: ['kafkajs', 'waitLong', 'sarama', 'runningKafkajs'], isKafkajs: false },
   { name: 'sarama beside a frozen broker', before: ['sarama', 'freezeAnother'], isKafkajs: false },
   { name: 'kafkajs', before: [], initTimeoutMs: 60_000, isKafkajs: true },
   { name: 'kafkajs with no transactionTimeout', before: ['kafkajs'], isKafkajs: true },
   { name: 'such a kafkajs after sarama', before: ['sarama', 'wait', 'kafkajs'], isKafkajs: true },
-  { name: 'such a kafkajs at once with sarama', before: ['kafkajs', 'sarama'], isKafkajs: true },
+  { name: 'such a kafkajs that connects again', before: ['kafkajs', 'wait', 'sarama'], isKafkajs: true },
   { name: 'such a kafkajs whose seed broker froze', before: ['kafkajs', 'freeze'], isKafkajs: true },
   { name: 'such a kafkajs whose seed broker restarted', before: ['kafkajs', 'restart'], isKafkajs: true },
   { name: 'sarama after that restart', before: ['sarama'], isKafkajs: false },
@@ -71,6 +71,7 @@ async function startProducer(cluster: StoryCluster, clientId: string, each: (typ
   const [seedBroker, another] = cluster.nodes.filter((node) => node !== controller);
   for (const step of each.before) {
     if (step === 'wait') await cluster.time.runFor(LATER_MS);
+    else if (step === 'waitLong') await cluster.time.runFor(METADATA_AGE_MS_MAX);
     else if (step === 'freeze') seedBroker!.pause();
     else if (step === 'freezeAnother') another!.pause();
     else if (step === 'restart') await restart(cluster, seedBroker!);
