@@ -179,7 +179,8 @@ export class BackedUpCluster {
           featureLevel,
           partitions,
           hasTopic: (topicId) => topicIds.has(topicId),
-          encode: () => Buffer.from(JSON.stringify([...topicIds])),
+          encode: () =>
+            Buffer.from(`${JSON.stringify([...topicIds])}\n${partitions.map(({ topicId }) => `+${topicId}`)}`),
           fingerprint: () => index,
         };
       },
@@ -188,7 +189,7 @@ export class BackedUpCluster {
       topicOf: (topicId) => topicId,
       isNameTaken: () => false,
       topicNamesIn: (metadata) => {
-        const topicIds = JSON.parse(Buffer.from(metadata).toString()) as string[];
+        const topicIds = JSON.parse(Buffer.from(metadata).toString().split('\n')[0]!) as string[];
         return new Map(topicIds.map((topicId) => [topicId, topicId]));
       },
       noteOwner: async (owner) => {

@@ -173,21 +173,25 @@ export class BackupRound {
   async #captureAll(limitMs: number): Promise<MetadataCapture> {
     const coordinators = (await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator);
     let missed: readonly BackupPartition[] = [];
+    let atLogs: MetadataCapture | undefined;
     const held = await this.#options.cluster.withoutCommits({ name: `${this.#id} ${limitMs}`, limitMs }, async () => {
       await this.#capture(coordinators.filter(({ decidesTransactions }) => decidesTransactions));
       await this.#capture(coordinators.filter(({ decidesTransactions }) => !decidesTransactions));
       // Read the metadata again: offsets may have been committed for a new topic.
-      await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
+      atLogs = await this.#metadata();
+      await this.#capture(atLogs.partitions.filter(({ isCoordinator }) => !isCoordinator));
       if ([...this.#captured.values()].some(({ log }) => log !== 'same' && log.hasShares))
         missed = await this.#captureLogsAgain();
     });
     const metadata = await this.#metadata();
     const unsure = unsureCoordinators(metadata, coordinators, held);
-    if (unsure.length + missed.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
+    const included = includedSince(atLogs!, metadata);
+    if (unsure.length + missed.length + included.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
       this.#captured.clear();
       return this.#captureAll(SECOND_HOLD_MS);
     }
     for (const partition of missed) this.#leaveGap(partition, 'Its leader changed while the point was taken');
+    for (const partition of included) this.#leaveGap(partition, 'Its backup was turned on while the point was taken');
     for (const partition of unsure.filter((each) => !this.#gaps.has(nameOf(each)))) {
       this.#leaveGap(partition, 'A transaction may have been committed while the point was taken');
     }
@@ -449,6 +453,12 @@ function unsureCoordinators(
   return partitions.filter(
     ({ decidesTransactions, partition }) => decidesTransactions && !(areAllCaptured && held.has(partition)),
   );
+}
+
+/** The partitions of topics that were excluded from the backup `before`. Unlike new ones, they may have records. */
+function includedSince(before: MetadataCapture, { partitions }: MetadataCapture): BackupPartition[] {
+  const included = new Set(before.partitions.map(({ topicId }) => topicId));
+  return partitions.filter(({ topicId }) => before.hasTopic(topicId) && !included.has(topicId));
 }
 
 function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {

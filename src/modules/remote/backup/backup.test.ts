@@ -7,6 +7,7 @@ import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { HEALTHY_BUCKET, SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { EXTENT_RULES } from './extent-rules.ts';
+import { decodePoint } from './point.ts';
 import { POINTS_KEPT } from './retained-points.ts';
 
 const SEEDS = 12;
@@ -159,4 +160,36 @@ it('does not report a topic as backed up just because the backup leader changed'
     cluster.backupLeaders = [2, undefined];
   };
   expect(await time.settle(cluster.deleteTopic(topicId))).toBe(false);
+});
+
+it('never calls a point complete that lacks a topic whose backup was turned on during its round', async () => {
+  for (let delayMs = 0; delayMs < 100; delayMs += 4) {
+    const time = new SimulatedTime();
+    const bucket = new SimulatedBucket(time, { latencyMs: () => 1 });
+    const cluster = new BackedUpCluster(time, new SeededRandom(1), bucket, {
+      intervalMs: HOUR_MS,
+      rules: EXTENT_RULES,
+      retention: { ...POINTS_KEPT, retentionMs: 24 * HOUR_MS },
+      sweepMs: HOUR_MS,
+    });
+    cluster.start(1);
+    for (const letter of 'AB') cluster.create({ topicId: `${letter.repeat(21)}A`, partition: 0 });
+    const [late] = [...cluster.partitions.values()] as [ModelPartition];
+    late.isExcluded = true;
+    late.append(3, time.wallMs());
+    await time.runFor(5_000);
+    const { backup } = cluster.backups.get(1)!;
+    const now = backup.commands().find(({ command }) => command.name === 'now')!;
+    // The metadata of a point lists the topics that are in the backup.
+    bucket.onStored = (key, content) => {
+      if (!key.includes('/points/')) return;
+      const { metadata, rows, gaps } = decodePoint(content);
+      const isIncluded = Buffer.from(metadata).includes(`+${late.topicId}`);
+      expect([...rows, ...gaps].some(({ topicId }) => topicId === late.topicId)).toBe(isIncluded);
+    };
+    time.after(delayMs, () => {
+      late.isExcluded = false;
+    });
+    await time.settle(now.run('{}', ''));
+  }
 });
