@@ -45,6 +45,8 @@ export interface StateMachine {
   bytesSinceCheckpoint(): number;
   /** The state's size on disk, if it grows with client writes. */
   storedBytes?(): number;
+  /** Clients' writes are rejected with fewer in-sync replicas, or all voters if there are fewer of them. */
+  readonly inSyncMin?: number;
   /** True once an empty follower must get a catch-up, although the log still begins with its first entry. */
   readonly forbidsReplay?: boolean;
   /** Called on every change of role, leader, term or readiness, after the change is visible in {@link RaftGroup}. */
@@ -57,7 +59,8 @@ export interface StateMachine {
   /**
    * Follower side: makes the stream durable. No apply or checkpoint runs from {@link catchUpPosition} until this
    * settles. A later WAL frame activates the result, and until then a restart restores the previous checkpoint. If it
-   * rejects (a failed stream or a {@link CatchUpDataError}), the previous state stays in use.
+   * rejects (a failed stream or a {@link CatchUpDataError}), the previous state stays in use. The state machine may keep
+   * what it has received, and name it in its next position.
    */
   installCatchUp(source: CatchUpStream): Promise<StateCheckpoint>;
 
@@ -71,14 +74,18 @@ export interface StateMachine {
 export interface CatchUpSource {
   readonly index: LogIndex;
   readonly term: Term;
+  /** About how much is still to be sent. */
+  readonly leftBytes?: number;
   /** The next piece (≤ 1 MiB); undefined at the end. `canWait`: all voters are in sync, so throttling is safe. */
   next(canWait?: boolean): Promise<Uint8Array | undefined>;
   close(): Promise<void>;
 }
 
-/** The follower's side: the pieces in order. If the link or the leader fails, it rejects and none may be used. */
+/** The follower's side: the pieces in order. If the link or the leader fails, it rejects. */
 export interface CatchUpStream {
   readonly index: LogIndex;
   readonly term: Term;
   pieces(): AsyncIterable<Uint8Array>;
+  /** Makes a checkpoint of the previous state durable, for a restart before the stream ends. */
+  readonly keepOld?: (checkpoint: StateCheckpoint) => Promise<void>;
 }

@@ -15,6 +15,7 @@ import { createProcessRegistry } from '../broker/metrics/broker-metrics.ts';
 import { EventLoopMonitor } from '../broker/metrics/event-loop-monitor.ts';
 import type { ProcessSources } from '../broker/metrics/metric-sources.ts';
 import type { ModuleParts } from '../broker/module.ts';
+import type { LogCleaner } from '../broker/partition/compaction/log-cleaner.ts';
 import { RetryingDisk } from '../broker/replicas/retrying-disk.ts';
 import { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
@@ -84,6 +85,10 @@ export class BrokerInstance {
 
   get driver(): RaftDriver | undefined {
     return this.#assembly?.driver;
+  }
+
+  get cleaner(): LogCleaner | undefined {
+    return this.#assembly?.partitions.cleaner;
   }
 
   memoryPools(): MemoryPool[] {

@@ -39,8 +39,8 @@ export interface BrokerMachine extends Environment {
   readonly descriptors?: DescriptorShares | undefined;
   /** For tests of rolling upgrades: the broker knows no higher feature level. */
   readonly highestFeatureLevel?: number;
-  /** Timings that no property sets, for brokers in one thread. */
-  readonly raftTimings?: Pick<RaftDriverConfig, 'reviewIntervalMs' | 'newsDelayMs'>;
+  /** Settings that no property has, for brokers in one thread and for the simulation. */
+  readonly raftSettings?: Partial<RaftDriverConfig> | undefined;
   createModules(core: BrokerCore): readonly BrokerModule[];
   /** Lets the simulation see each replica's state machine before it is used. */
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;

@@ -107,8 +107,9 @@ export function createReplicas(
     destroyRemains: (_, removed) => partitions.destroyRemains(removed),
     readInitialState: (group) => partitions.readInitialState(group),
     fatal: fail,
+    budgets: machine.budgets,
     config: {
-      ...machine.raftTimings,
+      ...machine.raftSettings,
       electionTimeoutMs: config['raft.election.timeout.ms'],
       heartbeatIntervalMs: config['raft.heartbeat.interval.ms'],
       livenessTimeoutMs: config['raft.liveness.timeout.ms'],

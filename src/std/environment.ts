@@ -2,7 +2,9 @@
  * The broker's interfaces to the machine. `src/node/` implements them on Node, and `test/simulation/` deterministically
  * from a seed. No other file in `src/` may touch the clock, timers, randomness, disk or network.
  */
+
 import type { Disk } from './disk.ts';
+import type { WorkBudgets } from './work-budgets.ts';
 
 export interface Clock {
   /** Monotonic milliseconds with a fraction, from an arbitrary origin; the only time that decisions may rest on. */
@@ -34,4 +36,6 @@ export interface Environment {
   readonly timers: Timers;
   readonly random: Random;
   readonly disk: Disk;
+  /** Only the simulation sets them. Read them with `budgetsOf`. */
+  readonly budgets?: WorkBudgets | undefined;
 }

@@ -68,6 +68,8 @@ export const LEVEL = {
   deletionsFile: 16,
   /** Share groups get delayed jobs when they are due, and can run the jobs of each key in order. */
   delayedJobs: 16,
+  /** A snapshot transfer survives a restart, and its follower first drops the segments that have expired. */
+  savedCopies: 17,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -922,8 +922,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'lake',
     requires: ['failedBucketWrites', 'bucketDenied'],
     file: 'src/modules/lake/export/export-run.ts',
-    find: 'const slices = await cursor.take(source, positions, TASK_BYTES);',
-    replace: `const slices = await cursor.take(source, positions, TASK_BYTES);
+    find: 'const slices = await cursor.take(source, positions, budgets.exportTaskBytes);',
+    replace: `const slices = await cursor.take(source, positions, budgets.exportTaskBytes);
     this.#cursor = cursor;`,
   },
   {

@@ -26,6 +26,7 @@ import type {
   ProduceResult,
   ReadResult,
 } from '../../src/broker/partition/partition-log.ts';
+import type { ColdWaiter } from '../../src/broker/partition/tier/cold-reader.ts';
 import type { TimestampAndOffset } from '../../src/broker/partition/timestamp-lookup.ts';
 import { AuditLog } from '../../src/broker/security/audit-log.ts';
 import { type Authorizer, type Client, NO_AUTHORIZER } from '../../src/broker/security/authorizer.ts';
@@ -168,9 +169,10 @@ export class FakePartition implements PartitionLog {
     return { ...facts, errorCode: ErrorCode.NONE, records: pieces, sizeBytes };
   }
 
-  prepareRead(fetchOffset: number): boolean {
+  prepareRead(fetchOffset: number, waiter?: ColdWaiter): boolean {
     if (fetchOffset >= this.localStartOffset) return false;
     this.prepared.push(fetchOffset);
+    waiter?.ready();
     return true;
   }
 

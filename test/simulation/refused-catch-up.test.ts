@@ -1,7 +1,7 @@
 /** A follower rejects an invalid snapshot, keeps its state, and accepts the next snapshot. */
 
 import { describe, expect, it } from 'vitest';
-import { decodeCatchUpPiece, encodeCatchUpPiece } from '../../src/broker/partition/catch-up-codec.ts';
+import { decodeCatchUpPiece, encodeCatchUpPiece } from '../../src/broker/partition/copy/catch-up-codec.ts';
 import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';

@@ -73,6 +73,8 @@ export class SimulatedBucket {
   swallows: (key: string) => boolean = () => false;
   /** Called when an object is created or replaced. */
   onStored: (key: string, content: Uint8Array) => void = () => undefined;
+  /** Called when a part of an object is downloaded. */
+  onRead: (key: string, sizeBytes: number) => void = () => undefined;
   readonly #time: SimulatedTime;
   readonly #random: SeededRandom;
   readonly #latencyMs: (random: SeededRandom) => number;
@@ -208,6 +210,7 @@ class SimulatedObjectStore implements ObjectStore {
       const content = objects.get(key)?.content;
       if (content === undefined) return undefined;
       const { from, to } = resolveRange(range, content.length);
+      this.#bucket.onRead(key, to - from);
       return content.slice(from, to);
     });
     if (bytes === undefined || memory === undefined || memory.length < bytes.length) return bytes;

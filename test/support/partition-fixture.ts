@@ -19,6 +19,7 @@ import type { StateCheckpoint } from '../../src/raft/state-machine.ts';
 import { logIndex, term } from '../../src/std/brands.ts';
 import type { Clock } from '../../src/std/environment.ts';
 import { Pace } from '../../src/std/pace.ts';
+import { WORK_SIZES } from '../../src/std/work-budgets.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../simulation/simulated-disk.ts';
 
@@ -72,6 +73,8 @@ export interface FixtureOptions {
   readonly tailBytesMax?: number;
   readonly filesMax?: number;
   readonly catchUpFreeBytesMin?: number;
+  readonly sizes?: Partial<typeof WORK_SIZES>;
+  readonly savesCopies?: boolean;
   readonly replicaId?: number;
   readonly time?: SimulatedTime;
   readonly platter?: SimulatedDisk;
@@ -110,8 +113,6 @@ export class PartitionFixture {
     checkpoint = (): void => {},
   }): Promise<CleaningOutcome> {
     const { stateMachine, time } = this;
-    const task = stateMachine.compactionTask();
-    if (task === undefined) return { kind: 'done' };
     let rounds = 0;
     const tools = {
       timers: time,
@@ -126,10 +127,16 @@ export class PartitionFixture {
       isStopped: () => false,
       room: async () => cleaningRoom({ ...(await this.resources.disk.space()), freeMinBytes, isShort: false }),
       checkpoint,
+      budgets: this.resources.budgets,
+      onProgress: () => undefined,
     };
-    const outcome = await time.settle(cleanLog(stateMachine.log, task, tools));
-    if (outcome.kind === 'done') stateMachine.didCompact(task);
-    return outcome;
+    for (let task = stateMachine.compactionTask(); task !== undefined; task = stateMachine.compactionTask()) {
+      const outcome = await time.settle(cleanLog(stateMachine.log, task, tools));
+      if (outcome.kind === 'interrupted' || outcome.kind === 'noRoom') return outcome;
+      stateMachine.didCompact(task, outcome.kind === 'passed' ? outcome.to : task.to);
+      if (outcome.kind === 'done') break;
+    }
+    return { kind: 'done' };
   }
 
   /** Starts a new process on the existing disk, and restores `checkpoint`. */
@@ -151,6 +158,8 @@ export class PartitionFixture {
       onDamage: (error) => this.damages.push(error),
       ...(this.options.tailBytesMax === undefined ? {} : { tailBytesMax: this.options.tailBytesMax }),
       ...(this.options.filesMax === undefined ? {} : { filesMax: this.options.filesMax }),
+      budgets: { ...WORK_SIZES, ...this.options.sizes, filled: () => undefined },
+      savesCopies: () => this.options.savesCopies ?? true,
       catchUpFreeBytesMin: this.options.catchUpFreeBytesMin ?? 0,
     });
     this.stateMachine = new PartitionStateMachine({

@@ -2,7 +2,7 @@
 
 import { encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
-import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/partition/catch-up-codec.ts';
+import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/partition/copy/catch-up-codec.ts';
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
 import { logKey, packKey, pointKey } from '../../src/modules/remote/backup/backup-keys.ts';

@@ -3,6 +3,7 @@ import { bySeverity } from '../../admin-api/finding.ts';
 import { activityFindings } from './activity-findings.ts';
 import { brokerFindings } from './broker-findings.ts';
 import { clusterFindings } from './cluster-findings.ts';
+import { replicaWorkFindings } from './long-work-findings.ts';
 import { placementFindings } from './placement-findings.ts';
 import { recompressionFindings } from './recompression-findings.ts';
 import { retentionFindings } from './retention-findings.ts';
@@ -26,5 +27,6 @@ export function findProblems(sources: ProblemSources, ofModules: Finders = []): 
  */
 export function* findProblemsInSteps(sources: ProblemSources, ofModules: Finders = []): Generator<readonly Finding[]> {
   const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, serialProducerFindings];
-  for (const find of [...finders, recompressionFindings, retentionFindings, ...ofModules]) yield [...find(sources)];
+  for (const find of [...finders, recompressionFindings, retentionFindings, replicaWorkFindings, ...ofModules])
+    yield [...find(sources)];
 }

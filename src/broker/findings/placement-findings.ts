@@ -40,8 +40,8 @@ function* unfitCopies({ cluster }: Sources): Generator<Finding> {
     broker: cluster.brokerId,
     severity: 'warning',
     problem: `Broker ${cluster.brokerId} has no room for ${named(unfit.map(({ topic, partition }) => `${topic}-${partition}`))}`,
-    cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${sizeText(first.unfitCopyBytes!)} and was discarded`,
-    consequence: 'These replicas stay empty, and reassignments to this broker do not finish',
+    cause: `The copy of ${first.topic}-${first.partition} needs at least ${sizeText(first.unfitCopyBytes!)}, which would fill the disk`,
+    consequence: 'These replicas stay out of sync, and reassignments to this broker do not finish',
     ...advise(
       'Give it a larger disk, or choose other brokers',
       flotillaCommand('partitions', 'move', { operand: first.topic }, String(first.partition), '--to', 'BROKER,...'),

@@ -73,8 +73,8 @@ async function fetch(
 
   const { cluster, responseMemory, records, clock } = services;
   const limit = (): number => responseLimit(services, context, request.maxBytes);
-  const cold = readCold(targets, scope.rotation, limit());
-  if (cold !== undefined) await cold.arrived(services, context);
+  const cold = readCold(services, targets, scope.rotation, limit());
+  if (cold !== undefined) await cold.arrived(targets, context);
   if (context.isClosed) return undefined;
   const sinceMs = clock.monotonicMs();
   const bytesMax = limit();

@@ -5,6 +5,7 @@ import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts
 import type { DegradedBy, RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { HistogramView } from '../../std/histogram.ts';
+import type { LongWork } from '../../std/long-work.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -78,6 +79,7 @@ export interface CleanerFacts {
   readonly metrics: CleanerMetrics;
   readonly behindMs: number;
   readonly waitingForRoom: readonly WaitingReplica[];
+  readonly work?: readonly LongWork[];
 }
 
 /** See ClusterTime. */

@@ -12,6 +12,7 @@
  *        | count int32 × (segment number int32, generation int32, gapsTo int64)
  *     8  version int8 (2) | length int32 | transactions/partition-transactions.ts
  *    15  version int8 (4) | length int32 | shares/partition-shares.ts
+ *    17  version int8 (6) | expired offset int64
  *     5  tier/tier-state.ts
  *
  * An idle partition's state takes a few hundred bytes and is inline. A large state is a file next to the segments.
@@ -37,6 +38,7 @@ const NOT_EXPORTED = -1;
 /** These must differ from the version bytes of the other optional sections. */
 const TRANSACTIONS_VERSION = 2;
 const SHARES_VERSION = 4;
+const EXPIRED_VERSION = 6;
 const NO_BYTES = new Uint8Array(0);
 /** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
@@ -62,6 +64,8 @@ export interface PartitionState {
   /** This replica's progress toward `compaction`. */
   readonly compacted: CompactedLog;
   readonly tier: TierState;
+  /** This replica has dropped the records below this offset before it has applied the entry that frees them. */
+  readonly expiredTo?: number | undefined;
 }
 
 export interface CompactedLog {
@@ -156,25 +160,21 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
   writer.int32(state.producers.length);
   writer.raw(state.producers);
   writer.int32(state.segments.length);
-  for (const segment of state.segments) {
-    writer.int64(segment.baseOffset);
-    writer.int64(segment.nextOffset);
-    writer.uint32(segment.sizeBytes);
-    writer.int32(segment.offsetIndexCount);
-    writer.int32(segment.timeIndexCount);
-    writer.int64(segment.maxTimestampMs);
-    writer.int64(segment.maxTimestampOffset);
-    writer.int64(segment.createdTimeMs);
-  }
+  for (const segment of state.segments) writeSegmentRow(writer, segment);
   writer.int32(state.extension.length);
   writer.raw(state.extension);
-  const { exportedOffset, compaction, transactions, shares, tier } = state;
+  const { exportedOffset, compaction, transactions, shares, tier, expiredTo } = state;
   const isCompacted = compaction.to > 0;
-  const hasMore = isCompacted || transactions.length > 0 || shares.length > 0 || !tier.isNone;
+  const hasMore =
+    isCompacted || transactions.length > 0 || shares.length > 0 || !tier.isNone || expiredTo !== undefined;
   if (exportedOffset !== undefined || hasMore) writer.int64(exportedOffset ?? NOT_EXPORTED);
   if (isCompacted) writeCompacted(writer, state);
   writeSection(writer, TRANSACTIONS_VERSION, transactions);
   writeSection(writer, SHARES_VERSION, shares);
+  if (expiredTo !== undefined) {
+    writer.int8(EXPIRED_VERSION);
+    writer.int64(expiredTo);
+  }
   if (!tier.isNone) writer.raw(tier.encode());
   return Buffer.concat(writer.finish());
 }
@@ -189,19 +189,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
     epochs.push({ epoch: reader.int32(), startOffset: reader.int64() });
   }
   const producers = reader.view(reader.int32());
-  const segments: SegmentDescription[] = [];
-  for (let left = reader.int32(); left > 0; left--) {
-    segments.push({
-      baseOffset: reader.int64(),
-      nextOffset: reader.int64(),
-      sizeBytes: reader.uint32(),
-      offsetIndexCount: reader.int32(),
-      timeIndexCount: reader.int32(),
-      maxTimestampMs: reader.int64(),
-      maxTimestampOffset: reader.int64(),
-      createdTimeMs: reader.int64(),
-    });
-  }
+  const segments = Array.from({ length: reader.int32() }, () => readSegmentRow(reader));
   const extension = reader.view(reader.int32());
   const exported = reader.remaining > 0 ? reader.int64() : NOT_EXPORTED;
   const exportedOffset = exported === NOT_EXPORTED ? undefined : exported;
@@ -210,6 +198,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const { compaction, compacted } = isCompacted ? readCompacted(reader, segments) : NEVER_COMPACTED;
   const transactions = nextVersion() === TRANSACTIONS_VERSION ? readSection(reader) : NO_BYTES;
   const shares = nextVersion() === SHARES_VERSION ? readSection(reader) : NO_BYTES;
+  const expired = nextVersion() === EXPIRED_VERSION ? readExpired(reader) : {};
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
   return {
     logStartOffset,
@@ -225,10 +214,40 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
     compaction,
     compacted,
     tier,
+    ...expired,
   };
 }
 
 const NEVER_COMPACTED = { compaction: NOT_COMPACTED, compacted: NOTHING_COMPACTED };
+
+export function writeSegmentRow(writer: ByteWriter, segment: SegmentDescription): void {
+  writer.int64(segment.baseOffset);
+  writer.int64(segment.nextOffset);
+  writer.uint32(segment.sizeBytes);
+  writer.int32(segment.offsetIndexCount);
+  writer.int32(segment.timeIndexCount);
+  writer.int64(segment.maxTimestampMs);
+  writer.int64(segment.maxTimestampOffset);
+  writer.int64(segment.createdTimeMs);
+}
+
+export function readSegmentRow(reader: ByteReader): SegmentDescription {
+  return {
+    baseOffset: reader.int64(),
+    nextOffset: reader.int64(),
+    sizeBytes: reader.uint32(),
+    offsetIndexCount: reader.int32(),
+    timeIndexCount: reader.int32(),
+    maxTimestampMs: reader.int64(),
+    maxTimestampOffset: reader.int64(),
+    createdTimeMs: reader.int64(),
+  };
+}
+
+function readExpired(reader: ByteReader): Pick<PartitionState, 'expiredTo'> {
+  reader.int8();
+  return { expiredTo: reader.int64() };
+}
 
 function writeSection(writer: ByteWriter, version: number, bytes: Uint8Array): void {
   if (bytes.length === 0) return;

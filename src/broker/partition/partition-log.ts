@@ -9,9 +9,11 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
+import type { LongWork } from '../../std/long-work.ts';
 import type { PageOwner } from '../../std/page-owner.ts';
 import type { NamedClient } from '../limits/holders.ts';
 import type { BatchContent } from './producers/batch-content.ts';
+import type { ColdWaiter } from './tier/cold-reader.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
 
@@ -98,7 +100,7 @@ export interface PartitionLog {
   /** This replica leads and has applied an entry of its own term. */
   readonly isReady: boolean;
   readonly sizeBytes: number;
-  /** Bytes of a running snapshot transfer that are on disk but not yet in the log. */
+  /** Bytes of an unfinished copy that are on disk but not yet in the log. */
   readonly incomingBytes: number;
   /** The ISR size required to accept records with acks=all. */
   readonly inSyncMin: number;
@@ -129,7 +131,7 @@ export interface PartitionLog {
    * Returns true, and starts a prefetch, if {@link read} needs the object store for this offset. The caller sets its
    * own timeout. Data that arrives late is kept for the next read.
    */
-  prepareRead(fetchOffset: number): boolean;
+  prepareRead(fetchOffset: number, waiter?: ColdWaiter): boolean;
   /** Whether the offset is in a local file, and not in the tail cache. */
   isInFile(fetchOffset: number): boolean;
   /** A cheap estimate for min_bytes, capped at `maxBytes`. An uncached offset gives `maxBytes`: no need to wait. */
@@ -161,6 +163,8 @@ export interface PartitionLog {
   describeProducers(): readonly ProducerDescription[];
   /** False with `cleanup.policy=compact`. */
   readonly hasRetention?: boolean;
+  /** Set from the first snapshot transfer to this replica until one completes. */
+  readonly incomingCopy?: Omit<LongWork, 'name'> | undefined;
   /** Set while a snapshot transfer does not fit on the disk. A lower bound for its size. */
   readonly unfitCopyBytes?: number | undefined;
 

@@ -502,7 +502,7 @@ describe('catch-up', () => {
     }
   });
 
-  it('removes the received files after a stream failure or a crash', async () => {
+  it('gives up the received files when it applies entries again', async () => {
     const reference = await history(40, 35);
     const leader = new PartitionFixture();
     await leader.start();
@@ -512,16 +512,16 @@ describe('catch-up', () => {
     for (let step = 0; step < 20; step++) follower.apply(reference.payloads[step]!, reference.terms[step]);
     const before = await follower.readAll();
     const checkpoint = await follower.checkpoint();
-    const files = follower.platter.paths();
     for (const pieces of [0, 1, 2]) {
       await expect(catchUp(leader, follower, pieces)).rejects.toThrow('link is down');
-      expect(follower.platter.paths()).toEqual(files);
       expectSameBatches(await follower.readAll(), before);
     }
     for (let step = 20; step < 40; step++) {
       expect(follower.apply(reference.payloads[step]!, reference.terms[step])).toEqual(reference.results[step]);
     }
     expectSameBatches(await follower.readAll(), reference.batches);
+    await follower.time.drain();
+    expect(follower.platter.paths()).toEqual(follower.stateMachine.log.segments.map(({ logPath }) => logPath));
     follower.platter.kill(new SeededRandom(1));
     await follower.start(checkpoint);
     expectSameBatches(await follower.readAll(), before);
@@ -535,14 +535,14 @@ describe('catch-up', () => {
     }
     const follower = new PartitionFixture({ time: leader.time });
     await follower.start();
-    const { log } = follower.stateMachine;
+    const { log, incoming: copy } = follower.stateMachine;
     const incoming: number[] = [];
-    await catchUp(leader, follower, undefined, () => incoming.push(log.incomingBytes));
+    await catchUp(leader, follower, undefined, () => incoming.push(copy.sizeBytes));
     expectSameBatches(await follower.readAll(), await leader.readAll());
     // Progress is visible during the transfer.
     expect(incoming.at(-1)).toBe(log.sizeBytes);
     expect(incoming).toEqual(incoming.toSorted((some, other) => some - other));
-    expect(log.incomingBytes).toBe(0);
+    expect(copy.sizeBytes).toBe(0);
   });
 
   it('rejects a piece that was corrupted in transit', async () => {
@@ -622,7 +622,7 @@ describe('catch-up', () => {
     await source.close();
   });
 
-  it('keeps its source files despite log start moves and checkpoints', async () => {
+  it('keeps each source file until it is sent, despite log start moves and checkpoints', async () => {
     const leader = new PartitionFixture({ settings: { segmentBytes: 400 } });
     await leader.start();
     for (let i = 0; i < 30; i++) leader.apply(batchesCommand([testBatch()]));
@@ -633,12 +633,13 @@ describe('catch-up', () => {
     await leader.time.drain();
     const follower = new PartitionFixture({ time: leader.time });
     await follower.start();
-    await install(follower, source);
+    const files = new Set<number>();
+    await install(follower, source, undefined, () => files.add(leader.platter.paths().length));
     expectSameBatches(await follower.readAll(), expected);
-    const files = leader.platter.paths().length;
-    await source.close();
     await leader.time.drain();
-    expect(leader.platter.paths().length).toBeLessThan(files);
+    expect(files.size, 'files go while later ones are sent').toBeGreaterThan(1);
+    expect(leader.platter.paths()).toEqual(leader.stateMachine.log.segments.map(({ logPath }) => logPath));
+    await source.close();
   });
 });
 

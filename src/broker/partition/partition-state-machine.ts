@@ -15,12 +15,20 @@ import type {
 } from '../../raft/state-machine.ts';
 import { assert, violated } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
+import { eraOf } from '../../std/term-era.ts';
 import type { BatchesInPieces } from './batches-command.ts';
-import { type CatchUpState, decodeCatchUpPosition, encodeCatchUpPosition } from './catch-up-codec.ts';
-import { receiveCatchUp } from './catch-up-receiver.ts';
-import { PartitionCatchUpSource } from './catch-up-source.ts';
 import type { CleaningTask } from './compaction/clean-log.ts';
 import { type CompactionState, NOT_COMPACTED, withCompaction, withDropped } from './compaction/compaction-state.ts';
+import {
+  type BeginPiece,
+  type CatchUpState,
+  decodeCatchUpPosition,
+  encodeCatchUpPosition,
+  type KeptRange,
+} from './copy/catch-up-codec.ts';
+import { CatchUpReceiver } from './copy/catch-up-receiver.ts';
+import { PartitionCatchUpSource } from './copy/catch-up-source.ts';
+import { COPY_FILE } from './copy/partial-copy.ts';
 import { CountingLog } from './log/counting-log.ts';
 import { EpochTable } from './log/epoch-table.ts';
 import { replicaDirectory } from './log/log-files.ts';
@@ -83,7 +91,7 @@ export interface PartitionStateMachineOptions {
   readonly topic: string;
   readonly partition: number;
   readonly replicaId: number;
-  readonly settings: () => LogSettings;
+  readonly settings: () => LogSettings & { readonly minInsyncReplicas?: number };
   readonly extension?: PartitionExtension;
 }
 
@@ -107,6 +115,8 @@ const NO_BYTES = new Uint8Array(0);
 
 export class PartitionStateMachine implements StateMachine {
   readonly log: SegmentedLog;
+  readonly incoming: CatchUpReceiver;
+  readonly #settings: PartitionStateMachineOptions['settings'];
   readonly #checkpoints: PartitionCheckpoints;
   readonly #resources: PartitionResources;
   readonly #extension: PartitionExtension | undefined;
@@ -122,14 +132,17 @@ export class PartitionStateMachine implements StateMachine {
   #compacted = NOTHING_COMPACTED;
   #compacting: CleaningTask | undefined;
   /** See {@link compactCopied}. */
-  #interim: { readonly task: CleaningTask; isDone: boolean } | undefined;
+  #interim: { readonly from: number; task: CleaningTask; isDone: boolean } | undefined;
+  /** The tasks that were given out since the log was last replaced. */
+  #validTasks = new WeakSet<CleaningTask>();
   /** See {@link holdCompaction}. */
   #hold: { readonly compaction: CompactionState; readonly untilMs: number } | undefined;
   #tier = TierState.NONE;
   #bytesSinceCheckpoint = 0;
   /** If set, a later restore without a checkpoint means that restoring the checkpoint failed. */
   #hadCheckpoint = false;
-  #isCatchingUp = false;
+  /** See {@link expiredTo}. */
+  #expiredTo = 0;
   #caughtUpIndex = 0;
   isReadOnFollowers = false;
   /** Called after the log end, the log start or the extension's state may have changed. */
@@ -142,6 +155,8 @@ export class PartitionStateMachine implements StateMachine {
     this.#resources = resources;
     this.#extension = extension;
     this.log = new Log(resources, replicaDirectory(topic, partition, replicaId), settings);
+    this.#settings = settings;
+    this.incoming = new CatchUpReceiver(resources, this.log);
     this.#checkpoints = new PartitionCheckpoints(this.log, replicaId);
   }
 
@@ -209,6 +224,8 @@ export class PartitionStateMachine implements StateMachine {
 
   /** The compaction work that this replica has left, if any. */
   compactionTask(): CleaningTask | undefined {
+    // The replaced files could not be removed, because a frozen replica makes no checkpoints.
+    if (this.incoming.isReceiving) return undefined;
     const { to, removeTo, rules } = this.#allowedCompaction();
     // Wait for a restore to finish, or records copied later would wrongly count as compacted.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
@@ -218,14 +235,16 @@ export class PartitionStateMachine implements StateMachine {
     const doneTo = this.#compacted.to;
     if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {
       this.#compacting = { to, removeTo, rules, doneTo, aborted: this.#transactions.aborted.view() };
+      this.#validTasks.add(this.#compacting);
     }
     return this.#compacting;
   }
 
-  /** Records a finished task. Ignored if the log was replaced meanwhile. */
-  didCompact(task: CleaningTask): void {
-    if (task === this.#compacting) this.#compacted = { to: task.to, removeTo: task.removeTo };
-    else if (task === this.#interim?.task) this.#interim.isDone = true;
+  /** Records a finished pass, which has reached `to`. Ignored if the log was replaced meanwhile. */
+  didCompact(task: CleaningTask, to = task.to): void {
+    const isDone = to === task.to;
+    if (this.#validTasks.has(task)) this.#compacted = { to, removeTo: (isDone ? task : this.#compacted).removeTo };
+    else if (task === this.#interim?.task) Object.assign(this.#interim, { task: { ...task, doneTo: to }, isDone });
   }
 
   /**
@@ -236,9 +255,9 @@ export class PartitionStateMachine implements StateMachine {
     const { to, rules } = this.#allowedCompaction();
     const doneTo = this.log.localStartOffset;
     if (doneTo >= to) return false;
-    if (this.#interim?.task.doneTo !== doneTo) {
+    if (this.#interim?.from !== doneTo) {
       const task = { to, removeTo: 0, rules, doneTo, aborted: this.#transactions.aborted.view() };
-      this.#interim = { task, isDone: false };
+      this.#interim = { from: doneTo, task, isDone: false };
     }
     return !this.#interim.isDone;
   }
@@ -294,6 +313,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#bytesSinceCheckpoint += pieces === undefined ? entry.payload.length : bytesOf(pieces);
     this.#timeMs = Math.max(this.#timeMs, command.timeMs);
     const result = this.#applyCommand(command, entry.term);
+    this.incoming.didApply();
     this.onApplied();
     return result;
   }
@@ -313,7 +333,7 @@ export class PartitionStateMachine implements StateMachine {
       // A failed restore adopts nothing. Dropping an adopted log would remove files whose names the new log reuses.
       assert(this.#index === 0 && this.log.segments.length === 0, 'The state was already restored');
       this.#checkpoints.didRestore(undefined);
-      await this.log.files.restore([], undefined);
+      await this.#restoreFiles([], this.#hadCheckpoint ? undefined : 0);
       // Remove the corrupt state's files to make room for the leader's snapshot.
       if (this.#hadCheckpoint) await this.log.tidy();
       this.#extension?.restoreState(NO_BYTES);
@@ -332,7 +352,8 @@ export class PartitionStateMachine implements StateMachine {
     const state = await this.#checkpoints.read(checkpoint);
     const segments = state.segments.map((description) => new LogSegment(this.log.directory, description));
     for (const segment of segments.slice(0, -1)) segment.isSealed = true;
-    await this.log.files.restore(segments, this.#checkpoints.stateFileName);
+    await this.#restoreFiles(segments, state.logEndOffset);
+    this.#expiredTo = state.expiredTo ?? 0;
     this.#adopt(state, segments, checkpoint.index, checkpoint.term);
     this.#checkpoints.didRestore({
       index: checkpoint.index,
@@ -342,14 +363,33 @@ export class PartitionStateMachine implements StateMachine {
     });
   }
 
+  /** Without `logEndOffset`, a partial copy is not kept. */
+  async #restoreFiles(segments: readonly LogSegment[], logEndOffset: number | undefined): Promise<void> {
+    this.incoming.close();
+    const copied = logEndOffset === undefined ? [] : await this.incoming.restore(logEndOffset);
+    const names = [this.#checkpoints.stateFileName, copied.length > 0 ? COPY_FILE : undefined];
+    await this.log.files.restore(
+      [...segments, ...copied],
+      names.filter((name) => name !== undefined),
+    );
+  }
+
+  /**
+   * Set while this replica lacks records that its state still has, because it dropped them to make room for a snapshot.
+   * A leader had deleted or tiered them. Only a recovery can make such a replica a leader, which then does the same.
+   */
+  get expiredTo(): number | undefined {
+    return this.#expiredTo > this.log.commonStartOffset ? this.#expiredTo : undefined;
+  }
+
   /** All records that replicas must keep locally are durable here. Initially false for a restored partition. */
   get hasAllRecords(): boolean {
-    return this.#checkpoints.durable.localStartOffset <= this.log.commonStartOffset;
+    return this.#checkpoints.durable.localStartOffset <= (this.expiredTo ?? this.log.commonStartOffset);
   }
 
   /** False until the first state is durable, and during a snapshot transfer. Independent of {@link hasAllRecords}. */
   get isFilled(): boolean {
-    return !this.#isCatchingUp && this.#checkpoints.durable.index >= Math.max(1, this.#caughtUpIndex);
+    return !this.incoming.isReceiving && this.#checkpoints.durable.index >= Math.max(1, this.#caughtUpIndex);
   }
 
   prepend(records: Omit<EarlierRecords, 'createdTimeMs'>): Promise<boolean> {
@@ -374,12 +414,17 @@ export class PartitionStateMachine implements StateMachine {
     return this.#compaction.to > 0;
   }
 
+  get inSyncMin(): number {
+    return this.#settings().minInsyncReplicas ?? 1;
+  }
+
   storedBytes(): number {
     return this.log.sizeBytes;
   }
 
   catchUpPosition(): Uint8Array {
-    return encodeCatchUpPosition({ logEndOffset: this.log.endOffset, lastEpoch: this.log.epochs.lastEpoch });
+    const { endOffset: logEndOffset, epochs } = this.log;
+    return encodeCatchUpPosition({ logEndOffset, lastEpoch: epochs.lastEpoch, kept: this.incoming.kept });
   }
 
   openCatchUp(position: Uint8Array): Promise<CatchUpSource | undefined> {
@@ -387,15 +432,25 @@ export class PartitionStateMachine implements StateMachine {
     return this.log.withCut(async (cut) => {
       const { logEndOffset, lastEpoch } = from;
       if (logEndOffset > cut.endOffset) return undefined;
+      // A new leader may have yet to apply what its predecessor has sent.
+      if (from.kept !== undefined && from.kept.index > this.#index && from.kept.term >= this.#term) return undefined;
       const ownEpoch = logEndOffset > cut.startOffset ? this.log.epochs.epochAt(logEndOffset - 1) : -1;
       if (ownEpoch !== -1 && ownEpoch !== lastEpoch) {
         throw new Error(`Offset ${logEndOffset - 1} has epoch ${lastEpoch} at the follower and ${ownEpoch} here`);
       }
       const state = this.#catchUpState(cut);
       const at = { index: this.#index, term: this.#term };
+      const kept = from.kept && this.#isOwnHistory(from.kept) ? from.kept : undefined;
       await this.log.writeOut(cut);
-      return new PartitionCatchUpSource(this.#resources, this.log, cut, state, at, logEndOffset);
+      return new PartitionCatchUpSource(this.#resources, this.log, cut, state, at, { ...from, kept });
     });
+  }
+
+  /** False if a recovery or a rollback of the disks may have given up entries that shaped these batches. */
+  #isOwnHistory({ to, index, term }: KeptRange): boolean {
+    const { log } = this;
+    if (index > this.#index || eraOf(term) !== eraOf(this.#term) || to > log.endOffset) return false;
+    return to <= log.startOffset || log.epochs.epochAt(to - 1) <= term;
   }
 
   /** Captures the state for a backup. A coordinator's log is reported as empty: its records only serve tools. */
@@ -425,17 +480,29 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   installCatchUp(stream: CatchUpStream): Promise<StateCheckpoint> {
-    return this.log.withCut(async (cut) => {
-      await this.log.writeOut(cut);
-      this.#isCatchingUp = true;
-      const { state, segments } = await receiveCatchUp(this.#resources, this.log, stream).finally(() => {
-        this.#isCatchingUp = false;
-      });
+    const prepare = (begin: BeginPiece): Promise<void> => this.#prepareForCopy(stream, begin);
+    return this.incoming.receive(stream, prepare, (state, segments) => {
       this.#caughtUpIndex = stream.index;
       this.#adopt({ ...state, segments: [] }, segments, stream.index, stream.term);
       this.onApplied();
       return this.#checkpoint(this.log.cutNow());
     });
+  }
+
+  /** Frees the expired segments, and makes sure that a restart finds the log end at which the copy starts. */
+  async #prepareForCopy({ keepOld }: CatchUpStream, { plan }: BeginPiece): Promise<void> {
+    const { log } = this;
+    const { savesCopies, budgets } = this.#resources;
+    if (plan === undefined || keepOld === undefined || this.#index === 0 || !savesCopies()) return;
+    // Tiered records are kept if this replica does not know their objects.
+    const freeTo = Math.max(plan.logStartOffset, Math.min(plan.commonStartOffset, this.#tier.endOffset ?? 0));
+    const isLong = plan.dataBytes >= budgets.copySaveBytes;
+    const isFreeing = (log.segments[0]?.nextOffset ?? Number.POSITIVE_INFINITY) <= freeTo;
+    if (isFreeing) {
+      log.dropBelow(freeTo);
+      this.#expiredTo = log.localStartOffset;
+    }
+    if (isFreeing || (isLong && this.#checkpoints.durable.index < this.#index)) await keepOld(await this.checkpoint());
   }
 
   /** Verifies the last checkpoint's state file, if any. Returns the problem, or undefined. */
@@ -444,11 +511,12 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   async close(): Promise<void> {
+    this.incoming.close();
     await this.log.close();
   }
 
   async destroy(): Promise<void> {
-    await this.log.close();
+    await this.close();
     await this.log.files.destroy();
     this.onDestroyed();
   }
@@ -683,7 +751,7 @@ export class PartitionStateMachine implements StateMachine {
 
   #checkpoint(cut: LogCut): Promise<StateCheckpoint> {
     this.#bytesSinceCheckpoint = 0;
-    const state = { ...this.#catchUpState(cut), compacted: this.#compacted };
+    const state = { ...this.#catchUpState(cut), compacted: this.#compacted, expiredTo: this.expiredTo };
     return this.#checkpoints.write(cut, { index: this.#index, term: this.#term }, state);
   }
 
@@ -701,6 +769,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#compaction = state.compaction;
     this.#compacted = state.compacted;
     this.#compacting = undefined;
+    this.#validTasks = new WeakSet();
     this.#interim = undefined;
     this.#hold = undefined;
     this.log.gapsTo = state.compaction.to;

@@ -48,6 +48,7 @@ import type { RetentionHold } from './retention-hold.ts';
 import { RetentionPause } from './retention-pause.ts';
 import { encodeShareCommand, type ShareChange } from './shares/share-command.ts';
 import type { ShareState } from './shares/share-state.ts';
+import type { ColdWaiter } from './tier/cold-reader.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
@@ -218,6 +219,7 @@ export class Partition implements PartitionLog {
       group: options.group,
       replica: options.stateMachine,
       clock,
+      budgets: options.resources.budgets,
       settings: options.settings,
       featureLevel: this.#featureLevel,
       confirmSettings: confirmDeletion,
@@ -322,7 +324,11 @@ export class Partition implements PartitionLog {
   }
 
   get incomingBytes(): number {
-    return this.#stateMachine.log.incomingBytes;
+    return this.#stateMachine.log.incomingBytes + this.#stateMachine.incoming.sizeBytes;
+  }
+
+  get incomingCopy(): PartitionLog['incomingCopy'] {
+    return this.#stateMachine.incoming.progress;
   }
 
   get inSyncMin(): number {
@@ -338,7 +344,7 @@ export class Partition implements PartitionLog {
   }
 
   get unfitCopyBytes(): number | undefined {
-    return this.#stateMachine.log.unfitCopy?.sizeBytes;
+    return this.#stateMachine.incoming.unfitBytes;
   }
 
   get producerCount(): number {
@@ -543,8 +549,8 @@ export class Partition implements PartitionLog {
     return this.#reader.read(fetchOffset, maxBytes, atLeastOne, isolation, owner);
   }
 
-  prepareRead(fetchOffset: number): boolean {
-    return this.#records.prepare(fetchOffset);
+  prepareRead(fetchOffset: number, waiter?: ColdWaiter): boolean {
+    return this.#records.prepare(fetchOffset, waiter);
   }
 
   isInFile(fetchOffset: number): boolean {
@@ -645,8 +651,17 @@ export class Partition implements PartitionLog {
   maintain(nowMs: number | undefined): void {
     this.retention.maintain(nowMs);
     if (!this.isReady) return;
+    this.#expireAgain();
     this.tier.maintain(nowMs);
     this.#producerLimits.maintain(nowMs);
+  }
+
+  /** A recovery has given up the entry that freed these records, but their files are gone. */
+  #expireAgain(): void {
+    const { expiredTo: to, tier } = this.#stateMachine;
+    if (to === undefined) return;
+    if (to > (tier.endOffset ?? 0)) this.moveLogStart(offset(to), () => undefined);
+    else this.tier.releaseAgain(to);
   }
 
   /** Some clients reset on OFFSET_OUT_OF_RANGE. NOT_LEADER_OR_FOLLOWER makes them refetch their committed offset. */

@@ -1,7 +1,7 @@
 /** Builds the initial state of a partition that is restored from a backup. */
 import { assert } from '../../std/assert.ts';
-import { encodeCatchUpPiece, PIECE_BODY_BYTES_MAX } from './catch-up-codec.ts';
 import { NOT_COMPACTED } from './compaction/compaction-state.ts';
+import { encodeCatchUpPiece, PIECE_BODY_BYTES_MAX } from './copy/catch-up-codec.ts';
 import { EpochTable } from './log/epoch-table.ts';
 import {
   decodePartitionState,

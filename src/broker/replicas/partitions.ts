@@ -6,6 +6,7 @@ import type { StateMachine } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
 import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
 import type { Environment, TimerHandle } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import type { Thread } from '../../std/thread.ts';
 import { type MetadataImage, originOf, type TopicImage } from '../cluster/metadata/metadata-image.ts';
@@ -98,6 +99,7 @@ export class Partitions {
       disk: machine.disk,
       clock: machine.clock,
       timers: machine.timers,
+      budgets: machine.budgets,
       stampMs: () => this.#requireTime().stampMs(),
       whenCopied: options.whenCopied,
       deletions: options.deletions,
@@ -106,6 +108,7 @@ export class Partitions {
       tailBytesMax: config['log.tail.cache.bytes'],
       ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
       catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,
+      savesCopies: () => options.image().featureLevel >= LEVEL.savedCopies,
       catchUpBytesPerSecond: () => throttledRate(options.image().brokerConfigs.get(`${config['node.id']}`)),
       onFailure: (error) => options.onFailure(error),
       onDamage: (error, directory) => {
@@ -358,8 +361,9 @@ export class Partitions {
     for (const { tier } of this.#open) yield tier;
   }
 
-  /** Releases the local copies of tiered records when the disk is full. */
+  /** When the disk is full, gives up interrupted snapshot transfers and the local copies of tiered records. */
   makeRoom(): void {
+    for (const { stateMachine } of this.#byStateMachine.values()) stateMachine.incoming.abandon();
     for (const { tier } of this.#open) tier.makeRoom();
   }
 

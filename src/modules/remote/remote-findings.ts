@@ -9,6 +9,7 @@ import type { MissingObject } from './tier/tier-repairs.ts';
 
 const RECOVERY_POINT_MS_MAX = 300_000;
 const COPY_STALLED_MS_MAX = 60_000;
+const CACHE_WAIT_MS_MAX = 10_000;
 
 export function* backupFindings(backup: Backup): Generator<Finding> {
   if (backup.isTakenOver) {
@@ -64,6 +65,17 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
       remedy: tier.isBucketFull
         ? 'Add capacity to the bucket, or reduce retention.ms or backup.keep.deleted.ms'
         : 'Check remote.storage.url, the credentials (s3.*, gcs.* or adls.*) and the object store',
+    };
+  }
+  if (tier.cacheWaitMs > CACHE_WAIT_MS_MAX) {
+    yield {
+      code: 'tiered-reads-wait',
+      severity: 'warning',
+      broker: id,
+      problem: `A read of tiered records has waited ${Math.round(tier.cacheWaitMs / 1000)} s for the cache of broker ${id}`,
+      cause: 'More partitions are read at once than the cache has room for, or the bucket is slow',
+      consequence: 'Consumers of old records take turns, and some records are downloaded more than once',
+      remedy: 'Raise remote.fetch.cache.bytes, or replay fewer partitions at a time',
     };
   }
   const missing = tier.missingObjects();

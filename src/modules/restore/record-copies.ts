@@ -11,6 +11,7 @@ import type { GroupId } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { Pace } from '../../std/pace.ts';
+import { budgetsOf } from '../../std/work-budgets.ts';
 import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { entriesIn, type ListSource } from '../remote/backup/listed-extents.ts';
@@ -23,7 +24,7 @@ import type { StalledReplicas } from './stalled-replicas.ts';
 export interface RecordCopiesOptions {
   readonly source: RestoreSource;
   readonly stalled: StalledReplicas;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'disk'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'disk' | 'budgets'>;
   readonly log: Log;
   /** disk.free.min.bytes */
   readonly freeBytesMin: number;
@@ -35,8 +36,6 @@ export interface RecordCopiesOptions {
 
 const POLL_MS = 500;
 const COPIES_MAX = 2;
-/** Extents are copied in runs of this size, so that small extents do not become small segment files. */
-const RUN_BYTES = 64 * 2 ** 20;
 /** Runs that must fit on the disk: those in progress, and as many again for compaction. */
 const RUNS_IN_ROOM = 2 * COPIES_MAX;
 const PROBLEM_MS = 5_000;
@@ -132,13 +131,15 @@ export class RecordCopies {
     const { folder, row } = await source.find({ topicId, partition });
     const roomBytes = (await environment.disk.space()).freeBytes - freeBytesMin;
     if (this.#waitsForCompaction(stateMachine, roomBytes)) return 'compacting';
-    const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
+    const budgets = budgetsOf(environment);
+    const runBytes = Math.max(1, Math.min(budgets.restoreRunBytes, roomBytes / RUNS_IN_ROOM));
     const lists = { readList: (list: Extent) => source.records.readList({ topicId, partition }, folder, list) };
     const run = await nextRunToCopy(lists, row === undefined ? [] : restoredExtents(row), log, runBytes);
     if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
     if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
       throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
     }
+    if (run[0]!.base > log.commonStartOffset) budgets.filled('restoreRunBytes');
     const batches = read(folder, run, source.records.pace);
     try {
       return (await stateMachine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
@@ -170,7 +171,9 @@ export class RecordCopies {
     const { log, compaction } = stateMachine;
     // Records must not be added during a compaction.
     if (stateMachine.compactionTask() !== undefined) return true;
-    const neededBytes = RUNS_IN_ROOM * RUN_BYTES + Math.min(log.sizeBytes, log.settings.segmentBytes);
+    const neededBytes =
+      RUNS_IN_ROOM * budgetsOf(this.#options.environment).restoreRunBytes +
+      Math.min(log.sizeBytes, log.settings.segmentBytes);
     if (compaction.to === 0 || roomBytes >= neededBytes) return false;
     if (stateMachine.compactCopied()) return true;
     for (const { stateMachine: other } of this.#options.replicas()) {

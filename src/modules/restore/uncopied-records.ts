@@ -8,17 +8,17 @@ import type { Environment } from '../../std/environment.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
+import { budgetsOf } from '../../std/work-budgets.ts';
 import { asDamage, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { ListCache } from '../remote/backup/list-cache.ts';
 import { type Extent, type PointRow, restoredExtents } from '../remote/backup/point.ts';
 import { BucketReader } from '../remote/tier/bucket-reader.ts';
 import { ChunkCache } from '../remote/tier/chunk-cache.ts';
-import { TIER_RULES } from '../remote/tier/tier-rules.ts';
 import type { StalledReplicas } from './stalled-replicas.ts';
 
 export interface UncopiedRecordsOptions {
-  readonly environment: Pick<Environment, 'clock' | 'timers'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'budgets'>;
   /** remote.fetch.cache.bytes */
   readonly cacheBytes: number;
   /** Shared by all of this broker's reads from backups. */
@@ -46,20 +46,23 @@ export class UncopiedRecords {
   constructor({ environment, cacheBytes, pace, stalled }: UncopiedRecordsOptions) {
     this.pace = pace;
     this.#stalled = stalled;
+    const chunkBytes = budgetsOf(environment).restoreChunkBytes;
     this.#chunks = new ChunkCache({
       store: this.#extents,
       environment,
       pace,
       limitBytes: cacheBytes,
-      chunkBytes: TIER_RULES.chunkBytes,
+      chunkBytes,
       onFetched: () => undefined,
     });
     const reader = new BucketReader({
       chunks: this.#chunks,
       open: (log, list) => this.#open(log, list as BackedUpList),
       keyOf: (_, extent) => (extent as BackedUpExtent).key,
-      chunkBytes: TIER_RULES.chunkBytes,
+      chunkBytes,
+      chunkBudget: 'restoreChunkBytes',
       clock: environment.clock,
+      budgets: environment.budgets,
     });
     this.#reader = notingDamage(reader, stalled);
   }

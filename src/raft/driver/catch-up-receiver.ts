@@ -12,12 +12,12 @@ import { CatchUpDataError } from '../catch-up-data-error.ts';
 import type { Membership } from '../core/types.ts';
 import type { CatchUpStream, StateCheckpoint } from '../state-machine.ts';
 import { CatchUpReplies } from './catch-up-replies.ts';
+import { type Urgency, urgencyOf } from './catch-up-urgency.ts';
 import type { Checkpointer } from './checkpointer.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { installState } from './install-state.ts';
-import { isSpare } from './is-spare.ts';
 import { decodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
@@ -51,14 +51,17 @@ export class CatchUpReceiver {
     const before = replica === undefined ? undefined : this.#receiving.get(replica);
     if (before?.isFrom(peer) === true) before.fail('The leader started another transfer');
     if (replica !== undefined) this.#followAgain(peer, replica, item);
-    const problem = this.#problem(replica, item);
+    const inSyncCount = peer.leaderships.get(item.groupId)?.inSync.length ?? Number.POSITIVE_INFINITY;
+    const urgency = replica === undefined ? 'ordinary' : urgencyOf(replica, replica.replicaId, inSyncCount);
+    const problem = this.#problem(replica, item, urgency);
     if (problem !== undefined || replica === undefined) {
       const reason = problem ?? 'Unknown replica';
       this.#replies.send(peer, { kind: 'catchUpAbort', id: item.id, byReceiver: true, reason });
       return;
     }
     replica.frozen = true;
-    const receiving = new Receiving(this.#context, this.#replies, peer, item, replica, () => {
+    const keepOld = (checkpoint: StateCheckpoint): Promise<void> => this.#checkpointer.store(replica, checkpoint);
+    const receiving = new Receiving(this.#context, this.#replies, peer, { ...item, urgency, keepOld }, replica, () => {
       this.#receiving.delete(replica);
       replica.frozen = false;
       if (!replica.removed) this.#unfrozen(replica);
@@ -87,14 +90,15 @@ export class CatchUpReceiver {
   #problem(
     replica: GroupReplica | undefined,
     item: Extract<CatchUpItem, { kind: 'catchUpStart' }>,
+    urgency: Urgency,
   ): string | undefined {
     const core = replica?.core;
     if (replica === undefined || core === undefined) return 'Unknown replica';
     if (core.term !== item.term || core.leaderId !== item.from) return 'The replica follows another leader';
     if (replica.frozen) return 'Another snapshot transfer is running';
-    // Catch-ups of spare replicas may be slow, so they have a separate limit.
-    const spare = isSpare(replica, replica.replicaId);
-    const alike = [...this.#receiving.keys()].filter((other) => isSpare(other, other.replicaId) === spare);
+    // Entries that are applied after an interruption would move the position from which the transfer began.
+    if (replica.appliedIndex < replica.applyTarget) return 'The replica is still applying its own log';
+    const alike = [...this.#receiving.values()].filter((other) => other.urgency === urgency);
     if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many snapshot transfers are running';
     return undefined;
   }
@@ -134,6 +138,12 @@ class CatchUpFailure extends Error {
   override name = 'CatchUpFailure';
 }
 
+interface Start extends Required<Pick<CatchUpStream, 'keepOld'>> {
+  readonly id: number;
+  readonly term: Term;
+  readonly urgency: Urgency;
+}
+
 /** begun (position sent) → installing (the state machine reads pieces) → flushing → over. */
 class Receiving {
   readonly #context: DriverContext;
@@ -143,6 +153,8 @@ class Receiving {
   readonly #link: Peer['link'];
   readonly #id: number;
   readonly leaderTerm: Term;
+  readonly urgency: Urgency;
+  readonly #keepOld: Start['keepOld'];
   readonly #replica: GroupReplica;
   readonly #stall: StallTimer;
   readonly #finished: () => void;
@@ -162,7 +174,7 @@ class Receiving {
     context: DriverContext,
     replies: CatchUpReplies,
     peer: Peer,
-    { id, term }: { readonly id: number; readonly term: Term },
+    { id, term, urgency, keepOld }: Start,
     replica: GroupReplica,
     finished: () => void,
   ) {
@@ -172,6 +184,8 @@ class Receiving {
     this.#link = peer.link;
     this.#id = id;
     this.leaderTerm = term;
+    this.urgency = urgency;
+    this.#keepOld = keepOld;
     this.#replica = replica;
     this.#finished = finished;
     this.#stall = new StallTimer(context, peer, () => this.fail('The transfer made no progress'));
@@ -230,7 +244,12 @@ class Receiving {
       return;
     }
     this.#stage = 'installing';
-    const stream: CatchUpStream = { index: item.index, term: item.term, pieces: () => this.#read() };
+    const stream: CatchUpStream = {
+      index: item.index,
+      term: item.term,
+      pieces: () => this.#read(),
+      keepOld: this.#keepOld,
+    };
     this.#replica.stateMachine.installCatchUp(stream).then(
       (checkpoint) => this.#context.enqueue(() => this.#installed(checkpoint)),
       (error: unknown) =>

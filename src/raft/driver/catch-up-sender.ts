@@ -6,12 +6,15 @@
  * Another catch-up also follows if many entries were committed meanwhile: state is throttled and sent in large pieces,
  * whereas entries would be read, flushed and applied one by one in a burst.
  *
- * A failure ends only this catch-up, and the core requests another after a pause. Nothing here is durable.
+ * A failure ends only this catch-up, and the core requests another after a pause. Nothing here is durable:
+ * the follower's position says what it has kept.
  */
+
 import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
 import { StateDamageError } from '../state-damage-error.ts';
 import type { CatchUpSource } from '../state-machine.ts';
 import { CHANNEL } from '../transport.ts';
+import { type Urgency, urgencyOf } from './catch-up-urgency.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
@@ -45,8 +48,7 @@ interface TransferQueue {
 
 export class CatchUpSender {
   readonly #context: DriverContext;
-  /** Catch-ups that can wait may be slow, so they have their own slots. */
-  readonly #queues = { urgent: newQueue(), patient: newQueue() };
+  readonly #queues: Record<Urgency, TransferQueue> = { blocking: newQueue(), ordinary: newQueue(), spare: newQueue() };
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
   #nextId = 1;
@@ -57,9 +59,24 @@ export class CatchUpSender {
 
   /** The core gets a `snapshotSent` event on success and on failure, unless its leadership has ended. */
   start(replica: GroupReplica, follower: ReplicaId): void {
-    const queue = canWait(replica, follower) ? this.#queues.patient : this.#queues.urgent;
+    const queue = this.#queueFor({ replica, follower });
     queue.waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
     this.#startNext(queue);
+    if (queue.waiting.size > 0) this.#context.budgets.filled('copySlots');
+  }
+
+  /** A replica that is being added is urgent too if it replaces a lost one. */
+  #queueFor({ replica, follower }: Pick<Wanted, 'replica' | 'follower'>): TransferQueue {
+    const urgency = urgencyOf(replica, follower, replica.inSyncBrokers.length);
+    return this.#queues[urgency === 'spare' && !canWait(replica, follower) ? 'ordinary' : urgency];
+  }
+
+  /** A group can begin to reject writes while its transfer waits. */
+  #requeue(): void {
+    const queues = Object.values(this.#queues);
+    const waiting = queues.flatMap(({ waiting }) => Array.from({ length: waiting.size }, () => waiting.shift()!));
+    for (const wanted of waiting) if (!wanted.replica.removed) this.#queueFor(wanted).waiting.push(wanted);
+    for (const queue of queues) this.#startNext(queue);
   }
 
   #startNext(queue: TransferQueue): void {
@@ -128,9 +145,8 @@ export class CatchUpSender {
   }
 
   /** Undefined unless a catch-up of this follower is running. */
-  sentBytes(replica: GroupReplica, follower: ReplicaId): number | undefined {
-    return [...this.#running.values()].find((each) => each.replica === replica && each.follower === follower)
-      ?.sentBytes;
+  progress(replica: GroupReplica, follower: ReplicaId): Pick<Sending, 'sentBytes' | 'leftBytes'> | undefined {
+    return [...this.#running.values()].find((each) => each.replica === replica && each.follower === follower);
   }
 
   received(peer: Peer, item: CatchUpItem): void {
@@ -173,8 +189,9 @@ export class CatchUpSender {
     if (!replica.removed) this.#context.storage.release(replica.replicaId, holderName(follower));
   }
 
-  /** Releases holds that served their purpose, or lasted too long. */
+  /** Also releases holds that served their purpose, or lasted too long. */
   review(): void {
+    this.#requeue();
     for (const { replica, follower, until } of [...this.#holds.values()]) {
       if (until === undefined) continue;
       const reached = replica.progressOf(follower)?.matchIndex ?? until.index;
@@ -265,6 +282,10 @@ class Sending {
     return this.#sentBytes;
   }
 
+  get leftBytes(): number | undefined {
+    return this.#source?.leftBytes;
+  }
+
   isTo(peer: Peer): boolean {
     return this.#peer === peer;
   }
@@ -322,7 +343,9 @@ class Sending {
       if (this.#piece !== undefined) {
         // A piece larger than the whole window is sent when nothing else is in flight.
         const { length } = this.#piece;
-        if (this.#credit < Math.min(length, this.#context.config.catchUpWindowBytes)) return;
+        if (this.#credit < Math.min(length, this.#context.config.catchUpWindowBytes)) {
+          return this.#context.budgets.filled('copyWindow');
+        }
         const window = this.#peer.bulkWindow;
         if (window.roomBytes === 0) return;
         if (!window.send(encodePeerItem({ kind: 'catchUpPiece', id: this.#id, piece: this.#piece }))) return;

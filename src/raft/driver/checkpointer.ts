@@ -85,6 +85,14 @@ export class Checkpointer {
     }
   }
 
+  /** For a frozen replica, whose state machine has made the checkpoint itself. Resolves when it is durable. */
+  store(replica: GroupReplica, checkpoint: StateCheckpoint): Promise<void> {
+    assert(replica.frozen && checkpoint.index >= replica.checkpointIndex, 'A checkpoint must not go back');
+    return new Promise((resolve) =>
+      this.#context.enqueue(() => (replica.removed ? resolve() : this.#write(replica, checkpoint, resolve))),
+    );
+  }
+
   #startNext(): void {
     while (this.#running < this.#context.config.checkpointsRunningMax) {
       const replica = this.#queue.shift();
@@ -127,7 +135,7 @@ export class Checkpointer {
     for (const resolve of waiters) resolve();
   }
 
-  #write(replica: GroupReplica, checkpoint: StateCheckpoint): void {
+  #write(replica: GroupReplica, checkpoint: StateCheckpoint, done?: () => void): void {
     const { storage, metrics } = this.#context;
     const { index, term } = checkpoint;
     assert(index <= replica.appliedIndex, 'A checkpoint must contain only applied entries');
@@ -137,6 +145,7 @@ export class Checkpointer {
     const lsn = storage.setCheckpoint(replica.replicaId, { index, term, payload });
     this.#context.afterFlush(lsn, () => {
       if (!replica.removed) replica.stateMachine.checkpointDurable?.(index);
+      done?.();
     });
     replica.checkpointIndex = index;
     replica.membershipHistory.checkpointed(index);

@@ -1,8 +1,10 @@
 /** What the driver offers to all its parts, apart from the replicas. Only raft-driver.ts runs passes. */
+
 import type { BrokerId, Lsn } from '../../std/brands.ts';
 import type { DeadlineHeap } from '../../std/deadline-heap.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
+import type { WorkBudgets } from '../../std/work-budgets.ts';
 import type { ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { DegradedBy } from '../raft-group.ts';
 import type { Channel, Transport } from '../transport.ts';
@@ -16,6 +18,7 @@ export interface DriverServices {
   /** Hex. */
   readonly storeId: string;
   readonly config: RaftDriverConfig;
+  readonly budgets: WorkBudgets;
   readonly clock: Clock;
   readonly storage: ReplicaStorage;
   readonly transport: Transport;

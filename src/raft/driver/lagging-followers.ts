@@ -8,6 +8,7 @@ export interface LaggingFollower {
   readonly entriesBehind: number;
   /** Undefined unless a catch-up is running. */
   readonly copiedBytes: number | undefined;
+  readonly uncopiedBytes?: number | undefined;
 }
 
 /** Under load every follower lacks the newest entries for a moment. */
@@ -21,7 +22,8 @@ export function* laggingFollowers(context: DriverContext, sender: CatchUpSender)
     for (const [broker, follower] of replica.members) {
       if (!context.peers.get(broker)?.live || !core.isBehindSince(follower, context.nowMs - LAGGING_AFTER_MS)) continue;
       const entriesBehind = core.lastIndex - (replica.progressOf(follower)?.matchIndex ?? 0);
-      yield { groupId, broker, entriesBehind, copiedBytes: sender.sentBytes(replica, follower) };
+      const copy = sender.progress(replica, follower);
+      yield { groupId, broker, entriesBehind, copiedBytes: copy?.sentBytes, uncopiedBytes: copy?.leftBytes };
     }
   }
 }

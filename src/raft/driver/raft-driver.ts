@@ -17,6 +17,7 @@ import { DeadlineHeap } from '../../std/deadline-heap.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
+import { budgetsOf, type WorkBudgets } from '../../std/work-budgets.ts';
 import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { Appointment, Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
 import type {
@@ -110,6 +111,7 @@ export interface RaftDriverOptions {
   /** The broker must stop (failed flush, broken invariant). Called once. */
   readonly fatal: (error: unknown) => void;
   readonly config?: Partial<RaftDriverConfig>;
+  readonly budgets?: WorkBudgets | undefined;
   readonly replicationLimits?: Partial<ReplicationLimits>;
 }
 
@@ -143,6 +145,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly brokerId: BrokerId;
   readonly storeId: string;
   readonly config: RaftDriverConfig;
+  readonly budgets: WorkBudgets;
   readonly clock: Clock;
   readonly storage: ReplicaStorage;
   readonly transport: Transport;
@@ -199,6 +202,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const config = { ...RAFT_DRIVER_DEFAULTS, ...options.config };
     // The backlog of a stalled disk enters the WAL all at once, so it must fit.
     const quarter = options.storage.stats.bytesLimit / 4;
+    this.budgets = budgetsOf(options);
     this.config = {
       ...config,
       brokerProposedBytesMax: Math.min(config.brokerProposedBytesMax, quarter),

@@ -61,7 +61,7 @@ export class TestHost {
       http: { listen: async () => ({ port: 0, async close() {} }) },
       log,
       // Each method of the cluster waits until followers know of commits, and until the ISR shows it.
-      raftTimings: { reviewIntervalMs: 20, newsDelayMs: 1 },
+      raftSettings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
       createModules: (core) => modules.createModules({ ...core, skippedMsSince, skippedMsAt }),

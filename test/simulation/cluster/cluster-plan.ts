@@ -13,6 +13,8 @@ import { type Draw, drawFaults, drawsOf } from './draw.ts';
 import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, drawLakeFaults, LAKE_FAULTS, type LakeFault, type LakePlan } from './lake-plan.ts';
+import { type BudgetPlan, drawBudgets } from './large-data/budget-plan.ts';
+import { SLOW_CLEANER } from './large-data/long-compaction.ts';
 import { HELD_FAULT_NAMES, type HeldFaultName } from './progress/held-faults.ts';
 import { drawQueues, type QueuePlan } from './queues/queue-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
@@ -89,6 +91,9 @@ export interface ClusterPlan {
   readonly heldFault: HeldFaultName | undefined;
   /** The run ends with careless clients, beside which others must make progress. */
   readonly endsCarelessly: boolean;
+  /** The run ends with work that is larger than every budget on its path. */
+  readonly endsWithLargeData: boolean;
+  readonly budgets: BudgetPlan;
   readonly faultEveryMs: number;
   readonly chaosMs: number;
   /** The length of a calm period in mid-run, with little load and few faults. Usually 0. */
@@ -209,6 +214,8 @@ export function drawPlan(seed: number): ClusterPlan {
   const newProducers = draw('newProducers').pick([0, 0, 0.5]);
   // Large members and many producers would reach the lowered limits by themselves.
   const endsCarelessly = !holdsFault && memberBytes === 0 && newProducers === 0 && draw('careless').chance(0.3);
+  const mayEndWithLargeData = !holdsFault && !endsCarelessly && !isLong && !hasQuota;
+  const endsWithLargeData = mayEndWithLargeData && (backup !== undefined || draw('largeData').chance(0.4));
   return {
     brokers,
     voters: Array.from({ length: voters }, (_, at) => at + 1),
@@ -259,11 +266,14 @@ export function drawPlan(seed: number): ClusterPlan {
       'queued.max.request.bytes': KIB * draw('queued.max.request.bytes').pick([128, 4_096]),
       'fetch.max.buffered.bytes': KIB * draw('fetch.max.buffered.bytes').pick([32, 4_096]),
       'raft.max.uncommitted.bytes': KIB * draw('raft.max.uncommitted.bytes').pick([64, 4_096]),
+      ...(endsWithLargeData && SLOW_CLEANER),
     },
     latencyScale: draw('latencyScale').pick([1, 1, 5, 20]),
     budgetBytes: draw('budgetBytes').pick([64 * KIB, 2_048 * KIB]),
     faults: faults.filter((fault) => fault !== 'crowdedDisks' || (combined ?? compaction) !== undefined),
     endsCarelessly,
+    endsWithLargeData,
+    budgets: drawBudgets(draw, endsWithLargeData),
     heldFault: holdsFault ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
     faultEveryMs: draw('faultEveryMs').pick([80, 200, 500]),
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,

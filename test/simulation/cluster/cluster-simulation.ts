@@ -7,6 +7,7 @@
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
+import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -29,12 +30,24 @@ import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
 import { CompactedTopic } from './compacted-topic.ts';
-import { addCoverage, type Coverage, isDamageLine, noteLine, noteResumption } from './coverage.ts';
+import {
+  addCoverage,
+  type Coverage,
+  isDamageLine,
+  type LARGE_WORK,
+  noteFilled,
+  noteLine,
+  noteResumption,
+} from './coverage.ts';
 import { drawsOf } from './draw.ts';
 import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
+import { checkInterruptedCopy } from './large-data/interrupted-copy.ts';
+import { LargeStage } from './large-data/large-stage.ts';
+import { checkLongCompaction } from './large-data/long-compaction.ts';
+import { checkWideReplay } from './large-data/wide-replay.ts';
 import { LostMajority } from './lost-majority.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
 import { MonotoneReplicas } from './monotone-replicas.ts';
@@ -209,6 +222,8 @@ export class ClusterSimulation {
             ...plan.combined?.overrides,
             ...(plan.fetch && { 'broker.rack': rackOf(at + 1) }),
           },
+          budgets: plan.budgets,
+          onBudgetFilled: (budget) => noteFilled(this.#coverage, budget),
           voters: plan.voters,
           users: plan.users,
           clockRate: plan.clockRates[at]!,
@@ -471,6 +486,7 @@ export class ClusterSimulation {
     await this.#becomeEmpty(core);
     await this.#progressDuringFault(core);
     await this.#progressBesideCarelessClients(core);
+    await this.#finishLargeWork(core);
     for (const node of this.#nodes) this.#collect(node);
     const parts = [
       this.#lake,
@@ -655,6 +671,30 @@ export class ClusterSimulation {
     const check = new CarelessCheck({ client, oracle: this.#oracle, nodes, boundMs: BESIDE_CARELESS_MS });
     await this.#settle(check.run(), PROGRESS_MS, 'The check with careless clients');
     this.#coverage['careless clients'] = 1;
+  }
+
+  /** Takes the place of the held fault too. */
+  async #finishLargeWork(core: readonly SimulatedNode[]): Promise<void> {
+    const { plan } = this;
+    const isHealthy = core.length === plan.brokers && !core.some((node) => this.#faults.isDamaged(node));
+    if (!plan.endsWithLargeData || !isHealthy || !canWorkAtLength(core)) return;
+    this.#faults.restartsCore = false;
+    this.#network.breakMutedLinks();
+    const random = drawsOf(this.#seed)('largeData.clients');
+    const stage = new LargeStage({ ...this.#clientOptions(), user: ADMIN_USER, random }, core);
+    const checks: Record<(typeof LARGE_WORK)[number], (() => Promise<void>) | undefined> = {
+      'wide replay': plan.tier && (() => checkWideReplay(stage, this.#backup!.backup.bucket)),
+      'long compaction': (plan.compaction ?? plan.combined) ? undefined : () => checkLongCompaction(stage),
+      // The backup would upload its megabytes in hundreds of the simulation's tiny objects.
+      'interrupted copy':
+        plan.brokers < 3 || plan.backup ? undefined : () => checkInterruptedCopy(stage, this.#network),
+    };
+    for (const [name, check] of Object.entries(checks)) {
+      if (check === undefined) continue;
+      this.#log(name);
+      await this.#settle(check(), PROGRESS_MS, `The ${name}`);
+      this.#coverage[name] = 1;
+    }
   }
 
   async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {
@@ -902,6 +942,13 @@ export class ClusterSimulation {
     for (const event of this.#history.events) hash = crc32c(Buffer.from(JSON.stringify(event)), hash);
     return hash;
   }
+}
+
+/** A drained broker gets no replica, and a restart needs another metadata voter unless the broker is alone. */
+function canWorkAtLength(nodes: readonly SimulatedNode[]): boolean {
+  const { featureLevel, drained } = newestImage(nodes)!;
+  const voters = nodes[0]!.driver!.get(METADATA_GROUP_ID)!.membership.voters.length;
+  return featureLevel === HIGHEST_FEATURE_LEVEL && drained.size === 0 && voters >= Math.min(3, nodes.length);
 }
 
 function partitionsOf(nodes: readonly SimulatedNode[]) {

@@ -1,6 +1,8 @@
 /** Counts the paths that production code took in a run. A counter that stays at zero shows a gap in the simulator. */
+
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
+import type { WorkBudget } from '../../../src/std/work-budgets.ts';
 
 export type Coverage = Record<string, number>;
 
@@ -58,6 +60,8 @@ export const CONFLICT = 'A conflicting suffix is cut';
 /** A producer continues its sequence in a recreated topic. */
 export const RESUMPTION = 'A producer goes on where it was';
 
+export const LARGE_WORK = ['wide replay', 'long compaction', 'interrupted copy'] as const;
+
 const recoveryEvents: ReadonlySet<string> = new Set(RECOVERY_EVENTS);
 
 /** A replica's state at the last sample. */
@@ -84,6 +88,11 @@ export function isDamageLine({ event = '' }: { readonly event?: string }): boole
 
 export function noteLine(coverage: Coverage, { event = '' }: { readonly event?: string }): void {
   if (recoveryEvents.has(event)) add(coverage, event);
+}
+
+/** Counts runs, however often each fills the budget. */
+export function noteFilled(coverage: Coverage, budget: WorkBudget): void {
+  coverage[`filled ${budget}`] = 1;
 }
 
 export function noteResumption(coverage: Coverage): void {

@@ -1,9 +1,10 @@
 /** Runs cluster seeds, and prints progress, coverage, and each failure's timeline and replay command. */
 
+import { OTHER_BUDGETS, WORK_SIZES } from '../../../src/std/work-budgets.ts';
 import type { RunRange } from '../run-range.ts';
 import { CLUSTER_FAULTS } from './cluster-plan.ts';
 import { ClusterSimulation } from './cluster-simulation.ts';
-import { CONFLICT, RECOVERY_EVENTS, RESUMPTION, ROLE_CHANGES } from './coverage.ts';
+import { CONFLICT, LARGE_WORK, RECOVERY_EVENTS, RESUMPTION, ROLE_CHANGES } from './coverage.ts';
 import { FAILPOINTS } from './failpoints.ts';
 import { optionsOf, type PlanLimits } from './plan-limits.ts';
 import { HELD_FAULT_NAMES } from './progress/held-faults.ts';
@@ -127,6 +128,11 @@ function printCoverage({ data }: RunTotals): void {
       coverage,
     ),
     overuse: some(['careless clients'], coverage),
+    'large data': some(LARGE_WORK, coverage),
+    'runs that filled each budget': some(
+      [...Object.keys(WORK_SIZES), ...OTHER_BUDGETS].map((name) => `filled ${name}`),
+      coverage,
+    ),
     'observed role changes': some(ROLE_CHANGES, coverage),
     'recovery paths': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),
     'broker counters': counters,

@@ -23,6 +23,7 @@ export const FEATURES = {
   keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,
+  largeData: ({ endsWithLargeData }) => endsWithLargeData,
   fetchSessions: ({ fetch }) => fetch !== undefined,
   schemas: ({ hasRegistry }) => hasRegistry,
   'wal.dir': ({ properties, faults }) => 'wal.dir' in properties || faults.includes('moveWal'),

@@ -3,6 +3,7 @@
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
 import { hasRegistry } from '../../../src/broker/config/registry-properties.ts';
+import type { LogCleaner } from '../../../src/broker/partition/compaction/log-cleaner.ts';
 import { answerRecompression } from '../../../src/broker/partition/recompression/recompression-calls.ts';
 import { createRegistry } from '../../../src/modules/schema-registry/create-registry.ts';
 import { answerSchemaCall } from '../../../src/modules/schema-registry/thread/answer-schema-call.ts';
@@ -17,6 +18,7 @@ import type { HttpClient } from '../../../src/std/http-client.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { MemoryPool } from '../../../src/std/memory-pool.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import type { WorkBudgets } from '../../../src/std/work-budgets.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { type DiskFault, type DiskOperation, SimulatedDisk } from '../simulated-disk.ts';
@@ -24,6 +26,7 @@ import type { SimulatedBucket } from '../simulated-object-store.ts';
 import { SimulatedThread } from '../simulated-thread.ts';
 import { isWalPath } from './disk-damage.ts';
 import { DurableTail } from './durable-tail.ts';
+import type { BudgetPlan } from './large-data/budget-plan.ts';
 import type { SimulatedBackup } from './simulated-backup.ts';
 import type { SimulatedClientNetwork } from './simulated-client-network.ts';
 import type { SimulatedLake } from './simulated-lake.ts';
@@ -41,6 +44,9 @@ export interface SimulatedNodeOptions {
   readonly overrides: Partial<BrokerConfig>;
   /** Undefined: clients are anonymous. */
   readonly users?: UsersPlan | undefined;
+  /** Undefined: those of production. */
+  readonly budgets?: BudgetPlan | undefined;
+  readonly onBudgetFilled?: WorkBudgets['filled'];
   readonly voters: readonly number[];
   /** Clock speed. 1 is exact. */
   readonly clockRate: number;
@@ -145,6 +151,11 @@ export class SimulatedNode {
     return this.state === 'running' ? this.#instance?.driver : undefined;
   }
 
+  /** Undefined unless its process runs. */
+  get cleaner(): LogCleaner | undefined {
+    return this.state === 'running' ? this.#instance?.cleaner : undefined;
+  }
+
   /** Empty unless the process is running. */
   memoryPools(): readonly MemoryPool[] {
     return this.state === 'running' ? this.#instance!.memoryPools() : [];
@@ -152,6 +163,7 @@ export class SimulatedNode {
 
   start(): void {
     const { time, random, clients, peers, clockRate, lake, backups, backup, log, watch, failed } = this.#options;
+    const { budgets, onBudgetFilled = () => undefined } = this.#options;
     this.starts++;
     const machine = time.machine({
       wallOffsetMs: this.#wallOffsetMs,
@@ -195,6 +207,8 @@ export class SimulatedNode {
         recompressionThread: this.recompressionThread,
         log: { debug: say('debug'), info: say('info'), warn: say('warn'), error: say('error') },
         highestFeatureLevel: this.highestFeatureLevel,
+        budgets: budgets && { ...budgets.sizes, filled: onBudgetFilled },
+        raftSettings: budgets?.raft,
         createModules: (core) =>
           createModules(core, {
             createExports: lake && ((options) => lake.connect(options, machine)),
@@ -342,7 +356,7 @@ export class SimulatedNode {
       ...properties,
     };
     const text = Object.entries(all).map(([name, value]) => `${name}=${value}`);
-    return { ...parseBrokerConfig(text.join('\n')).config, ...overrides };
+    return { ...parseBrokerConfig(text.join('\n')).config, ...this.#options.budgets?.overrides, ...overrides };
   }
 }
 

@@ -1,7 +1,8 @@
 /**
- * The tiered storage reads of one Fetch request, all started at once. A request that has local records does not wait
- * for them, since late results are cached for the next Fetch. Otherwise it waits for the first. An unavailable bucket
- * delays it as long as a slow one, so that clients do not retry in a tight loop.
+ * The tiered storage reads of one Fetch request. All are prepared at once, and each is made when its records are in
+ * memory, so nothing counts as read that the response lacks. A request that has local records does not wait, since late
+ * data is cached for the next Fetch. Otherwise it waits for the first. An unavailable bucket delays it as long as a slow
+ * one, so that clients do not retry in a tight loop.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { RequestContext } from '../../network/dispatch.ts';
@@ -10,15 +11,23 @@ import type { HandlerServices } from '../handler-services.ts';
 import { type FetchTarget, isReadable } from './fetch-target.ts';
 import { NO_REPLICA } from './replica-selector.ts';
 
+type Services = Pick<HandlerServices, 'clock' | 'timers' | 'config'>;
+
 export class ColdReads {
+  readonly #services: Services;
+  readonly #untilMs: number;
   /** By target position. Undefined: still pending, or deferred to the next request. */
   readonly #results = new Map<number, ReadResult | undefined>();
   #onResult: () => void = () => undefined;
   #failure: unknown;
-  readonly #hasOthers: boolean;
+  #hasResult = false;
+  /** 0 once the request is being answered. */
+  #bytesLeft: number;
 
-  constructor(hasOthers: boolean) {
-    this.#hasOthers = hasOthers;
+  constructor(services: Services, bytesMax: number) {
+    this.#services = services;
+    this.#untilMs = services.clock.monotonicMs() + services.config['remote.fetch.max.wait.ms'];
+    this.#bytesLeft = Math.max(1, bytesMax);
   }
 
   has(position: number): boolean {
@@ -30,31 +39,21 @@ export class ColdReads {
     return this.#results.get(position);
   }
 
-  begin(position: number, read: ReadResult | Promise<ReadResult>): void {
-    this.#results.set(position, undefined);
-    Promise.resolve(read).then(
-      (result) => {
-        this.#results.set(position, result);
-        // An unavailable bucket does not end the wait.
-        if (result.errorCode !== ErrorCode.REQUEST_TIMED_OUT) this.#onResult();
-      },
-      (error: unknown) => {
-        this.#failure = error;
-        this.#onResult();
-      },
-    );
-  }
-
-  leave(position: number): void {
-    this.#results.set(position, undefined);
+  /** Does nothing if the target's records are local. */
+  prepare(position: number, target: FetchTarget): void {
+    const waiter = {
+      isWaiting: () => !this.#hasResult && this.#services.clock.monotonicMs() < this.#untilMs,
+      ready: () => this.#read(position, target),
+    };
+    if (target.log!.prepareRead(target.fetchOffset, waiter)) this.#results.set(position, undefined);
   }
 
   /** Resolves on the first result, on timeout or on disconnect; almost at once if there is other data to return. */
-  arrived(services: HandlerServices, context: RequestContext): Promise<void> {
-    const { timers, config } = services;
-    // Cached reads complete within this turn.
-    if (this.#hasOthers) return new Promise((resolve) => timers.soon(resolve));
-    return new Promise((resolve) => {
+  async arrived(targets: readonly FetchTarget[], context: RequestContext): Promise<void> {
+    const { timers, config } = this.#services;
+    await new Promise<void>((resolve) => {
+      // Cached reads complete within this turn.
+      if (targets.some(hasOther)) return timers.soon(resolve);
       const finish = (): void => {
         timer.cancel();
         unsubscribe();
@@ -66,33 +65,50 @@ export class ColdReads {
       // a property in the old generation, where it would keep every response alive until a full collection.
       this.#onResult = timers.soon.bind(timers, finish);
     });
+    this.#bytesLeft = 0;
+  }
+
+  #read(position: number, { log, fetchOffset, isolation, maxBytes: wantedBytes }: FetchTarget): void {
+    if (this.#bytesLeft <= 0) return;
+    const maxBytes = Math.min(Math.max(0, wantedBytes), this.#bytesLeft);
+    this.#bytesLeft -= maxBytes;
+    Promise.resolve(log!.read(fetchOffset, maxBytes, true, isolation)).then(
+      (result) => {
+        this.#results.set(position, result);
+        // An unavailable bucket does not end the wait.
+        if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) return;
+        this.#hasResult = true;
+        this.#onResult();
+      },
+      (error: unknown) => {
+        this.#failure = error;
+        this.#onResult();
+      },
+    );
   }
 }
 
-/** Starts remote reads for up to `bytesMax`, beginning at target `rotation`. Undefined if all data is local. */
-export function readCold(targets: readonly FetchTarget[], rotation: number, bytesMax: number): ColdReads | undefined {
-  if (!targets.some(prepare)) return undefined;
-  const cold = new ColdReads(targets.some(hasOther));
-  let bytesLeft = Math.max(1, bytesMax);
+/** Prepares remote reads for up to `bytesMax`, beginning at target `rotation`. Undefined if all data is local. */
+export function readCold(
+  services: Services,
+  targets: readonly FetchTarget[],
+  rotation: number,
+  bytesMax: number,
+): ColdReads | undefined {
+  if (!targets.some(isRemote)) return undefined;
+  const cold = new ColdReads(services, bytesMax);
   for (let step = 0; step < targets.length; step++) {
     const position = (step + rotation) % targets.length;
     const target = targets[position]!;
-    const { log, fetchOffset, isolation } = target;
-    if (!isReadable(target) || !prepare(target)) continue;
-    if (bytesLeft <= 0) {
-      cold.leave(position);
-      continue;
-    }
-    const maxBytes = Math.min(Math.max(0, target.maxBytes), bytesLeft);
-    cold.begin(position, log!.read(fetchOffset, maxBytes, true, isolation));
-    bytesLeft -= maxBytes;
+    if (isReadable(target) && isRemote(target)) cold.prepare(position, target);
   }
   return cold;
 }
 
-/** Whether the target's records are remote. Starts to prefetch them, unless another replica will serve them. */
-function prepare({ log, fetchOffset, preferredReplica }: FetchTarget): boolean {
-  return preferredReplica === NO_REPLICA && log?.prepareRead(fetchOffset) === true;
+/** False if another replica will serve the records. */
+function isRemote({ log, fetchOffset, preferredReplica }: FetchTarget): boolean {
+  if (preferredReplica !== NO_REPLICA || log === undefined) return false;
+  return fetchOffset >= log.logStartOffset && fetchOffset < log.localStartOffset;
 }
 
 /** Whether the target has local records or an error to return. */

@@ -246,19 +246,42 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, to, 0));
   });
 
-  it('starts over when retention deletes a segment during compaction', async () => {
-    const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
+  it.each([0, 5, 20, 40])('finishes when retention deletes segments %i turns into a compaction', async (turns) => {
+    // Segments that roll by time are small, and are rewritten as one group.
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 100_000 } });
     await fixture.start();
     const random = new SeededRandom(9);
-    for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
     const { log } = fixture.stateMachine;
-    fixture.apply(compact(log.endOffset - 1, 0));
-    const start = log.segments[4]!.baseOffset;
-    fixture.time.soon(() => fixture.apply(moveLogStartCommand(start)));
-    const attempts = [await fixture.compact(), await fixture.compact()];
-    expect(attempts.at(-1)).toBe(true);
+    for (let i = 0; i < 600; i++) {
+      fixture.apply(batchesCommand([randomBatch(random)]));
+      if (i % 60 === 0) log.sealBelow(log.endOffset);
+    }
+    const all = recordsOf(await fixture.readAll());
+    const [start, to] = [log.segments[4]!.baseOffset, log.endOffset - 1];
+    fixture.apply(compact(to, 0));
+    const soon = fixture.time.soon.bind(fixture.time);
+    let left = Math.ceil(all.length / 40) + turns;
+    vi.spyOn(fixture.time, 'soon').mockImplementation((callback) => {
+      if (left-- === 0) fixture.apply(moveLogStartCommand(start));
+      soon(callback);
+    });
+    expect(await fixture.compact()).toBe(true);
     expect(log.startOffset).toBe(start);
-    expect(log.segments[0]!.baseOffset).toBeGreaterThanOrEqual(start);
+    await restart(fixture, await fixture.checkpoint());
+    const isKept = ({ offset }: Record): boolean => offset >= start;
+    expect(recordsOf(await fixture.readAll()).filter(isKept)).toEqual(compacted(all, to, 0).filter(isKept));
+  });
+
+  it('writes no file for a segment from which it removes nothing', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    const recordOf = (key: number) => ({ timestamp: 0, key: Buffer.from(`${key}`), value: Buffer.alloc(5_000) });
+    for (let key = 0; key < 60; key++) fixture.apply(batchesCommand([encodeRecordBatch([recordOf(key)])]));
+    fixture.apply(compact(59, 0));
+    await fixture.checkpoint();
+    const writes = vi.spyOn(fixture.stateMachine.log.files, 'appendToSegment');
+    expect(await fixture.compact(16 * 24)).toBe(true);
+    expect(writes).not.toHaveBeenCalled();
   });
 
   it('keeps the old files until the checkpoint that drops them is durable, even if an earlier one has the same index', async () => {

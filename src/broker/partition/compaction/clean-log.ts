@@ -1,20 +1,21 @@
 /**
  * Compacts one replica by writing the surviving records to new files that replace the old ones. Appends, reads and
- * retention continue meanwhile. A checkpoint references either a segment's old files or its new ones, never a mixture,
- * and after a crash the task starts over.
+ * retention continue meanwhile. A checkpoint references either a segment's old files or its new ones, never a mixture.
+ * A task takes one pass for each filling of the key table, and a checkpoint keeps the passes that are finished.
  *
  * Aborted records and transaction markers are removed, and aborted records supersede nothing. Compaction stays below
  * the last stable offset, where every transaction is decided.
  *
- * The result depends only on the log, `to`, `removeTo` and `rules`. A small key table only causes more rounds.
+ * The result depends only on the log, `to`, `removeTo` and `rules`. A small key table only causes more passes.
  *
  * Segments whose new files do not fit on the disk are skipped, so that the others still free their space. The task then
  * remains unfinished.
  */
+
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
 import type { Pace } from '../../../std/pace.ts';
-import { sleep } from '../../../std/sleep.ts';
+import type { WorkBudgets } from '../../../std/work-budgets.ts';
 import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
@@ -32,14 +33,10 @@ import { type CleaningRoom, missingBytes } from './cleaning-room.ts';
 import type { CompactionRules } from './compaction-state.ts';
 import { eachKey, filterBatch, type MaybeYield } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
-import { ReplacementSegments } from './replacement-segments.ts';
+import { isExpired, ReplacementSegments } from './replacement-segments.ts';
 
-const READ_BYTES = 128 * 1024;
 /** Records to process before yielding to the event loop. In a new table, each may cost a page fault. */
 const RECORDS_AT_A_TIME = 32;
-/** How long to wait for replaced files to be removed. A snapshot transfer may keep them for hours. */
-const REMOVAL_WAIT_MS = 5_000;
-const REMOVAL_CHECK_MS = 50;
 
 export interface CleaningTask {
   /** Below this offset, only the last record of each key is kept. */
@@ -63,6 +60,7 @@ export interface CleaningTools {
   readonly pace: Pace;
   /** log.cleaner.dedupe.buffer.size */
   readonly tableBytes: number;
+  readonly budgets: WorkBudgets;
   readonly counters: CleaningCounters;
   /** Bytes charged to the throttle per record, on top of its size. */
   recordPriceBytes(): number;
@@ -72,10 +70,14 @@ export interface CleaningTools {
   room(): Promise<CleaningRoom>;
   /** Requests a checkpoint, after which replaced files are removed. */
   checkpoint(): void;
+  /** Called after each read, with an offset between the task's `doneTo` and `to` that says how far it has come. */
+  onProgress(offset: number): void;
 }
 
 export type CleaningOutcome =
   | { readonly kind: 'done' }
+  /** The replica is compacted below `to`, and needs another pass. */
+  | { readonly kind: 'passed'; readonly to: number }
   /** The log was closed or changed. */
   | { readonly kind: 'interrupted' }
   /** Another attempt is useless until {@link CleaningRoom.temporaryBytes} reaches `neededBytes`. */
@@ -84,22 +86,21 @@ export type CleaningOutcome =
 const DONE: CleaningOutcome = { kind: 'done' };
 const INTERRUPTED: CleaningOutcome = { kind: 'interrupted' };
 
-/** Rejects with a PartitionDamageError on corruption. */
+/** Makes the task's next pass. Rejects with a PartitionDamageError on corruption. */
 export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: CleaningTools): Promise<CleaningOutcome> {
   log.sealBelow(task.to);
   await log.writeOutNow();
   const cleaner = new LogCleaning(log, task, tools);
-  for (let from = task.doneTo; ; ) {
-    const round = await cleaner.fill(from);
-    if (round === undefined) return INTERRUPTED;
-    const outcome = await cleaner.rewrite(round);
-    if (outcome.kind !== 'done' || round.to >= task.to) return outcome;
-    from = round.to;
-  }
+  const pass = await cleaner.fill(task.doneTo);
+  if (pass === undefined) return INTERRUPTED;
+  const outcome = await cleaner.rewrite(pass);
+  if (outcome.kind !== 'done' || pass.to >= task.to) return outcome;
+  tools.budgets.filled('keyTable');
+  return { kind: 'passed', to: pass.to };
 }
 
-/** `table` maps each key seen in this round to its last offset below `to`. */
-interface Round {
+/** `table` maps each key seen in this pass to its last offset below `to`. */
+interface Pass {
   readonly table: KeyTable;
   readonly to: number;
 }
@@ -119,6 +120,8 @@ class LogCleaning {
   readonly #task: CleaningTask;
   readonly #tools: CleaningTools;
   #records = 0;
+  /** See {@link CleaningTools.onProgress}. */
+  #progressAt: (readOffset: number) => number = () => this.#task.doneTo;
   /** The first batch kept because it is unreadable. It may hold values that later tombstones delete. */
   #unreadableOffset = Number.POSITIVE_INFINITY;
 
@@ -129,7 +132,7 @@ class LogCleaning {
   }
 
   /** Fills a key table, starting at `from`, until it is full. Undefined if the log changed. */
-  async fill(from: number): Promise<Round | undefined> {
+  async fill(from: number): Promise<Pass | undefined> {
     const { to } = this.#task;
     for (let bytes = this.#tools.tableBytes; ; bytes *= 2) {
       const table = new KeyTable(bytes, to - from, this.#tools.newSecret());
@@ -148,14 +151,19 @@ class LogCleaning {
   }
 
   /** Rewrites the segments without superseded records and without tombstones below `removeTo`. */
-  async rewrite(round: Round): Promise<CleaningOutcome> {
+  async rewrite(pass: Pass): Promise<CleaningOutcome> {
     let outcome = DONE;
-    const segments = this.#log.segments.filter(({ baseOffset }) => baseOffset < round.to);
+    const { doneTo } = this.#task;
+    const { startOffset } = this.#log;
+    const shareAt = (offset: number): number =>
+      Math.min(1, Math.max(0, offset - startOffset) / (pass.to - startOffset || 1));
+    this.#progressAt = (offset) => doneTo + (pass.to - doneTo) * shareAt(offset);
+    const segments = this.#log.segments.filter(({ baseOffset }) => baseOffset < pass.to);
     while (segments.length > 0) {
       const { segmentBytes } = this.#log.settings;
       const room = await this.#roomFor(Math.min(segmentBytes, sizeOf(segments)));
       const group = segments.splice(0, groupLength(segments, Math.min(segmentBytes, room.temporaryBytes)));
-      const result = await this.#rewriteGroup(group, round, room);
+      const result = await this.#rewriteGroup(group, pass, room);
       if (result.kind === 'interrupted') return result;
       if (result.kind === 'noRoom' && (outcome.kind !== 'noRoom' || result.neededBytes < outcome.neededBytes)) {
         outcome = result;
@@ -166,24 +174,22 @@ class LogCleaning {
 
   /** If space is short, first waits for previously replaced files to be removed. */
   async #roomFor(wantedBytes: number): Promise<CleaningRoom> {
-    const log = this.#log;
-    const tools = this.#tools;
-    const room = await tools.room();
+    const room = await this.#tools.room();
     if (room.temporaryBytes >= wantedBytes) return room;
-    for (let ms = 0; ms < REMOVAL_WAIT_MS && log.files.hasDroppedSegments; ms += REMOVAL_CHECK_MS) {
-      if (tools.isStopped()) break;
-      await sleep(tools.timers, REMOVAL_CHECK_MS);
-    }
-    return log.exclusive(() => tools.room());
+    await this.#log.droppedFilesRemoved();
+    return this.#tools.room();
   }
 
-  async #rewriteGroup(group: readonly LogSegment[], round: Round, room: CleaningRoom): Promise<CleaningOutcome> {
+  async #rewriteGroup(group: readonly LogSegment[], pass: Pass, room: CleaningRoom): Promise<CleaningOutcome> {
     assert(group.at(-1)!.isSealed, 'Only closed segments are compacted');
     const oldBytes = sizeOf(group);
-    const isLikelySame = this.#task.doneTo === this.#task.to && group.length === 1;
-    // Measuring first costs a second read, and saves writing a file that may not fit or may not be needed.
-    for (let isWritten = oldBytes <= room.temporaryBytes && !isLikelySame; ; isWritten = true) {
-      const filtered = await this.#filterGroup(group, round, isWritten);
+    if (group.length === 1) {
+      const isChanged = await this.#wouldChange(group[0]!, pass);
+      if (isChanged !== true) return isChanged === undefined ? INTERRUPTED : DONE;
+    }
+    // Measuring first costs a second read, and saves writing a file that may not fit.
+    for (let isWritten = oldBytes <= room.temporaryBytes; ; isWritten = true) {
+      const filtered = await this.#filterGroup(group, pass, isWritten);
       if (filtered === undefined) return INTERRUPTED;
       const { sizeBytes, isChanged, isCommitted } = filtered;
       if (isCommitted) {
@@ -198,10 +204,20 @@ class LogCleaning {
     }
   }
 
+  /** Reads up to the first record that the pass removes. Undefined if the log changed. */
+  async #wouldChange(segment: LogSegment, pass: Pass): Promise<boolean | undefined> {
+    let isChanged = false;
+    const isRead = await this.#eachBatchOf(segment, segment.baseOffset, async (bytes, at, aborted) => {
+      isChanged = losesRecords(await this.#filter(bytes, at, aborted, pass), bytes, at);
+      return !isChanged && storedNextOffset(bytes, at) < pass.to;
+    });
+    return isRead ? isChanged : undefined;
+  }
+
   /** If space runs out, removes the new files and only measures the rest. Undefined if the log changed. */
-  async #filterGroup(group: readonly LogSegment[], round: Round, isWritten: boolean): Promise<Filtered | undefined> {
+  async #filterGroup(group: readonly LogSegment[], pass: Pass, isWritten: boolean): Promise<Filtered | undefined> {
     const oldBytes = sizeOf(group);
-    let output = isWritten ? new ReplacementSegments(this.#log, group, round.to) : undefined;
+    let output = isWritten ? new ReplacementSegments(this.#log, group, pass.to) : undefined;
     let sizeBytes = 0;
     let isChanged = false;
     let isInLog = true;
@@ -215,21 +231,24 @@ class LogCleaning {
       }
     };
     const visit: Visit = async (bytes, at, aborted) => {
-      const kept = await this.#filter(bytes, at, aborted, round);
-      isChanged ||= kept === undefined || storedRecordCount(kept, 0) !== storedRecordCount(bytes, at);
+      const kept = await this.#filter(bytes, at, aborted, pass);
+      isChanged ||= losesRecords(kept, bytes, at);
       for (const batch of [kept, this.#fillerAfter(kept, bytes, at)]) {
         if (batch === undefined) continue;
         sizeBytes += batch.length;
         output?.add(batch);
       }
-      if ((output?.unwrittenBytes ?? 0) >= READ_BYTES) await write();
+      if ((output?.unwrittenBytes ?? 0) >= this.#tools.budgets.cleanerReadBytes) await write();
       return isInLog;
     };
     try {
+      let unread = group.length;
       for (const segment of group) {
-        if (!(await this.#eachBatchOf(segment, segment.baseOffset, visit)) || !isInLog) return undefined;
+        if (!(await this.#eachBatchOf(segment, segment.baseOffset, visit)) || !isInLog) break;
+        unread--;
       }
-      if (!isChanged && group.length === 1) return { sizeBytes, isChanged, isCommitted: false };
+      if (isExpired(this.#log, group.at(-1)!)) return { sizeBytes, isChanged: false, isCommitted: false };
+      if (unread > 0) return undefined;
       await write();
       if (output === undefined) return { sizeBytes, isChanged, isCommitted: false };
       return (await output.commit()) ? { sizeBytes, isChanged, isCommitted: true } : undefined;
@@ -243,7 +262,7 @@ class LogCleaning {
     bytes: Uint8Array,
     at: number,
     aborted: AbortedRecords,
-    { table, to }: Round,
+    { table, to }: Pass,
   ): Promise<Uint8Array | undefined> {
     if (storedBaseOffset(bytes, at) >= to) return bytes.subarray(at, at + storedSizeBytes(bytes, at));
     const { removeTo, rules } = this.#task;
@@ -291,13 +310,18 @@ class LogCleaning {
     return true;
   }
 
-  /** Resolves to false if the segment was dropped or the cleaner stopped. */
+  /** Skips what retention deletes meanwhile. Resolves to false if the segment was replaced or the cleaner stopped. */
   async #eachBatchOf(segment: LogSegment, from: number, visit: Visit): Promise<boolean> {
     const log = this.#log;
     for (let offset = from; offset < segment.nextOffset; ) {
-      if (this.#tools.isStopped() || log.isClosed || segment.isDropped) return false;
-      const read = await log.readFile(segment, offset, READ_BYTES, segment.sizeBytes);
-      if (read === undefined) return false;
+      if (this.#tools.isStopped() || log.isClosed) return false;
+      const { budgets } = this.#tools;
+      const read = segment.isDropped
+        ? undefined
+        : await log.readFile(segment, offset, budgets.cleanerReadBytes, segment.sizeBytes);
+      if (read === undefined) return isExpired(log, segment);
+      if (read.nextOffset < segment.nextOffset) budgets.filled('cleanerReadBytes');
+      this.#tools.onProgress(this.#progressAt(read.nextOffset));
       const { bytes } = read;
       this.#tools.counters.readBytes += bytes.length;
       await this.#tools.pace.take(bytes.length);
@@ -321,6 +345,10 @@ class LogCleaning {
     await this.#tools.pace.take(records * this.#tools.recordPriceBytes());
     await new Promise<void>((resolve) => this.#tools.timers.soon(resolve));
   }
+}
+
+function losesRecords(kept: Uint8Array | undefined, bytes: Uint8Array, at: number): boolean {
+  return kept === undefined || storedRecordCount(kept, 0) !== storedRecordCount(bytes, at);
 }
 
 function sizeOf(segments: readonly LogSegment[]): number {

@@ -4,9 +4,11 @@
  * A tombstone is removed only after every replica has durably dropped the records that it deletes, plus
  * `delete.retention.ms`, so that consumers which read those records can still reach it.
  */
+
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
+import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
 import type { LogSegment } from '../log/log-segment.ts';
@@ -16,8 +18,6 @@ import { writtenByMs } from '../retention.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
 import type { CompactionRules, CompactionState } from './compaction-state.ts';
 
-/** The active segment is compacted at this many dirty bytes, so small partitions do not grow to `segment.bytes`. */
-const OPEN_BYTES_MIN = 16 * 1024 * 1024;
 /** How long rules 2 wait for replicas to finish under rules 1, whose uncompressed batches may never fit on disk. */
 const RULES_WAIT_MS = 10 * 60_000;
 
@@ -40,6 +40,7 @@ export interface PartitionCompactionOptions {
   readonly group: Pick<RaftGroup, 'propose' | 'currentTerm'>;
   readonly replica: CompactedReplica;
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly budgets?: WorkBudgets;
   readonly settings: () => Pick<TopicSettings, 'cleanupPolicy' | 'compaction' | 'isExported'>;
   readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
@@ -127,7 +128,9 @@ export class PartitionCompaction {
     const open = log.segments.at(-1);
     // Roll the active segment, or new records would keep it within the minimum lag forever.
     if (isLate(open) && !isOldEnough(log.segments.length - 1)) log.sealBelow(log.endOffset);
-    const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
+    const budgets = budgetsOf(this.#options);
+    const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= budgets.cleanerOpenBytes;
+    if (isOpenLarge) budgets.filled('cleanerOpenBytes');
     const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);
     const young = candidates.findIndex((_, index) => !isOldEnough(index));
     const old = young === -1 ? candidates : candidates.slice(0, young);

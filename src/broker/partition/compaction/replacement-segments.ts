@@ -3,6 +3,11 @@ import { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { storedBaseOffset, storedMaxTimestampMs, storedNextOffset } from '../log/stored-batch.ts';
 
+/** Retention has deleted the segment, so it does not matter what replaces it. */
+export function isExpired(log: SegmentedLog, segment: LogSegment): boolean {
+  return segment.nextOffset <= log.startOffset;
+}
+
 export class ReplacementSegments {
   readonly #log: SegmentedLog;
   readonly #originals: readonly LogSegment[];
@@ -34,11 +39,12 @@ export class ReplacementSegments {
     this.unwrittenBytes += batch.length;
   }
 
-  /** Resolves to false if the log was closed or an original segment was dropped. */
+  /** Resolves to false if the log was closed, or if an original segment was replaced or all have expired. */
   write(): Promise<boolean> {
     const log = this.#log;
     return log.exclusive(async () => {
-      if (log.isClosed || this.#originals.some(({ isDropped }) => isDropped)) return false;
+      if (log.isClosed || this.#remaining.length === 0 || this.#remaining.some(({ isDropped }) => isDropped))
+        return false;
       for (const part of this.#segments) {
         // A segment without batches has a file, too.
         if (part.unwritten.length === 0 && part.segment.hasFile) continue;
@@ -56,7 +62,7 @@ export class ReplacementSegments {
     if (!(await this.write())) return false;
     this.#end(this.#originals.at(-1)!.nextOffset);
     const segments = this.#segments.map(({ segment }) => segment);
-    this.#isInLog = await this.#log.exclusive(() => Promise.resolve(this.#log.replace(this.#originals, segments)));
+    this.#isInLog = await this.#log.exclusive(() => Promise.resolve(this.#log.replace(this.#remaining, segments)));
     return this.#isInLog;
   }
 
@@ -67,6 +73,10 @@ export class ReplacementSegments {
     await log.exclusive(async () => {
       for (const { segment } of this.#segments) if (segment.hasFile) await log.files.discard(segment);
     });
+  }
+
+  get #remaining(): LogSegment[] {
+    return this.#originals.filter((segment) => !isExpired(this.#log, segment));
   }
 
   #begin(baseOffset: number): void {

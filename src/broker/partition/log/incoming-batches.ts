@@ -1,5 +1,7 @@
 /** Verifies batches from a leader or backup and writes them to new segments, which the log adopts afterwards. */
+
 import { CatchUpDataError } from '../../../raft/catch-up-data-error.ts';
+import { fillerBatch } from './filler-batch.ts';
 import { LogSegment } from './log-segment.ts';
 import type { PartitionResources } from './partition-resources.ts';
 import type { SegmentedLog } from './segmented-log.ts';
@@ -7,12 +9,11 @@ import {
   BATCH_HEADER_BYTES,
   storedBaseOffset,
   storedBatchFlaw,
+  storedLeaderEpoch,
   storedMaxTimestampMs,
   storedNextOffset,
   storedSizeBytes,
 } from './stored-batch.ts';
-
-const WRITE_BYTES = 1024 * 1024;
 
 export interface IncomingBatchesOptions {
   /** The first batch's base offset. */
@@ -23,6 +24,8 @@ export interface IncomingBatchesOptions {
   readonly toOffset?: number;
   /** Batches below this offset are already in the log. Defaults to 0. */
   knownTo?(): number;
+  /** Written segments that end at `knownTo`. The last is continued, and new ones are added to this list. */
+  readonly segments?: LogSegment[];
 }
 
 export class NoRoomError extends CatchUpDataError {
@@ -32,7 +35,7 @@ export class NoRoomError extends CatchUpDataError {
 }
 
 export class IncomingBatches {
-  readonly segments: LogSegment[] = [];
+  readonly segments: LogSegment[];
   readonly #resources: PartitionResources;
   readonly #log: SegmentedLog;
   readonly #toOffset: number;
@@ -51,6 +54,9 @@ export class IncomingBatches {
     this.#gapsTo = options.gapsTo ?? log.gapsTo;
     this.#toOffset = options.toOffset ?? Number.POSITIVE_INFINITY;
     this.#knownTo = options.knownTo?.bind(options) ?? (() => 0);
+    this.segments = options.segments ?? [];
+    const last = this.segments.at(-1);
+    if (last !== undefined && last.baseOffset < this.#gapsTo) last.gapsTo = Math.max(last.gapsTo, this.#gapsTo);
   }
 
   get nextOffset(): number {
@@ -107,10 +113,6 @@ export class IncomingBatches {
     this.#unwrittenBytes = 0;
   }
 
-  async discard(): Promise<void> {
-    for (const segment of this.segments) await this.#log.files.discard(segment);
-  }
-
   async #takeBatch(bytes: Uint8Array, at: number, sizeBytes: number): Promise<void> {
     const flaw = storedBatchFlaw(bytes, at, bytes.length);
     if (flaw !== undefined) throw new CatchUpDataError(`The snapshot has a corrupt batch: ${flaw}`);
@@ -123,27 +125,39 @@ export class IncomingBatches {
     await this.skipTo(baseOffset);
     this.#nextOffset = nextOffset;
     if (nextOffset <= this.#knownTo()) return;
+    if (baseOffset >= this.#knownTo()) return this.#append(bytes.subarray(at, at + sizeBytes));
+    // An earlier leader had compacted the end of this batch away. The log may end there, so some batch must too.
+    if (nextOffset > this.#gapsTo) throw new CatchUpDataError(`The snapshot has offset ${baseOffset} twice`);
+    await this.#append(fillerBatch(nextOffset - 1, nextOffset, storedLeaderEpoch(bytes, at)));
+  }
+
+  async #append(batch: Uint8Array): Promise<void> {
+    const [baseOffset, nextOffset, sizeBytes] = [storedBaseOffset(batch, 0), storedNextOffset(batch, 0), batch.length];
     const { segmentBytes, indexIntervalBytes } = this.#log.settings;
     let segment = this.segments.at(-1);
     const isFull = segment !== undefined && segment.sizeBytes + sizeBytes > segmentBytes && segment.sizeBytes > 0;
     if (segment === undefined || isFull || nextOffset > segment.offsetLimit) segment = await this.#begin(baseOffset);
-    segment.didAppend(sizeBytes, nextOffset, storedMaxTimestampMs(bytes, at), indexIntervalBytes);
-    this.#unwritten.push(bytes.subarray(at, at + sizeBytes));
+    segment.didAppend(sizeBytes, nextOffset, storedMaxTimestampMs(batch, 0), indexIntervalBytes);
+    this.#unwritten.push(batch);
     this.#unwrittenBytes += sizeBytes;
-    this.#log.incomingBytes += sizeBytes;
-    if (this.#unwrittenBytes >= WRITE_BYTES) await this.write();
+    const { budgets } = this.#resources;
+    if (this.#unwrittenBytes < budgets.copyWriteBytes) return;
+    budgets.filled('copyWriteBytes');
+    await this.write();
   }
 
   async #begin(baseOffset: number): Promise<LogSegment> {
     await this.write();
-    this.segments.at(-1)?.seal();
+    const last = this.segments.at(-1);
+    // Only a filler can leave a gap before it.
+    if (last !== undefined) last.nextOffset = baseOffset;
+    last?.seal();
     const gapsTo = baseOffset < this.#gapsTo ? this.#gapsTo : 0;
     const segment = new LogSegment(this.#log.directory, { baseOffset, createdTimeMs: -1, gapsTo });
     this.segments.push(segment);
     return segment;
   }
 
-  /** The new segments need space in addition to the old log, even if they will replace it. */
   async #checkSpace(): Promise<void> {
     const { disk, catchUpFreeBytesMin } = this.#resources;
     if (catchUpFreeBytesMin === 0) return;

@@ -31,7 +31,8 @@ export function replicaDirectory(topic: string, partition: number, replicaId: nu
 /** The files referenced by the restored checkpoint. */
 interface RestoredFiles {
   readonly segments: readonly LogSegment[];
-  readonly stateFile: string | undefined;
+  /** The names of its other files. */
+  readonly names: readonly string[];
 }
 
 interface ObsoleteFile {
@@ -57,8 +58,10 @@ export class LogFiles {
   #obsolete: ObsoleteFile[] = [];
   /** Segments were dropped since the last checkpoint began. */
   #hasNewlyDropped = false;
-  /** The number of snapshot transfers reading the files. */
-  #pins = 0;
+  /** The segments that each snapshot transfer has yet to read. */
+  readonly #pins = new Set<ReadonlySet<LogSegment>>();
+  /** For {@link tidy} to remove. */
+  readonly #abandoned: { readonly segments: readonly LogSegment[]; readonly list: string | undefined }[] = [];
 
   constructor(resources: PartitionResources, directory: string) {
     this.#resources = resources;
@@ -179,16 +182,20 @@ export class LogFiles {
   }
 
   get hasRemovable(): boolean {
-    return this.#pins === 0 && this.#obsolete.some(({ fromCheckpoint }) => fromCheckpoint <= this.#durableCheckpoint);
+    return this.#obsolete.some((file) => this.#isRemovable(file));
+  }
+
+  #isRemovable({ fromCheckpoint, segment }: ObsoleteFile): boolean {
+    if (fromCheckpoint > this.#durableCheckpoint) return false;
+    return segment === undefined || ![...this.#pins].some((pinned) => pinned.has(segment));
   }
 
   /** Removes unreferenced files unless pinned. If one reappears after power loss, {@link tidy} removes it. */
   async removeObsolete(): Promise<void> {
     if (!this.hasRemovable) return;
     await this.tidy();
-    const limit = this.#durableCheckpoint;
-    const removable = this.#obsolete.filter(({ fromCheckpoint }) => fromCheckpoint <= limit);
-    this.#obsolete = this.#obsolete.filter(({ fromCheckpoint }) => fromCheckpoint > limit);
+    const removable = this.#obsolete.filter((file) => this.#isRemovable(file));
+    this.#obsolete = this.#obsolete.filter((file) => !this.#isRemovable(file));
     for (const { path, segment } of removable) {
       if (segment !== undefined) this.closeFiles(segment);
       await this.#resources.disk.removeFile(path);
@@ -197,13 +204,23 @@ export class LogFiles {
     if (this.#hasDirectory) this.#areNamesDirty = true;
   }
 
-  /** Keeps all files for a snapshot transfer, until {@link unpin}. */
-  pin(): void {
-    this.#pins++;
+  /** Keeps the files of whichever segments the set has, until {@link unpin}. */
+  pin(segments: ReadonlySet<LogSegment>): void {
+    this.#pins.add(segments);
   }
 
-  unpin(): void {
-    this.#pins--;
+  unpin(segments: ReadonlySet<LogSegment>): void {
+    this.#pins.delete(segments);
+  }
+
+  /** Has {@link tidy} remove segments that no checkpoint references, and before them the file that lists them. */
+  abandon(segments: readonly LogSegment[], list: string | undefined): void {
+    this.#abandoned.push({ segments, list });
+  }
+
+  /** Marks a file as obsolete from the next checkpoint on. */
+  removeAfterCheckpoint(name: string): void {
+    this.#obsolete.push({ path: `${this.#directory}/${name}`, fromCheckpoint: this.#checkpoints + 1 });
   }
 
   /** Marks the state file that the running checkpoint replaces as obsolete. */
@@ -218,23 +235,33 @@ export class LogFiles {
     this.#hasNewlyDropped = true;
     this.#obsolete.push({ path: logPath, fromCheckpoint, segment });
     for (const path of [offsetIndexPath, timeIndexPath]) {
-      this.#obsolete.push({ path, fromCheckpoint });
+      this.#obsolete.push({ path, fromCheckpoint, segment });
       this.#resources.indexes.delete(path);
     }
   }
 
   /** Adopts a checkpoint's files. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
-  async restore(segments: readonly LogSegment[], stateFile: string | undefined): Promise<void> {
-    this.#inheritance = { segments, stateFile };
+  async restore(segments: readonly LogSegment[], names: readonly string[]): Promise<void> {
+    this.#inheritance = { segments, names };
     for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
-    this.#isDirectoryDurable = segments.length > 0 || stateFile !== undefined;
+    this.#isDirectoryDurable = segments.length > 0 || names.length > 0;
     this.#hasDirectory = this.#isDirectoryDurable;
   }
 
-  /** Runs once after a restore: removes extra files, truncates long ones, and marks missing or short indexes. */
+  /** Precedes every write, so that it never meets a leftover file of the same name. */
   async tidy(): Promise<void> {
-    if (this.#inheritance === undefined) return;
-    const { segments, stateFile } = this.#inheritance;
+    if (this.#inheritance !== undefined) await this.#tidyInherited(this.#inheritance);
+    for (let next = this.#abandoned.shift(); next !== undefined; next = this.#abandoned.shift()) {
+      if (next.list !== undefined) {
+        await this.#resources.disk.removeFile(`${this.#directory}/${next.list}`);
+        await this.#resources.disk.syncDirectory(this.#directory);
+      }
+      for (const segment of next.segments) await this.#remove(segment);
+    }
+  }
+
+  /** Runs once after a restore: removes extra files, truncates long ones, and marks missing or short indexes. */
+  async #tidyInherited({ segments, names: kept }: RestoredFiles): Promise<void> {
     const { disk } = this.#resources;
     const names = await disk.list(this.#directory);
     this.#hasDirectory = names.length > 0;
@@ -248,7 +275,7 @@ export class LogFiles {
     }
     for (const name of names) {
       const path = `${this.#directory}/${name}`;
-      if (expected.has(path) || name === stateFile) continue;
+      if (expected.has(path) || kept.includes(name)) continue;
       // A corrupt index may still be open, and will be rewritten under the same name.
       this.#resources.files.forget(path);
       this.#resources.indexes.delete(path);
@@ -266,6 +293,10 @@ export class LogFiles {
   /** Removes the files of a segment that no checkpoint ever referenced. */
   async discard(segment: LogSegment): Promise<void> {
     await this.tidy();
+    await this.#remove(segment);
+  }
+
+  async #remove(segment: LogSegment): Promise<void> {
     this.closeFiles(segment);
     for (const path of [segment.logPath, segment.offsetIndexPath, segment.timeIndexPath]) {
       await this.#resources.disk.removeFile(path);

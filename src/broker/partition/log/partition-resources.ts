@@ -1,7 +1,9 @@
 /** Resources shared by all partitions of a broker. */
+
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
+import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import { ByteCache } from './byte-cache.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
@@ -22,6 +24,7 @@ export interface PartitionResources {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly budgets: WorkBudgets;
   readonly tail: TailCache;
   /** For the file reads of consumers and the scrub. */
   readonly readPages: PagePool;
@@ -38,6 +41,10 @@ export interface PartitionResources {
   /** A snapshot transfer is aborted if it would leave less free space than this. */
   readonly catchUpFreeBytesMin: number;
   readonly catchUpPace: CatchUpPace;
+  /** The unfinished copies on this broker. Each has reserved the disk space that it still needs. */
+  readonly partialCopies: Set<{ readonly missingBytes: number }>;
+  /** The feature level allows the files that let a copy survive a restart. */
+  readonly savesCopies: () => boolean;
   /** Calls back once the data directory's copy of the checkpoints has the durable ones. */
   readonly whenCopied: (done: () => void) => void;
   /** Stores the log starts outside the WAL. */
@@ -50,6 +57,7 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   readonly stampMs: () => number | undefined;
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
+  readonly budgets?: WorkBudgets | undefined;
   readonly whenCopied?: PartitionResources['whenCopied'];
   readonly deletions?: PartitionResources['deletions'];
   /** The tail cache's budget. */
@@ -59,6 +67,7 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   /** The index cache's budget. */
   readonly indexBytesMax?: number;
   readonly catchUpFreeBytesMin?: number;
+  readonly savesCopies?: PartitionResources['savesCopies'];
   /** leader.replication.throttled.rate */
   readonly catchUpBytesPerSecond?: () => number;
   /** Open segment files. */
@@ -74,7 +83,10 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     stampMs,
     onFailure,
     onDamage,
+    budgets: budgetsOf(options),
     catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
+    partialCopies: new Set(),
+    savesCopies: options.savesCopies ?? (() => true),
     whenCopied: options.whenCopied ?? ((done) => done()),
     deletions: options.deletions,
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024, options),

@@ -31,6 +31,7 @@ export async function prependRecords(
       const isTaken = await log.exclusive(async () => {
         if (isInTheWay()) return false;
         await incoming.take(bytes);
+        log.incomingBytes += bytes.length;
         return true;
       });
       if (!isTaken) return false;

@@ -10,8 +10,10 @@
  *
  * File changes are serialized by {@link SegmentedLog.exclusive}. Reads run concurrently.
  */
+
 import { assert } from '../../../std/assert.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { EpochTable } from './epoch-table.ts';
 import { LogFiles } from './log-files.ts';
 import { LogSegment, type SegmentDescription } from './log-segment.ts';
@@ -38,6 +40,8 @@ import type { TailChunk, TailOwner } from './tail-cache.ts';
 
 /** This many unwritten bytes trigger a write. */
 const WRITE_OUT_BYTES = 256 * 1024;
+const REMOVAL_WAIT_MS = 5_000;
+const REMOVAL_CHECK_MS = 50;
 
 /** Replicas may use different values. */
 export interface LogSettings {
@@ -84,10 +88,8 @@ export class SegmentedLog implements TailOwner {
   #runningCut: ReadonlySet<LogSegment> | undefined;
   #isClosed = false;
   #generation = 0;
-  /** Bytes received by a running snapshot transfer, not yet part of the log. */
+  /** Bytes of earlier records that are being copied from a backup, and are not yet part of the log. */
   incomingBytes = 0;
-  /** Set if the last snapshot transfer ran out of disk space after `sizeBytes`. */
-  unfitCopy: { readonly fromOffset: number; readonly sizeBytes: number; refusals: number } | undefined;
   epochs = new EpochTable();
   /** Batches from a leader or backup may have compaction gaps below this offset. */
   gapsTo = 0;
@@ -161,7 +163,7 @@ export class SegmentedLog implements TailOwner {
     assert(offset > this.#startOffset && offset <= this.#endOffset, `The log start cannot move to ${offset}`);
     this.#startOffset = offset;
     this.epochs.moveLogStart(offset, this.#endOffset);
-    this.#dropBelow(offset);
+    this.dropBelow(offset);
   }
 
   /** Returns false if the segments no longer end where the local log starts. */
@@ -169,7 +171,7 @@ export class SegmentedLog implements TailOwner {
     const end = this.#segments[0]?.baseOffset ?? this.#endOffset;
     if (this.#isClosed || segments.at(-1)?.nextOffset !== end) return false;
     this.#segments.unshift(...segments);
-    this.#dropBelow(this.commonStartOffset);
+    this.dropBelow(this.commonStartOffset);
     return true;
   }
 
@@ -191,6 +193,7 @@ export class SegmentedLog implements TailOwner {
     if (this.#isClosed || at === -1 || !isHere) return false;
     this.#segments.splice(at, segments.length, ...compacted);
     for (const segment of segments) this.#drop(segment);
+    while (this.#segments[0]!.nextOffset <= this.#startOffset) this.#drop(this.#segments.shift()!);
     // Evict the old batches, or a consumer could read a cached value whose tombstone is gone from the file.
     const last = this.#chunks.findLastIndex(({ segment }) => segment.isDropped);
     for (const chunk of this.#chunks.splice(0, last + 1)) {
@@ -204,7 +207,7 @@ export class SegmentedLog implements TailOwner {
   release(offset: number): void {
     assert(offset <= this.#endOffset, `The log ends at ${this.#endOffset}, so it cannot be released up to ${offset}`);
     this.#releasedOffset = offset;
-    this.#dropBelow(offset);
+    this.dropBelow(offset);
   }
 
   /**
@@ -325,9 +328,9 @@ export class SegmentedLog implements TailOwner {
 
   /**
    * Syncs the cut's data and indexes, and returns the segments for the checkpoint. {@link LogFiles.syncNames} syncs the
-   * directory. Call only inside {@link withCut}.
+   * directory. Call only in the exclusive section.
    */
-  async sync(cut: LogCut): Promise<SegmentDescription[]> {
+  async sync(cut: Pick<LogCut, 'segments'>): Promise<SegmentDescription[]> {
     for (const { segment } of cut.segments) await this.#files.sync(segment);
     return cut.segments.map(({ segment, description }) => ({
       ...description,
@@ -365,7 +368,14 @@ export class SegmentedLog implements TailOwner {
     this.exclusive(() => this.#files.removeObsolete()).catch(this.#resources.onFailure);
   }
 
-  /** Removes files left over by the previous process. */
+  /** Waits a few seconds at most, because a snapshot transfer may keep the files of dropped segments for hours. */
+  async droppedFilesRemoved(): Promise<void> {
+    for (let ms = 0; ms < REMOVAL_WAIT_MS && this.#files.hasDroppedSegments && !this.#isClosed; ms += REMOVAL_CHECK_MS)
+      await sleep(this.#resources.timers, REMOVAL_CHECK_MS);
+    await this.exclusive(() => Promise.resolve());
+  }
+
+  /** Removes files left over by the previous process or by an abandoned copy. */
   async tidy(): Promise<void> {
     if (!this.#isClosed) await this.exclusive(() => this.#files.tidy());
   }
@@ -557,7 +567,8 @@ export class SegmentedLog implements TailOwner {
     });
   }
 
-  #dropBelow(offset: number): void {
+  /** Drops the whole segments below `offset`, and moves neither the log start nor the common start. */
+  dropBelow(offset: number): void {
     while (this.#segments.length > 0 && this.#segments[0]!.nextOffset <= offset) this.#drop(this.#segments.shift()!);
     this.#releaseDropped();
   }

@@ -34,8 +34,7 @@ import {
 } from './scrub-peers.ts';
 import { FINISHED, ScrubPosition } from './scrub-position.ts';
 
-/** Limits on the range that one digest covers. */
-const RANGE_BYTES_MAX = 4 * 1024 * 1024;
+/** The longest time that the range of one digest may take to read. */
 const RANGE_SECONDS_MAX = 10;
 /** The first pass begins this long after the start, if the interval is not shorter. */
 const FIRST_PASS_MS = 30_000;
@@ -261,7 +260,9 @@ export class Scrubber {
 
   async #replica(target: ScrubTarget, row: ScrubRow, isFullSpeed: boolean): Promise<void> {
     const { log, group } = target;
-    const rangeBytes = Math.min(RANGE_BYTES_MAX, this.#options.bytesPerSecond * RANGE_SECONDS_MAX);
+    const { budgets } = this.#options.resources;
+    const rangeBytes = Math.min(budgets.scrubRangeBytes, this.#options.bytesPerSecond * RANGE_SECONDS_MAX);
+    if (log.segments.some(({ sizeBytes }) => sizeBytes > rangeBytes)) budgets.filled('scrubRangeBytes');
     // Followers rely on the leader's digest requests, so batches missing from these files would go unchecked.
     if (isLed(target)) await log.writeOutNow();
     let isWhole = true;

@@ -13,11 +13,18 @@ export interface ColdLog extends TieredPartition {
   readonly extents: readonly TierEntry[];
 }
 
+export interface ColdWaiter {
+  /** While true, the load may evict what other readers have left unread. */
+  isWaiting(): boolean;
+  /** A read would now return records from memory, or an error. It may be omitted once the waiter has stopped waiting. */
+  ready(): void;
+}
+
 export interface ColdReader {
   /** Rejects with an ObjectStoreError, or a PartitionDamageError if the list is missing or corrupt. */
   open(log: TieredPartition, list: ExtentList): Promise<readonly TierEntry[]>;
   /** Prefetches the data for a {@link read} at this offset. */
-  prepare(log: ColdLog, extent: TieredExtent, offset: number): void;
+  prepare(log: ColdLog, extent: TieredExtent, offset: number, waiter?: ColdWaiter): void;
   /**
    * Reads up to `maxBytes` of one extent (at least one batch if `atLeastOne`), from the batch containing `offset`.
    * Undefined if the object no longer exists. Rejects with an ObjectStoreError, or a PartitionDamageError if corrupt.

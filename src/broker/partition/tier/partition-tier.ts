@@ -269,6 +269,11 @@ export class PartitionTier implements TierablePartition {
     return (await this.#propose({ kind: 'released', timeMs: nextTimeMs(), to })).kind === 'applied';
   }
 
+  /** For tiered records that this replica has dropped already, so there is nothing to confirm. */
+  releaseAgain(to: number): void {
+    void this.#propose({ kind: 'released', timeMs: this.#options.nextTimeMs(), to });
+  }
+
   /** Moves the log start to where all replicas have local records, then drops all extents. */
   #giveUp(): void {
     if (this.#isProposing) return;

@@ -13,7 +13,7 @@ import type { TimestampAndOffset } from '../timestamp-lookup.ts';
 import { findByTimestamp, findMaxTimestamp } from '../timestamp-lookup.ts';
 import type { BackupRecords } from './backup-records.ts';
 import { type ColdPart, type ColdPlace, extentParts, ListWindows, withExtents } from './cold-places.ts';
-import type { ColdLog, ColdReader } from './cold-reader.ts';
+import type { ColdLog, ColdReader, ColdWaiter } from './cold-reader.ts';
 import type { TieredReplica } from './stored-parts.ts';
 import { type StoredPart, storedParts, untieredParts } from './stored-parts.ts';
 import { type TierEntry, type TieredPartition, tieredKey } from './tiered-extent.ts';
@@ -99,21 +99,22 @@ export class TieredLog implements ColdLog {
   }
 
   /** Prefetches the data for a {@link read} at this offset. Returns false if no remote read is needed. */
-  prepare(offset: number): boolean {
+  prepare(offset: number, waiter?: ColdWaiter): boolean {
     const { log } = this.#replica;
     if (offset < log.startOffset || offset >= log.localStartOffset) return false;
     try {
       const place = this.#placeOf(offset);
-      if (place === undefined) return true;
-      if (place.extent.isList) {
+      if (place === undefined) waiter?.ready();
+      else if (place.extent.isList) {
         this.#windows.find(place, offset).then(
-          ({ reader, log, extent }) => reader.prepare(log, extent, offset),
-          () => undefined,
+          ({ reader, log, extent }) => reader.prepare(log, extent, offset, waiter),
+          () => waiter?.ready(),
         );
-      } else place.reader.prepare(place.log, place.extent, offset);
+      } else place.reader.prepare(place.log, place.extent, offset, waiter);
     } catch (error) {
       // The read itself will report the error.
       if (!(error instanceof ObjectStoreError)) throw error;
+      waiter?.ready();
     }
     return true;
   }

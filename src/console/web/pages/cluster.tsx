@@ -38,8 +38,10 @@ const CATCH_UPS: readonly Column<Data['catchUps'][number]>[] = [
     title: 'Left',
     class: 'r',
     width: 116,
-    cell: ({ leftMs, entriesBehind }) =>
-      leftMs === undefined ? (
+    cell: ({ leftMs, entriesBehind, uncopiedBytes }) =>
+      uncopiedBytes !== undefined ? (
+        sizeText(uncopiedBytes)
+      ) : leftMs === undefined ? (
         counted(entriesBehind, 'entry', 'entries')
       ) : (
         <About>{duration(Math.max(1000, leftMs), 1)}</About>

@@ -2,11 +2,13 @@
  * One run of an export: from reading the table's watermark until another exporter, a recovery or an operator command
  * ends it. Files are written as records arrive, and are appended together with the next watermark.
  */
+
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest } from '../../../iceberg/export-table.ts';
 import { assert } from '../../../std/assert.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { eraOf } from '../../../std/term-era.ts';
+import type { WorkBudgets } from '../../../std/work-budgets.ts';
 import type { RecordSlice } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import type { ExportCounters } from './export-status.ts';
@@ -18,10 +20,6 @@ import type { TableAppender } from './table-appender.ts';
 import type { TableWriter, WrittenFiles } from './table-writer.ts';
 import type { PartitionPosition, RecordSource, TopicCursor } from './topic-cursor.ts';
 
-/** Records are read and encoded in tasks of this size. */
-const TASK_BYTES = 16 * 1024 * 1024;
-/** During a backlog, files are appended at this total size or after the commit interval. */
-const APPEND_BYTES = 128 * 1024 * 1024;
 const LAST_COMMITS_MAX = 10;
 
 export interface Moment {
@@ -44,6 +42,7 @@ export interface ExportRunOptions {
   readonly openRejects: (current: ExportWatermark) => Promise<RejectsTable | undefined>;
   readonly identity: ExporterIdentity;
   readonly clock: Clock;
+  readonly budgets: WorkBudgets;
   readonly counters: ExportCounters;
   readonly commitIntervalMs: () => number;
 }
@@ -105,7 +104,7 @@ export class ExportRun {
     completeAt: Moment | undefined,
   ): Promise<'more' | 'done' | 'overtaken' | 'recovered'> {
     if (this.#append !== undefined && (await this.#settle(this.#append)) === 'overtaken') return 'overtaken';
-    const { source, clock, counters, commitIntervalMs } = this.#options;
+    const { source, clock, budgets, counters, commitIntervalMs } = this.#options;
     const ends = new Map(positions.map(({ partition, endOffset }) => [partition, endOffset]));
     if (await this.#isRecovered((partition, { offset }) => offset > (ends.get(partition) ?? offset)))
       return 'recovered';
@@ -114,7 +113,7 @@ export class ExportRun {
     counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.pending.certain);
     if (this.#files.length === 0) this.#readMs = clock.monotonicMs();
     const cursor = this.#cursor.copy();
-    const slices = await cursor.take(source, positions, TASK_BYTES);
+    const slices = await cursor.take(source, positions, budgets.exportTaskBytes);
     const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)?.epoch ?? 0);
     if (await this.#isRecovered((partition, { epoch }) => epoch >= 0 && eraAfter(partition) > eraOf(epoch))) {
       return 'recovered';
@@ -130,7 +129,8 @@ export class ExportRun {
     const isBehind = cursor.lag(positions) > 0;
     if (!isBehind && completeAt !== undefined) this.#completeUntil = completeAt;
     const isDue = clock.monotonicMs() - this.#appendedMs >= commitIntervalMs();
-    const isMuch = this.#files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= APPEND_BYTES;
+    const isMuch = this.#files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= budgets.exportAppendBytes;
+    if (isBehind && slices.length > 0) budgets.filled(isMuch ? 'exportAppendBytes' : 'exportTaskBytes');
     if (this.#hasMoved && (!isBehind || isDue || isMuch)) {
       this.#append = this.#newAppend(cursor);
       if ((await this.#settle(this.#append)) === 'overtaken') return 'overtaken';

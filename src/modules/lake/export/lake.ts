@@ -47,7 +47,7 @@ export interface LakeOptions {
   readonly encoder: Encoder;
   /** Undefined if this broker has no schema registry. */
   readonly registry?: RegistryClient | undefined;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   readonly log: Log;
   /** The topics that this broker should export now. */
   topics(): readonly ExportedTopic[];

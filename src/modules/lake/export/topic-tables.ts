@@ -9,6 +9,7 @@ import type { Clock, Random } from '../../../std/environment.ts';
 import { toHex } from '../../../std/hex.ts';
 import type { Log } from '../../../std/log.ts';
 import type { TableSettings } from '../../../std/table-settings.ts';
+import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import { ColumnReplacer } from './column-replacer.ts';
 import type { Encoder, RowFormat, TableMode } from './encoder.ts';
 import { JsonLayout } from './encoding/json-layout.ts';
@@ -71,6 +72,7 @@ export interface TopicTablesOptions {
   readonly countRows: (kind: TableKind) => Promise<RowCount>;
   readonly encoder: Encoder;
   readonly clock: Clock;
+  readonly budgets?: WorkBudgets | undefined;
   readonly random: Random;
   readonly log: Log;
 }
@@ -195,6 +197,7 @@ export class TopicTables {
         },
         identity,
         clock,
+        budgets: budgetsOf(this.#options),
         counters,
         commitIntervalMs: () => settings().commitIntervalMs,
       },

@@ -1,8 +1,10 @@
 /** Serves the backup leader's requests to capture and upload the partitions that this broker leads. */
+
 import pMap from 'p-map';
 import { RECORD_BATCH_HEADER_BYTES } from '../../../kafka-protocol/record-batch.ts';
 import type { Environment } from '../../../std/environment.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
+import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import {
@@ -24,17 +26,13 @@ import type { Extent, ObjectRange } from './point.ts';
 /** Bounds the memory of states that are not in a pack yet. */
 const CAPTURED_AT_ONCE = 200;
 const COMPARED_AT_ONCE = 16;
-/** After this time the point is created with what is uploaded. The rest follows in later rounds. */
-const UPLOAD_MS = 45_000;
-/** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
-const WHOLE_OBJECTS_MAX = 8;
 const LATE = 'There was too much to upload at a time';
 const COMPACTED = 'It was compacted meanwhile';
 /** The most tiered objects in one response. */
 const TIERED_MAX = 50_000;
 
 export interface PartitionUploadsOptions extends DataUploadsOptions {
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   find(partition: PartitionId): PartitionSource | undefined;
 }
 
@@ -87,12 +85,14 @@ class UnreadableError extends Error {
 
 export class PartitionUploads {
   readonly #options: PartitionUploadsOptions;
+  readonly #budgets: WorkBudgets;
   #round: Round | undefined;
   /** Partitions verified to continue their backup. Once is enough, because a rollback restarts the process. */
   readonly #continuing = new Set<string>();
 
   constructor(options: PartitionUploadsOptions) {
     this.#options = options;
+    this.#budgets = budgetsOf(options.environment);
   }
 
   async capture({ round: id, number, partitions, isSecond }: CaptureRequest): Promise<CaptureResponse> {
@@ -118,7 +118,7 @@ export class PartitionUploads {
   async upload({ round: id, partitions }: UploadRequest): Promise<UploadResponse> {
     const round = this.#round;
     if (round?.id !== id) throw new Error('Another backup round has started');
-    const untilMs = this.#options.environment.clock.monotonicMs() + UPLOAD_MS;
+    const untilMs = this.#options.environment.clock.monotonicMs() + this.#budgets.backupUploadMs;
     const answers: (UploadedPartition | string)[] = partitions.map(() => LATE);
     // Smallest first, so that a large upload does not starve the others.
     const bySize = partitions
@@ -218,8 +218,9 @@ export class PartitionUploads {
     const { logStartOffset, logEndOffset: to } = log;
     if (logStartOffset === to) return { state, extents: [] };
     const { objectBytes } = this.#options.rules;
-    const takesAll =
-      question.prefersWhole === true && source.sizeBetween(logStartOffset, to) <= WHOLE_OBJECTS_MAX * objectBytes;
+    const wholeBytesMax = this.#budgets.backupWholeObjects * objectBytes;
+    const takesAll = question.prefersWhole === true && source.sizeBetween(logStartOffset, to) <= wholeBytesMax;
+    if (question.prefersWhole === true && !takesAll) this.#budgets.filled('backupWholeObjects');
     const from = question.from ?? (takesAll ? logStartOffset : source.offsetBefore(to, objectBytes));
     const tiered = this.#tieredBefore(round, source, capture, { from, newestTiered: question.newestTiered });
     if (tiered === undefined && from === to) return { state, extents: [] };
@@ -233,7 +234,10 @@ export class PartitionUploads {
       const fromLog = kept.at(-1)?.next ?? Math.min(first, extents[0]?.base ?? first);
       if (isOlder && isCompacted(source, fromLog)) return COMPACTED;
       const isWhole = extents.length === 0 || extents.at(-1)!.next === to;
-      if (!isWhole) return { extents };
+      if (!isWhole) {
+        this.#budgets.filled('backupUploadMs');
+        return { extents };
+      }
       // False if the log start has moved past the tiered objects meanwhile.
       const isJoined = (extents[0]?.base ?? to) === first;
       return { state, extents, ...(tiered !== undefined && isJoined ? { tiered } : {}) };
@@ -280,6 +284,7 @@ export class PartitionUploads {
       }
       const { base, next, content, sizeBytes } = records;
       at = next;
+      if (at < to) this.#budgets.filled('backupObject');
       const last = extents.at(-1);
       if (sizeBytes > 0) {
         // In a pack, the rest of a large upload would keep its neighbors out of lists.

@@ -19,7 +19,7 @@
  * with their predecessors (both in `extent-codec.ts`). Sizes and positions are uvarints, an object's size one for each of its
  * halves. The schemas are optional.
  *
- * A row has the contents of a snapshot transfer to an empty follower (`partition/catch-up-source.ts`): the batches and
+ * A row has the contents of a snapshot transfer to an empty follower (`partition/copy/catch-up-source.ts`): the batches and
  * the state. A restore must set the state's log start to {@link firstOffset}.
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
@@ -63,7 +63,7 @@ export interface PointRow {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly logEndOffset: number;
-  /** Encoded by `partition/catch-up-codec.ts`. */
+  /** Encoded by `partition/copy/catch-up-codec.ts`. */
   readonly state: ObjectRange;
   /**
    * Ordered and contiguous. One that is not a list ends at the log end, and any after it were uploaded for a later

@@ -7,6 +7,7 @@ import { testBatch } from '../../../../test/support/partition-fixture.ts';
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
 import type { LogRead } from '../../../broker/partition/log/segmented-log.ts';
 import { storedBaseOffset, storedNextOffset } from '../../../broker/partition/log/stored-batch.ts';
+import { withExtents } from '../../../broker/partition/tier/cold-places.ts';
 import { type TieredExtent, tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { Pace } from '../../../std/pace.ts';
@@ -162,12 +163,72 @@ describe('BucketReader', () => {
     const fixture = new Fixture({ objectBytes: 2_000, chunkBytes: 3_000, limitBytes: 6_000 });
     const { log, time, reader } = fixture;
     await fixture.fill(Array.from({ length: 300 }, () => testBatch({ valueBytes: 200 })));
-    const reads = log.extents.map((extent) =>
-      reader.read(log, extent, extent.base, { maxBytes: 10_000, atLeastOne: true }),
-    );
-    const results = await time.settle(Promise.all(reads));
-    expect(results.map((read) => read!.nextOffset)).toEqual(log.extents.map(({ next }) => next));
+    const scan = async (extent: TieredExtent): Promise<number> => {
+      let sizeBytes = 0;
+      for (let offset = extent.base; offset < extent.next; ) {
+        const read = (await reader.read(log, extent, offset, { maxBytes: 10_000, atLeastOne: true }))!;
+        offset = read.nextOffset;
+        sizeBytes += read.sizeBytes;
+      }
+      return sizeBytes;
+    };
+    expect(await time.settle(Promise.all(log.extents.map(scan)))).toEqual(log.extents.map((each) => each.sizeBytes));
     expect(fixture.usedBytesMax).toBeLessThanOrEqual(6_000);
+  });
+
+  it('finishes every replay, with few repeated bytes, however many readers share a cache', async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        fc.integer({ min: 1, max: 40 }),
+        fc.integer({ min: 2_000, max: 40_000 }),
+        fc.constantFrom([100], [700], [100, 700], [2_500]),
+        async (readers, limitBytes, sizes) => {
+          const fixture = new Fixture({ objectBytes: 20_000, chunkBytes: 3_000, limitBytes });
+          const { log, time, reader, bucket } = fixture;
+          for (let count = 0; count < readers; count++) {
+            const length = Math.floor(15_000 / sizes.at(-1)!);
+            await fixture.fill(Array.from({ length }, (_, at) => testBatch({ valueBytes: sizes[at % sizes.length]! })));
+          }
+          let downloadedBytes = 0;
+          bucket.onRead = (_, sizeBytes) => {
+            downloadedBytes += sizeBytes;
+          };
+          const scan = async (extent: TieredExtent): Promise<void> => {
+            const alone = withExtents(log, [extent]);
+            for (let offset = extent.base; offset < extent.next; )
+              offset = (await reader.read(alone, extent, offset, { maxBytes: 1_000, atLeastOne: true }))!.nextOffset;
+          };
+          await time.settle(Promise.all(log.extents.map(scan)));
+          expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
+          expect(fixture.usedBytesMax).toBeLessThanOrEqual(Math.max(limitBytes, 3_000));
+          await time.runFor(10_000);
+          expect(fixture.chunks.usedBytes).toBeLessThanOrEqual(limitBytes);
+        },
+      ),
+      { seed: 1, numRuns: 40 },
+    );
+  });
+
+  it('gives a reader its turn while others keep reading the chunks that fill the cache', async () => {
+    const fixture = new Fixture({ objectBytes: 2_000, chunkBytes: 3_000, limitBytes: 6_000 });
+    const { log, time, reader, chunks } = fixture;
+    for (let count = 0; count < 3; count++)
+      await fixture.fill(Array.from({ length: 9 }, () => testBatch({ valueBytes: 200 })));
+    const peek = (extent: TieredExtent) => reader.read(log, extent, extent.base + 1, { maxBytes: 1, atLeastOne: true });
+    const [first, second, third] = log.extents.filter(({ sizeBytes }) => sizeBytes > 2_000);
+    for (const extent of [first!, second!]) await time.settle(peek(extent));
+    let isServed = false;
+    void peek(third!).then(() => {
+      isServed = true;
+    });
+    let blockedMs = 0;
+    for (let turn = 0; turn < 8 && !isServed; turn++) {
+      void Promise.all([peek(first!), peek(second!)]);
+      await time.runFor(500);
+      blockedMs = Math.max(blockedMs, chunks.blockedMs);
+    }
+    expect(isServed).toBe(true);
+    expect(blockedMs).toBeGreaterThan(1_000);
   });
 
   it('fetches again after corruption in transit, and never serves corrupt data', async () => {
@@ -211,9 +272,12 @@ describe('BucketReader', () => {
     const { bucket, chunks, time } = new Fixture();
     bucket.change('object', Buffer.alloc(30_000));
     const placeOf = (index: number) => ({ key: 'object', from: 1_000 * index, to: 1_000 * (index + 1) });
-    for (let index = 0; index < 20; index++) chunks.readAhead(placeOf(index));
+    for (let index = 0; index < 20; index++) {
+      chunks.readAhead(placeOf(index), 30_000);
+      await time.runFor(100);
+    }
     await time.runFor(60_000);
-    chunks.readAhead(placeOf(25));
+    chunks.readAhead(placeOf(25), 30_000);
     await time.runFor(1_000);
     expect(chunks.has(placeOf(25))).toBe(true);
   });

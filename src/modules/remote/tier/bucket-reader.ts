@@ -17,22 +17,27 @@ import {
   storedNextOffset,
   storedSizeBytes,
 } from '../../../broker/partition/log/stored-batch.ts';
-import type { ColdLog, ColdReader } from '../../../broker/partition/tier/cold-reader.ts';
+import type { ColdLog, ColdReader, ColdWaiter } from '../../../broker/partition/tier/cold-reader.ts';
 import type { TieredExtent, TieredPartition } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { TimestampAndOffset } from '../../../broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
+import { entryOf } from '../../../std/entry-of.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { Histogram } from '../../../std/histogram.ts';
 import { positionAt } from '../../../std/offset-range.ts';
+import { budgetsOf, type WorkBudget, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { ChunkCache } from './chunk-cache.ts';
 import { ExtentIndex } from './extent-index.ts';
-import { ExtentWindow, ObjectGoneError, type TieredObject } from './extent-window.ts';
+import { ExtentWindow, LapsedError, ObjectGoneError, type TieredObject } from './extent-window.ts';
 
 export interface BucketReaderOptions extends Pick<ColdReader, 'open'> {
   readonly chunks: ChunkCache;
   keyOf(log: TieredPartition, extent: TieredExtent): string;
   readonly chunkBytes: number;
+  /** The name of `chunkBytes`, unless it is that of tiered storage. */
+  readonly chunkBudget?: WorkBudget;
   readonly clock: Clock;
+  readonly budgets?: WorkBudgets | undefined;
 }
 
 export interface ReadLimit {
@@ -43,10 +48,10 @@ export interface ReadLimit {
 /** Where a read begins. `run` counts the sequential reads before it. */
 interface Position extends BatchStart {
   readonly run: number;
+  /** Since when its first batch was being loaded. */
+  readonly missedMs?: number;
 }
 
-/** The same limit as for local files. A first batch may exceed it. */
-const READ_BYTES_MAX = 2 ** 20;
 /**
  * The largest buffer, unless a batch needs more. The C library maps larger allocations each time (see
  * allocator-environment.ts), which would dominate the cost of a read.
@@ -61,13 +66,15 @@ const POSITIONS_MAX = 10_000;
 
 export class BucketReader implements ColdReader {
   readonly open: ColdReader['open'];
-  /** A hit is a read whose first chunk was cached. */
+  /** A hit is a read whose first batch was cached. */
   hits = 0;
   misses = 0;
   readonly readMs = new Histogram();
   readonly #options: BucketReaderOptions;
-  /** Reads in flight, shared between identical requests. */
-  readonly #reads = new Map<string, Promise<LogRead | undefined>>();
+  /** Reads in flight, by key and offset, and then by limit. Identical requests share them. */
+  readonly #reads = new Map<string, Map<string, Promise<LogRead | undefined>>>();
+  /** Who waits for each batch that is being prepared, by key and offset. */
+  readonly #waiters = new Map<string, Set<ColdWaiter>>();
   /** Where consumers may resume, by key and offset. Least recently used first. */
   readonly #positions = new Map<string, Position>();
 
@@ -76,29 +83,35 @@ export class BucketReader implements ColdReader {
     this.open = options.open;
   }
 
-  prepare(log: ColdLog, extent: TieredExtent, offset: number): void {
+  prepare(log: ColdLog, extent: TieredExtent, offset: number, waiter?: ColdWaiter): void {
     const object = this.#objectOf(log, extent);
-    this.#find(object, offset).then(
-      ({ position }) => this.#options.chunks.prepare(this.#windowOf(object).placeOf(position)),
-      // The read reports the error.
-      () => undefined,
-    );
+    const id = `${object.key} ${offset}`;
+    // It may be finding out about an error, which takes longer than a Fetch request waits.
+    if (this.#reads.has(id)) return waiter?.ready();
+    const known = this.#waiters.get(id);
+    const waiters = known ?? new Set();
+    for (const each of waiters) if (!each.isWaiting()) waiters.delete(each);
+    if (waiter !== undefined) waiters.add(waiter);
+    if (known !== undefined) return;
+    this.#waiters.set(id, waiters);
+    const end = (error?: unknown): void => {
+      this.#waiters.delete(id);
+      // The read reports any other error.
+      if (!(error instanceof LapsedError)) for (const each of waiters) each.ready();
+    };
+    this.#loadFirst(object, offset, () => [...waiters].some((each) => each.isWaiting())).then(() => end(), end);
   }
 
   read(log: ColdLog, extent: TieredExtent, offset: number, limit: ReadLimit): Promise<LogRead | undefined> {
     const object = this.#objectOf(log, extent);
-    const id = `${object.key} ${offset} ${limit.maxBytes} ${limit.atLeastOne}`;
-    let read = this.#reads.get(id);
-    if (read === undefined) {
-      const { clock } = this.#options;
-      const beganAtMs = clock.monotonicMs();
-      read = this.#checked(object, () => this.#read(log, object, offset, limit)).finally(() => {
-        this.#reads.delete(id);
-        this.readMs.observe(clock.monotonicMs() - beganAtMs);
-      });
-      this.#reads.set(id, read);
-    }
-    return read;
+    const [id, limitId] = [`${object.key} ${offset}`, `${limit.maxBytes} ${limit.atLeastOne}`];
+    const reads = entryOf(this.#reads, id, () => new Map());
+    return entryOf(reads, limitId, () =>
+      this.#checked(object, () => this.#read(log, object, offset, limit)).finally(() => {
+        reads.delete(limitId);
+        if (reads.size === 0) this.#reads.delete(id);
+      }),
+    );
   }
 
   findByTimestamp(
@@ -127,17 +140,34 @@ export class BucketReader implements ColdReader {
     }
   }
 
+  async #loadFirst(object: TieredObject, offset: number, isAwaited?: () => boolean): Promise<Position> {
+    const { chunks, chunkBytes, clock } = this.#options;
+    const window = new ExtentWindow(chunks, object, chunkBytes, isAwaited);
+    const beganMs = clock.monotonicMs();
+    const found = await this.#find(object, offset, window);
+    if (window.hasBatch(found.position)) return found;
+    const start = { missedMs: beganMs, ...found };
+    this.#remember(`${object.key} ${offset}`, start);
+    await window.load(start.position, storedSizeBytes(await window.header(start.position, start.baseOffset), 0));
+    return start;
+  }
+
   async #read(log: ColdLog, object: TieredObject, offset: number, limit: ReadLimit): Promise<LogRead> {
-    const start = await this.#find(object, offset);
+    const { missedMs, ...start } = await this.#loadFirst(object, offset);
+    if (missedMs === undefined) this.hits++;
+    else {
+      this.misses++;
+      this.#remember(`${object.key} ${offset}`, start);
+    }
+    this.readMs.observe(missedMs === undefined ? 0 : this.#options.clock.monotonicMs() - missedMs);
     const window = this.#windowOf(object);
-    const { chunks } = this.#options;
-    const place = window.placeOf(start.position);
-    if (chunks.has(place)) this.hits++;
-    else this.misses++;
-    chunks.prepare(place);
-    this.#readAhead(log, object, start);
-    const { read, position } = await collect(window, log.epochs, start, limit);
+    const budgets = budgetsOf(this.#options);
+    const bytesMax = Math.min(limit.maxBytes, budgets.remoteReadBytes);
+    const { read, position } = await collect(window, log.epochs, start, { ...limit, bytesMax });
     window.didRead(start.position, position);
+    this.#readAhead(log, object, { ...start, position });
+    if (position < object.extent.sizeBytes && bytesMax < limit.maxBytes) budgets.filled('remoteReadBytes');
+    if (position > this.#options.chunkBytes) budgets.filled(this.#options.chunkBudget ?? 'remoteChunk');
     if (read.sizeBytes > 0)
       this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1 });
     return read;
@@ -150,19 +180,19 @@ export class BucketReader implements ColdReader {
     timestampMs: number,
   ): Promise<TimestampAndOffset | undefined> {
     const { extent } = object;
-    const index = await this.#indexOf(object);
+    const window = this.#lookupWindowOf(object);
+    const index = await this.#indexOf(object, window);
     const starts = [index.beforeTimestamp(timestampMs), index.beforeOffset(Math.max(from, extent.base))];
     let { position, baseOffset } = starts[0]!.position > starts[1]!.position ? starts[0]! : starts[1]!;
-    const window = this.#lookupWindowOf(object);
     while (position < extent.sizeBytes) {
       const header = await window.header(position, baseOffset);
-      const sizeBytes = storedSizeBytes(header.bytes, header.at);
-      const next = storedNextOffset(header.bytes, header.at);
-      if (next > from && storedMaxTimestampMs(header.bytes, header.at) >= timestampMs) {
-        const { bytes, at } = await window.view(position, sizeBytes);
-        const flaw = batchFlaw(bytes, at, { offset: baseOffset, gapsTo: window.gapsTo }, epochs);
+      const sizeBytes = storedSizeBytes(header, 0);
+      const next = storedNextOffset(header, 0);
+      if (next > from && storedMaxTimestampMs(header, 0) >= timestampMs) {
+        const { bytes } = await window.view(position, sizeBytes);
+        const flaw = batchFlaw(bytes, 0, { offset: baseOffset, gapsTo: window.gapsTo }, epochs);
         if (flaw !== undefined) throw window.damage(position, flaw);
-        const found = findInStoredBatch(bytes, at, timestampMs, from);
+        const found = findInStoredBatch(bytes, 0, timestampMs, from);
         if (found !== undefined) return found;
       }
       window.didRead(position, position + sizeBytes);
@@ -173,26 +203,25 @@ export class BucketReader implements ColdReader {
   }
 
   /** The batch that contains `offset`. */
-  async #find(object: TieredObject, offset: number): Promise<Position> {
+  async #find(object: TieredObject, offset: number, window: ExtentWindow): Promise<Position> {
     const { key, extent } = object;
     const id = `${key} ${offset}`;
     const known = this.#positions.get(id);
     if (known !== undefined) return known;
     // A consumer that starts at the first record usually reads on, so read ahead at once.
     if (offset <= extent.base) return { position: 0, baseOffset: extent.base, run: 1 };
-    const index = await this.#indexOf(object);
-    const found = { ...(await this.#windowOf(object).find(offset, index.beforeOffset(offset))), run: 0 };
+    const index = await this.#indexOf(object, window);
+    const found = { ...(await window.find(offset, index.beforeOffset(offset))), run: 0 };
     this.#remember(id, found);
     return found;
   }
 
-  async #indexOf(object: TieredObject): Promise<ExtentIndex> {
-    const { key, extent } = object;
-    const { base, sizeBytes, indexBytes } = extent;
+  async #indexOf(object: TieredObject, window: ExtentWindow): Promise<ExtentIndex> {
+    const { base, sizeBytes, indexBytes } = object.extent;
     if (indexBytes === 0) return new ExtentIndex(base);
     try {
-      const bytes = await this.#options.chunks.get({ key, from: sizeBytes, to: sizeBytes + indexBytes });
-      if (bytes === undefined) throw new ObjectGoneError(`${key} is missing`);
+      const bytes = copyOf((await window.view(sizeBytes, indexBytes)).bytes);
+      window.didRead(sizeBytes, sizeBytes + indexBytes);
       return new ExtentIndex(await this.#firstOffsetOf(object), bytes);
     } catch (error) {
       if (error instanceof PartitionDamageError) return new ExtentIndex(base);
@@ -204,8 +233,7 @@ export class BucketReader implements ColdReader {
   async #firstOffsetOf(object: TieredObject): Promise<number> {
     const { extent, gapsTo } = object;
     if (extent.base >= gapsTo || extent.sizeBytes === 0) return extent.base;
-    const { bytes, at } = await this.#lookupWindowOf(object).header(0, extent.base);
-    return storedBaseOffset(bytes, at);
+    return storedBaseOffset(await this.#lookupWindowOf(object).header(0, extent.base), 0);
   }
 
   /** Remembers where the consumer's next read will probably start. */
@@ -228,20 +256,14 @@ export class BucketReader implements ColdReader {
   #readAhead(log: ColdLog, { extent }: TieredObject, { position, run }: Position): void {
     const { chunks, chunkBytes } = this.#options;
     let leftBytes = Math.min(run, CHUNKS_AHEAD_MAX) * chunkBytes;
-    if (leftBytes === 0) return;
     const first = positionAt(log.extents, extent.base);
-    for (let at = first; at < Math.min(log.extents.length, first + OBJECTS_AHEAD_MAX); at++) {
+    for (let at = first; leftBytes > 0 && at < Math.min(log.extents.length, first + OBJECTS_AHEAD_MAX); at++) {
       const ahead = at === first ? extent : log.extents[at]!;
       if (ahead.isList) return;
-      const window = this.#windowOf(this.#objectOf(log, ahead));
-      let from = at === first ? window.placeOf(position).to : 0;
-      while (from < window.endPosition) {
-        if (leftBytes <= 0) return;
-        const place = window.placeOf(from);
-        chunks.readAhead(place);
-        leftBytes -= place.to - place.from;
-        from = place.to;
-      }
+      const from = at === first ? position : 0;
+      const to = Math.min(from + leftBytes, ahead.sizeBytes);
+      chunks.readAhead({ key: this.#options.keyOf(log, ahead), from, to }, ahead.sizeBytes);
+      leftBytes -= to - from;
     }
   }
 
@@ -258,12 +280,12 @@ export class BucketReader implements ColdReader {
   }
 }
 
-/** Returns batches from `start` on, and the position after them. */
+/** Returns batches from `start` on, and the position after them. Only the first can take it beyond `bytesMax`. */
 async function collect(
   window: ExtentWindow,
   epochs: EpochTable,
   start: BatchStart,
-  { maxBytes, atLeastOne }: ReadLimit,
+  { maxBytes, atLeastOne, bytesMax }: ReadLimit & { readonly bytesMax: number },
 ): Promise<{ read: LogRead; position: number }> {
   const pieces: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -272,38 +294,37 @@ async function collect(
     const isFirst = sizeBytes === 0;
     if (!isFirst && !window.has(position, BATCH_HEADER_BYTES)) break;
     const header = await window.header(position, nextOffset);
-    const batchBytes = storedSizeBytes(header.bytes, header.at);
+    const batchBytes = storedSizeBytes(header, 0);
     if (isFirst) {
       if (batchBytes > maxBytes && !atLeastOne) break;
-    } else if (sizeBytes + batchBytes > Math.min(maxBytes, READ_BYTES_MAX) || !window.has(position, batchBytes)) break;
+    } else if (sizeBytes + batchBytes > bytesMax || !window.has(position, batchBytes)) break;
     const view = await window.view(position, batchBytes);
-    const roomBytes = Math.max(batchBytes, Math.min(maxBytes, READ_BYTES_MAX, sizeBytes + PIECE_BYTES) - sizeBytes);
+    const roomBytes = Math.max(batchBytes, Math.min(bytesMax, sizeBytes + PIECE_BYTES) - sizeBytes);
     const expected = { offset: nextOffset, gapsTo: window.gapsTo };
-    const run = intactRun(view.bytes, view.at, roomBytes, expected, epochs);
-    if (run.end === view.at) {
+    const run = intactRun(view.bytes, roomBytes, expected, epochs);
+    if (run.end === 0) {
       // Return the intact batches. The next read reports the corruption.
       if (!isFirst) break;
       throw window.damage(position, run.flaw!);
     }
-    pieces.push(view.isWhole ? view.bytes : copyOf(view.bytes.subarray(view.at, run.end)));
-    sizeBytes += run.end - view.at;
-    position += run.end - view.at;
+    pieces.push(view.isWhole ? view.bytes : copyOf(view.bytes.subarray(0, run.end)));
+    sizeBytes += run.end;
+    position += run.end;
     nextOffset = run.nextOffset;
     if (run.flaw !== undefined) break;
   }
   return { read: { pieces, sizeBytes, nextOffset }, position };
 }
 
-/** Finds whole batches from `from` on, up to `maxBytes` or the first corrupt batch. */
+/** Finds whole batches, up to `maxBytes` or the first corrupt batch. */
 function intactRun(
   bytes: Uint8Array,
-  from: number,
   maxBytes: number,
   { offset, gapsTo }: ExpectedBatch,
   epochs: EpochTable,
 ): { end: number; nextOffset: number; flaw?: string } {
-  const limit = Math.min(bytes.length, from + maxBytes);
-  let end = from;
+  const limit = Math.min(bytes.length, maxBytes);
+  let end = 0;
   let nextOffset = offset;
   while (end + BATCH_HEADER_BYTES <= limit && end + storedSizeBytes(bytes, end) <= limit) {
     const flaw = batchFlaw(bytes, end, { offset: nextOffset, gapsTo }, epochs);

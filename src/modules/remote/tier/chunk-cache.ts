@@ -1,75 +1,96 @@
 /**
- * A shared cache of byte ranges of objects. Each chunk is fetched once, with bounded concurrency.
+ * A shared cache of byte ranges of objects, with bounded concurrency. A reader that waits for room holds none: its load
+ * starts at the first byte that it needs, and the chunks that it has are evictable meanwhile. So readers cannot deadlock.
  *
- * Buffers of evicted chunks are reused, because mapping new memory costs more than filling it. So the result of {@link
- * ChunkCache.get} is valid only until the caller's next await.
- *
- * Requested chunks have priority over read-ahead. A chunk can be evicted once it is read to its end, or has not been
- * requested for a while.
+ * Chunks shrink as readers multiply. While a reader waits, no chunk is renewed, so each gets its turn.
  */
 
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
+import { entryOf } from '../../../std/entry-of.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
+import { budgetsOf } from '../../../std/work-budgets.ts';
 
-export interface ChunkPlace {
+export interface Span {
   readonly key: string;
   readonly from: number;
   /** Exclusive. */
   readonly to: number;
 }
 
+export interface Need extends Span {
+  /** Where the load should end if it may take this many bytes. At least `to`. */
+  endFor(shareBytes: number): number;
+  /** False while nobody waits for the bytes. The load then takes only room that is free, and lapses after a while. */
+  isAwaited(): boolean;
+}
+
+export type LoadOutcome = 'arrived' | 'missing' | 'lapsed';
+
 export interface ChunkCacheOptions {
   readonly store: Pick<ObjectStore, 'location' | 'read'>;
-  readonly environment: Pick<Environment, 'clock' | 'timers'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'budgets'>;
   /** remote.log.manager.fetch.max.bytes.per.second */
   readonly pace: Pace;
   readonly limitBytes: number;
-  /** Size of most chunks. */
+  /** The size of a chunk while there are few readers. */
   readonly chunkBytes: number;
   /** Called after each request to the store. */
   onFetched(error?: unknown): void;
 }
 
-interface Chunk extends ChunkPlace {
-  readonly id: string;
-  /** Resolves to undefined if the object is missing. */
-  readonly arrival: Promise<Uint8Array | undefined>;
-  arrive(bytes: Uint8Array | undefined): void;
-  fail(error: unknown): void;
-  bytes: Uint8Array | undefined;
+interface Chunk extends Span {
+  arrival?: Promise<LoadOutcome>;
+  bytes?: Uint8Array | undefined;
   /** The reusable buffer that may back `bytes`. */
-  memory: Uint8Array | undefined;
-  isRead: boolean;
-  /** An unread chunk is not evicted before this time. */
+  memory?: Uint8Array | undefined;
+  /** `ahead`: no reader has come this far yet. `spent`: its reader has moved on. */
+  use: 'ahead' | 'current' | 'spent';
+  /** A chunk that is not spent is not evicted before this time. */
   keptUntilMs: number;
 }
 
-const REQUESTS_MAX = 8;
+interface WaitingLoad {
+  readonly need: Need;
+  readonly sinceMs: number;
+  awaitedMs: number;
+  settle(outcome: LoadOutcome | Promise<LoadOutcome>): void;
+}
+
+/** The requests in flight may add up to this many full chunks. */
+const FULL_REQUESTS_MAX = 8;
+const REQUESTS_MAX = 32;
+/** A chunk shrinks to no less than this share of its full size. */
+const SHRINK_MAX = 1 / 16;
 /** An active consumer fetches again within this time. */
 const KEEP_MS = 3_000;
-/** After this additional time, a chunk may be evicted for read-ahead too. */
+/** After this additional time, a chunk may be evicted for a load that nobody awaits too. */
 const ABANDONED_MS = 30_000;
+/** How often to look again while loads wait, because a reader can return at any time. */
+const REVIEW_MS = 100;
 /** A request times out after this time plus its transfer time at {@link BYTES_PER_MS}. */
 const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 512;
-const FREE_MAX = REQUESTS_MAX;
 /** Read-ahead may fill the cache up to this share. */
 const AHEAD_SHARE = 0.75;
 
 export class ChunkCache {
   readonly #options: ChunkCacheOptions;
-  /** Least recently used first. */
-  readonly #chunks = new Map<string, Chunk>();
-  /** Fetch queues, in order of priority. */
-  readonly #wanted = new Set<Chunk>();
-  readonly #ahead = new Set<Chunk>();
-  /** Buffers of evicted chunks. */
+  /** Those in flight too. The least recently used comes first. */
+  readonly #chunks = new Set<Chunk>();
+  readonly #byKey = new Map<string, Set<Chunk>>();
+  /** Oldest first. */
+  readonly #waiting = new Set<WaitingLoad>();
+  /** Buffers of evicted chunks, because mapping new memory costs more than filling it. */
   readonly #free: Uint8Array[] = [];
-  #requests = 0;
+  readonly #inFlight = { requests: 0, bytes: 0 };
   #usedBytes = 0;
+  /** The oldest awaited load that found no room at the last review. */
+  #blocked: WaitingLoad | undefined;
+  #isReviewDue = false;
   #timer: TimerHandle | undefined;
+  #shrinkTimer: TimerHandle | undefined;
 
   constructor(options: ChunkCacheOptions) {
     this.#options = options;
@@ -84,198 +105,252 @@ export class ChunkCache {
     return this.#options.limitBytes;
   }
 
-  has(place: ChunkPlace): boolean {
-    return this.#chunks.get(idOf(place))?.bytes !== undefined;
+  /** How long a read has been waiting for room, or 0. */
+  get blockedMs(): number {
+    return this.#blocked === undefined ? 0 : this.#nowMs - this.#blocked.sinceMs;
+  }
+
+  has(span: Span): boolean {
+    const chunks = this.#chunksFrom(span);
+    return endOf(chunks, span) >= span.to && chunks.every(({ bytes }) => bytes !== undefined);
   }
 
   /**
-   * Returns a cached chunk synchronously. Resolves to undefined if the object is missing. Rejects with an
-   * ObjectStoreError, or with a PartitionDamageError if the object is truncated.
+   * The bytes of a span that the cache {@link has}, in pieces. The last one runs on to the end of its chunk. They are
+   * valid only until the caller's next await.
    */
-  get(place: ChunkPlace): Uint8Array | Promise<Uint8Array | undefined> {
-    const chunk = this.#want(place);
-    return chunk.bytes ?? chunk.arrival;
+  piecesOf(span: Span): Uint8Array[] {
+    return this.#chunksFrom(span).map((chunk) => {
+      this.#use(chunk);
+      return chunk.bytes!.subarray(Math.max(0, span.from - chunk.from));
+    });
   }
 
-  /** Starts fetching a chunk that is about to be requested. */
-  prepare(place: ChunkPlace): void {
-    this.#want(place);
+  /**
+   * Brings a span closer to the cache: ask {@link has} afterwards. Rejects with an ObjectStoreError, or with a
+   * PartitionDamageError if the object is truncated.
+   */
+  load(need: Need): Promise<LoadOutcome> {
+    const chunks = this.#chunksFrom(need);
+    if (endOf(chunks, need) >= need.to) return this.#await(chunks);
+    for (const chunk of chunks) chunk.use = 'spent';
+    return new Promise((settle) => {
+      this.#waiting.add({ need, sinceMs: this.#nowMs, awaitedMs: this.#nowMs, settle });
+      this.#reviewSoon();
+    });
   }
 
-  /** Fetches a chunk only if there is spare memory. */
-  readAhead(place: ChunkPlace): void {
-    const id = idOf(place);
-    const known = this.#chunks.get(id);
-    if (known !== undefined) {
-      known.keptUntilMs = this.#keptUntilMs();
-      return;
+  /** Loads the span in full chunks, which may run on to `end`, as far as there is spare memory. */
+  readAhead(span: Span, end: number): void {
+    const { key } = span;
+    const { chunkBytes, limitBytes } = this.#options;
+    if (this.#waiting.size > 0) return;
+    for (let from = span.from; ; ) {
+      from = endOf(this.#chunksFrom({ ...span, from }), { from });
+      if (from >= span.to) return;
+      const to = Math.min(end, from + chunkBytes);
+      if (!this.#hasSlot(to - from) || !this.#makeRoom(to - from, limitBytes * AHEAD_SHARE, ABANDONED_MS)) return;
+      this.#start({ key, from, to }, 'ahead');
     }
-    this.#ahead.add(this.#add(id, place));
-    this.#fetchNext();
   }
 
-  /** Makes a chunk evictable. */
-  didRead(place: ChunkPlace): void {
-    const chunk = this.#chunks.get(idOf(place));
-    if (chunk === undefined || chunk.isRead) return;
-    chunk.isRead = true;
-    if (this.#wanted.size + this.#ahead.size > 0) this.#fetchNext();
+  /** Makes the chunks evictable that end within the span. */
+  didRead({ key, from, to }: Span): void {
+    for (const chunk of this.#byKey.get(key) ?? []) if (chunk.to > from && chunk.to <= to) chunk.use = 'spent';
+    this.#reviewSoon();
   }
 
   /** Evicts all cached chunks of an object. */
   forget(key: string): void {
-    for (const chunk of this.#chunks.values()) if (chunk.key === key && chunk.bytes !== undefined) this.#drop(chunk);
+    for (const chunk of this.#byKey.get(key) ?? []) if (chunk.bytes !== undefined) this.#drop(chunk);
   }
 
-  #want(place: ChunkPlace): Chunk {
-    const id = idOf(place);
-    let chunk = this.#chunks.get(id);
-    if (chunk === undefined) {
-      chunk = this.#add(id, place);
-      this.#wanted.add(chunk);
-      this.#fetchNext();
-      return chunk;
-    }
-    this.#chunks.delete(id);
-    this.#chunks.set(id, chunk);
-    chunk.keptUntilMs = this.#keptUntilMs();
-    chunk.isRead = false;
-    if (this.#ahead.delete(chunk)) {
-      this.#wanted.add(chunk);
-      this.#fetchNext();
-    }
-    return chunk;
+  get #nowMs(): number {
+    return this.#options.environment.clock.monotonicMs();
   }
 
-  #add(id: string, { key, from, to }: ChunkPlace): Chunk {
-    let arrive!: Chunk['arrive'];
-    let fail!: Chunk['fail'];
-    const arrival = new Promise<Uint8Array | undefined>((resolve, reject) => {
-      arrive = resolve;
-      fail = reject;
-    });
-    // The promise may never be awaited.
-    arrival.catch(() => undefined);
-    const keptUntilMs = this.#keptUntilMs();
-    const state = { bytes: undefined, memory: undefined, isRead: false, keptUntilMs };
-    const chunk = { id, key, from, to, arrival, arrive, fail, ...state };
-    this.#chunks.set(id, chunk);
-    return chunk;
+  /** The chunks that cover the span from its start, without a hole, as far as they go. */
+  #chunksFrom({ key, from, to }: Span): Chunk[] {
+    const chunks: Chunk[] = [];
+    for (let position = from; position < to; position = chunks.at(-1)!.to) {
+      let best: Chunk | undefined;
+      for (const chunk of this.#byKey.get(key) ?? [])
+        if (chunk.from <= position && chunk.to > (best?.to ?? position)) best = chunk;
+      if (best === undefined) break;
+      chunks.push(best);
+    }
+    return chunks;
   }
 
-  #keptUntilMs(): number {
-    return this.#options.environment.clock.monotonicMs() + KEEP_MS;
+  #await(chunks: readonly Chunk[]): Promise<LoadOutcome> {
+    for (const chunk of chunks) this.#use(chunk);
+    return (chunks.find(({ bytes }) => bytes === undefined) ?? chunks[0]!).arrival!;
   }
 
-  #fetchNext(): void {
-    while (this.#requests < REQUESTS_MAX) {
-      const [wanted] = this.#wanted;
-      const [ahead] = this.#ahead;
-      const next = wanted ?? ahead;
-      if (next === undefined) return;
-      if (!this.#makeRoom(next.to - next.from, wanted !== undefined)) {
-        if (wanted !== undefined) return;
-        // Skip the read-ahead. A consumer that gets there requests the chunk.
-        this.#ahead.delete(next);
-        this.#chunks.delete(next.id);
-        continue;
-      }
-      this.#wanted.delete(next);
-      this.#ahead.delete(next);
-      void this.#fetch(next);
-    }
+  #use(chunk: Chunk): void {
+    chunk.use = 'current';
+    if (this.#blocked !== undefined) return;
+    chunk.keptUntilMs = this.#nowMs + KEEP_MS;
+    this.#chunks.delete(chunk);
+    this.#chunks.add(chunk);
   }
 
-  /** With `isWanted`, also evicts unread chunks that have not been requested for a while. */
-  #makeRoom(sizeBytes: number, isWanted: boolean): boolean {
-    const { environment } = this.#options;
-    const limitBytes = this.limitBytes * (isWanted ? 1 : AHEAD_SHARE);
-    const nowMs = environment.clock.monotonicMs();
-    const hasRoom = (): boolean => this.#usedBytes === 0 || this.#usedBytes + sizeBytes <= limitBytes;
-    if (hasRoom()) return true;
-    let nextMs = Number.POSITIVE_INFINITY;
-    const unused: Chunk[] = [];
-    for (const chunk of this.#chunks.values()) {
-      if (chunk.bytes === undefined) continue;
-      if (chunk.isRead || chunk.keptUntilMs + ABANDONED_MS <= nowMs) this.#drop(chunk);
-      else if (chunk.keptUntilMs <= nowMs) unused.push(chunk);
-      else nextMs = Math.min(nextMs, chunk.keptUntilMs);
-      if (hasRoom()) return true;
-    }
-    if (!isWanted) return false;
-    for (const chunk of unused) {
-      this.#drop(chunk);
-      if (hasRoom()) return true;
-    }
+  /** Deferred, so that all loads of one Fetch request are known when the first gets its size. */
+  #reviewSoon(): void {
+    if (this.#isReviewDue || this.#waiting.size === 0) return;
+    this.#isReviewDue = true;
+    this.#options.environment.timers.soon(() => this.#review());
+  }
+
+  #review(): void {
+    this.#isReviewDue = false;
+    this.#blocked = undefined;
     this.#timer?.cancel();
-    this.#timer = undefined;
-    if (nextMs < Number.POSITIVE_INFINITY) {
-      this.#timer = environment.timers.after(Math.max(1, nextMs - nowMs), () => this.#fetchNext());
+    const shareBytes = this.#shareBytes();
+    const awaited = new Set([...this.#waiting].filter(({ need }) => need.isAwaited()));
+    for (const load of this.#waiting) {
+      if (awaited.has(load)) load.awaitedMs = this.#nowMs;
+      else if (this.#nowMs - load.awaitedMs > KEEP_MS) this.#end(load, 'lapsed');
     }
-    return false;
+    for (const load of new Set([...awaited, ...this.#waiting])) {
+      if (!this.#tryToStart(load, shareBytes, awaited.has(load))) break;
+    }
+    if (this.#waiting.size > 0) this.#timer = this.#options.environment.timers.after(REVIEW_MS, () => this.#review());
+  }
+
+  /** What each reader can have if all get the same. */
+  #shareBytes(): number {
+    const { chunkBytes, limitBytes } = this.#options;
+    let readers = this.#waiting.size;
+    for (const { use, keptUntilMs } of this.#chunks) if (use === 'current' && keptUntilMs > this.#nowMs) readers++;
+    return Math.ceil(Math.min(chunkBytes, Math.max(chunkBytes * SHRINK_MAX, limitBytes / readers)));
+  }
+
+  #tryToStart(load: WaitingLoad, shareBytes: number, isAwaited: boolean): boolean {
+    const { need } = load;
+    if (endOf(this.#chunksFrom(need), need) < need.to) {
+      const to = need.endFor(shareBytes);
+      if (!this.#hasSlot(to - need.from)) return false;
+      if (!this.#makeRoom(to - need.from, this.limitBytes, isAwaited ? 0 : ABANDONED_MS)) {
+        budgetsOf(this.#options.environment).filled('remoteCache');
+        if (isAwaited) this.#blocked = load;
+        return false;
+      }
+      // The start of the span may still be cached.
+      this.#start({ key: need.key, from: endOf(this.#chunksFrom(need), need), to }, 'current');
+    }
+    this.#end(load, this.#await(this.#chunksFrom(need)));
+    return true;
+  }
+
+  #end(load: WaitingLoad, outcome: LoadOutcome | Promise<LoadOutcome>): void {
+    this.#waiting.delete(load);
+    load.settle(outcome);
+  }
+
+  #hasSlot(sizeBytes: number): boolean {
+    const { requests, bytes } = this.#inFlight;
+    return (
+      requests === 0 || (requests < REQUESTS_MAX && bytes + sizeBytes <= FULL_REQUESTS_MAX * this.#options.chunkBytes)
+    );
+  }
+
+  /** Evicts spent chunks, and then those that were kept until `graceMs` ago. Evicts none if that is not enough. */
+  #makeRoom(sizeBytes: number, limitBytes: number, graceMs: number): boolean {
+    const fits = (usedBytes: number): boolean => usedBytes === 0 || usedBytes + sizeBytes <= limitBytes;
+    if (fits(this.#usedBytes)) return true;
+    const arrived = [...this.#chunks].filter(({ bytes }) => bytes !== undefined);
+    const evictable = [
+      ...arrived.filter(({ use }) => use === 'spent'),
+      ...arrived.filter(({ use, keptUntilMs }) => use !== 'spent' && keptUntilMs + graceMs <= this.#nowMs),
+    ];
+    if (!fits(evictable.reduce((left, { from, to }) => left - (to - from), this.#usedBytes))) return false;
+    for (const chunk of evictable) if (!fits(this.#usedBytes)) this.#drop(chunk);
+    return true;
   }
 
   #drop(chunk: Chunk): void {
-    this.#chunks.delete(chunk.id);
+    this.#chunks.delete(chunk);
+    const others = this.#byKey.get(chunk.key)!;
+    others.delete(chunk);
+    if (others.size === 0) this.#byKey.delete(chunk.key);
     this.#usedBytes -= chunk.to - chunk.from;
     this.#freeMemory(chunk);
   }
 
   #freeMemory(chunk: Chunk): void {
-    if (chunk.memory !== undefined && this.#free.length < FREE_MAX) this.#free.push(chunk.memory);
+    if (chunk.memory !== undefined && this.#free.length < FULL_REQUESTS_MAX) this.#free.push(chunk.memory);
     chunk.memory = undefined;
   }
 
-  /** Only for chunks of about the usual size. */
-  #memoryFor({ from, to }: ChunkPlace): Uint8Array | undefined {
+  /** Only for chunks of about the full size. */
+  #memoryFor({ from, to }: Span): Uint8Array | undefined {
     const { chunkBytes } = this.#options;
-    if (to - from > chunkBytes || to - from < chunkBytes / 2) return undefined;
+    if (to - from > chunkBytes || to - from < chunkBytes * 0.75) return undefined;
     return this.#free.pop() ?? Buffer.allocUnsafeSlow(chunkBytes);
   }
 
-  async #fetch(chunk: Chunk): Promise<void> {
-    const { key, from, to } = chunk;
-    this.#requests++;
-    this.#usedBytes += to - from;
+  #start(span: Span, use: Chunk['use']): void {
+    const chunk: Chunk = { ...span, use, keptUntilMs: this.#nowMs + KEEP_MS };
+    this.#chunks.add(chunk);
+    entryOf(this.#byKey, span.key, () => new Set()).add(chunk);
+    this.#usedBytes += span.to - span.from;
+    chunk.arrival = this.#fetch(chunk);
+    // What is read ahead may never be awaited.
+    chunk.arrival.catch(() => undefined);
+    this.#shrinkLater();
+  }
+
+  /** A batch that is larger than the whole cache stays only while it is read. */
+  #shrinkLater(): void {
+    this.#shrinkTimer?.cancel();
+    if (this.#usedBytes <= this.limitBytes) return;
+    this.#shrinkTimer = this.#options.environment.timers.after(KEEP_MS, () => {
+      if (!this.#makeRoom(0, this.limitBytes, 0)) this.#shrinkLater();
+    });
+  }
+
+  async #fetch(chunk: Chunk): Promise<LoadOutcome> {
+    const sizeBytes = chunk.to - chunk.from;
+    this.#inFlight.requests++;
+    this.#inFlight.bytes += sizeBytes;
     try {
-      await this.#options.pace.take(to - from);
+      await this.#options.pace.take(sizeBytes);
       chunk.memory = this.#memoryFor(chunk);
       const bytes = await this.#read(chunk);
-      if (bytes !== undefined && bytes.length !== to - from) {
-        throw new PartitionDamageError(key, `it is ${to - from - bytes.length} bytes too short`);
+      if (bytes !== undefined && bytes.length !== sizeBytes) {
+        throw new PartitionDamageError(chunk.key, `it is ${sizeBytes - bytes.length} bytes too short`);
       }
       this.#options.onFetched();
-      chunk.keptUntilMs = this.#keptUntilMs();
+      chunk.keptUntilMs = this.#nowMs + KEEP_MS;
       chunk.bytes = bytes;
       if (bytes?.buffer !== chunk.memory?.buffer) this.#freeMemory(chunk);
-      if (bytes === undefined) this.#drop(chunk);
-      chunk.arrive(bytes);
+      if (bytes !== undefined) return 'arrived';
+      this.#drop(chunk);
+      return 'missing';
     } catch (error) {
       this.#options.onFetched(error);
       // Do not reuse the buffer: the failed request may still write to it.
       chunk.memory = undefined;
       this.#drop(chunk);
-      chunk.fail(error);
+      throw error;
     } finally {
-      this.#requests--;
-      this.#fetchNext();
+      this.#inFlight.requests--;
+      this.#inFlight.bytes -= sizeBytes;
+      this.#reviewSoon();
     }
   }
 
-  #read(chunk: Chunk): Promise<Uint8Array | undefined> {
+  #read({ key, from, to, memory }: Chunk): Promise<Uint8Array | undefined> {
     const { store, environment } = this.#options;
-    const { key, from, to, memory } = chunk;
     return new Promise((resolve, reject) => {
       const timeoutMs = REQUEST_MS + (to - from) / BYTES_PER_MS;
       const timer = environment.timers.after(timeoutMs, () => {
         const error = new ObjectStoreError('unavailable', `Timed out reading ${store.location}/${key}`);
         reject(error);
-        // Fail the queue too, or each chunk would wait for its own timeout in turn.
-        for (const waiting of this.#wanted) {
-          this.#chunks.delete(waiting.id);
-          waiting.fail(error);
-        }
-        this.#wanted.clear();
+        // Fail the queue too, or each load would wait for its own timeout in turn.
+        for (const load of this.#waiting) this.#end(load, Promise.reject(error));
+        this.#blocked = undefined;
       });
       store
         .read(key, { from, to }, memory)
@@ -285,6 +360,6 @@ export class ChunkCache {
   }
 }
 
-function idOf({ key, from, to }: ChunkPlace): string {
-  return `${key} ${from} ${to}`;
+function endOf(chunks: readonly Chunk[], { from }: Pick<Span, 'from'>): number {
+  return chunks.at(-1)?.to ?? from;
 }

@@ -9,7 +9,7 @@ import {
   storedSizeBytes,
 } from '../../../broker/partition/log/stored-batch.ts';
 import type { TieredExtent } from '../../../broker/partition/tier/tiered-extent.ts';
-import type { ChunkCache, ChunkPlace } from './chunk-cache.ts';
+import type { ChunkCache, Span } from './chunk-cache.ts';
 
 export interface TieredObject {
   /** The full key in the store. */
@@ -22,8 +22,7 @@ export interface TieredObject {
 /** Valid until the next await. */
 export interface View {
   readonly bytes: Uint8Array;
-  readonly at: number;
-  /** The bytes are exactly one batch, in a buffer that is never reused. */
+  /** The bytes are exactly what was asked for, in a buffer that is never reused. */
   readonly isWhole: boolean;
 }
 
@@ -31,21 +30,24 @@ export class ObjectGoneError extends Error {
   override name = 'ObjectGoneError';
 }
 
+/** Nobody waited for a load, and it found no room. */
+export class LapsedError extends Error {
+  override name = 'LapsedError';
+}
+
 const MAGIC_AT = 16;
-/** A batch that spans more chunks is fetched in one piece, because the chunks might not fit in the cache together. */
-const CHUNKS_JOINED_MAX = 3;
 
 export class ExtentWindow {
   readonly #chunks: ChunkCache;
   readonly #object: TieredObject;
   readonly #chunkBytes: number;
-  /** Batches that were fetched in one piece. */
-  readonly #wholes: ChunkPlace[] = [];
+  readonly #isAwaited: () => boolean;
 
-  constructor(chunks: ChunkCache, object: TieredObject, chunkBytes: number) {
+  constructor(chunks: ChunkCache, object: TieredObject, chunkBytes: number, isAwaited = (): boolean => true) {
     this.#chunks = chunks;
     this.#object = object;
     this.#chunkBytes = chunkBytes;
+    this.#isAwaited = isAwaited;
   }
 
   get endPosition(): number {
@@ -56,49 +58,49 @@ export class ExtentWindow {
     return this.#object.gapsTo;
   }
 
-  /** The chunk with the byte at `position`. */
-  placeOf(position: number): ChunkPlace {
-    const from = position - (position % this.#chunkBytes);
-    return { key: this.#object.key, from, to: Math.min(from + this.#chunkBytes, this.endPosition) };
-  }
-
   /** Whether the whole range is cached. */
   has(position: number, sizeBytes: number): boolean {
-    return this.#placesOf(position, sizeBytes).every((place) => this.#chunks.has(place));
+    return this.#chunks.has(this.#spanOf(position, sizeBytes));
   }
 
-  /** At least `sizeBytes` from `position` on. Rejects with an {@link ObjectGoneError} or the cache's errors. */
-  async view(position: number, sizeBytes: number): Promise<View> {
-    const places = this.#placesOf(position, sizeBytes);
-    const first = places[0]!;
-    const isWhole = first.to - first.from > this.#chunkBytes;
-    if (isWhole) this.#wholes.push(first);
-    if (places.length === 1) return { bytes: await this.#get(first), at: position - first.from, isWhole };
-    for (const place of places) this.#chunks.prepare(place);
-    const joined = Buffer.allocUnsafeSlow(sizeBytes);
-    for (const place of places) {
-      const bytes = await this.#get(place);
-      const from = Math.max(0, position - place.from);
-      joined.set(bytes.subarray(from, position + sizeBytes - place.from), place.from + from - position);
+  /** Whether the whole batch at `position` is cached, or the extent ends there. */
+  hasBatch(position: number): boolean {
+    if (position === this.endPosition) return true;
+    if (!this.has(position, BATCH_HEADER_BYTES)) return false;
+    return this.has(position, storedSizeBytes(this.#cached(position, BATCH_HEADER_BYTES).bytes, 0));
+  }
+
+  /** Rejects with an {@link ObjectGoneError}, a {@link LapsedError} or the cache's errors. */
+  async load(position: number, sizeBytes: number): Promise<void> {
+    const span = this.#spanOf(position, sizeBytes);
+    const endFor = (shareBytes: number): number => this.#endOfChunk(span, Math.min(shareBytes, this.#chunkBytes));
+    while (!this.#chunks.has(span)) {
+      const outcome = await this.#chunks.load({ ...span, endFor, isAwaited: this.#isAwaited });
+      if (outcome === 'missing') throw new ObjectGoneError(`${span.key} is missing`);
+      if (outcome === 'lapsed' && !this.#isAwaited()) throw new LapsedError();
     }
-    return { bytes: joined, at: 0, isWhole: true };
+  }
+
+  /** At least `sizeBytes` from `position` on. Rejects like {@link load}. */
+  async view(position: number, sizeBytes: number): Promise<View> {
+    while (!this.has(position, sizeBytes)) await this.load(position, sizeBytes);
+    return this.#cached(position, sizeBytes);
   }
 
   /** Reads the batch header at `position`. Rejects with a PartitionDamageError unless it continues from `offset`. */
-  async header(position: number, offset: number): Promise<View> {
+  async header(position: number, offset: number): Promise<Uint8Array> {
     if (position + BATCH_HEADER_BYTES > this.endPosition) throw this.damage(position, 'it ends inside a batch');
-    const header = await this.view(position, BATCH_HEADER_BYTES);
-    const { bytes, at } = header;
-    const sizeBytes = storedSizeBytes(bytes, at);
-    if (bytes[at + MAGIC_AT] !== 2) throw this.damage(position, `magic is ${bytes[at + MAGIC_AT]}`);
+    const { bytes } = await this.view(position, BATCH_HEADER_BYTES);
+    const sizeBytes = storedSizeBytes(bytes, 0);
+    if (bytes[MAGIC_AT] !== 2) throw this.damage(position, `magic is ${bytes[MAGIC_AT]}`);
     if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > this.endPosition) {
       throw this.damage(position, `batch length ${sizeBytes} does not fit`);
     }
-    const baseOffset = storedBaseOffset(bytes, at);
+    const baseOffset = storedBaseOffset(bytes, 0);
     if (!follows(baseOffset, { offset, gapsTo: this.gapsTo })) {
       throw this.damage(position, `base offset is ${baseOffset} instead of ${offset}`);
     }
-    return header;
+    return bytes;
   }
 
   /**
@@ -111,40 +113,38 @@ export class ExtentWindow {
       if (position === this.endPosition && offset < this.gapsTo) {
         return { position, baseOffset: this.#object.extent.next };
       }
-      const { bytes, at } = await this.header(position, baseOffset);
-      const next = storedNextOffset(bytes, at);
-      if (next > offset) return { position, baseOffset: storedBaseOffset(bytes, at) };
-      position += storedSizeBytes(bytes, at);
+      const bytes = await this.header(position, baseOffset);
+      const next = storedNextOffset(bytes, 0);
+      if (next > offset) return { position, baseOffset: storedBaseOffset(bytes, 0) };
+      position += storedSizeBytes(bytes, 0);
       baseOffset = next;
     }
   }
 
   /** Releases the chunks that a sequential read of this range has finished with. */
   didRead(from: number, to: number): void {
-    for (const place of this.#wholes.splice(0)) if (place.to <= to) this.#chunks.didRead(place);
-    for (let place = this.placeOf(from); place.to <= to; place = this.placeOf(place.to)) {
-      this.#chunks.didRead(place);
-      if (place.to === this.endPosition) return;
-    }
+    this.#chunks.didRead(this.#spanOf(from, to - from));
   }
 
   damage(position: number, flaw: string): PartitionDamageError {
     return new PartitionDamageError(this.#object.key, `at position ${position}, ${flaw}`);
   }
 
-  async #get(place: ChunkPlace): Promise<Uint8Array> {
-    const bytes = await this.#chunks.get(place);
-    if (bytes === undefined) throw new ObjectGoneError(`${place.key} is missing`);
-    return bytes;
+  #cached(position: number, sizeBytes: number): View {
+    const pieces = this.#chunks.piecesOf(this.#spanOf(position, sizeBytes));
+    return pieces.length === 1
+      ? { bytes: pieces[0]!, isWhole: false }
+      : { bytes: Buffer.concat(pieces, sizeBytes), isWhole: true };
   }
 
-  #placesOf(position: number, sizeBytes: number): ChunkPlace[] {
-    const end = position + sizeBytes;
-    const places = [this.placeOf(position)];
-    if (end - places[0]!.from > CHUNKS_JOINED_MAX * this.#chunkBytes) {
-      return [{ key: this.#object.key, from: position, to: end }];
-    }
-    for (let { to } = places[0]!; to < end; to = places.at(-1)!.to) places.push(this.placeOf(to));
-    return places;
+  /** A batch that a chunk cuts may be downloaded twice. So a chunk has whole batches if they are alike, and a header. */
+  #endOfChunk({ from, to }: Span, chunkBytes: number): number {
+    const batches = Math.max(1, Math.floor((chunkBytes - BATCH_HEADER_BYTES) / (to - from)));
+    const sizeBytes = to - from > BATCH_HEADER_BYTES ? batches * (to - from) + BATCH_HEADER_BYTES : chunkBytes;
+    return Math.max(to, Math.min(from + sizeBytes, this.endPosition));
+  }
+
+  #spanOf(from: number, sizeBytes: number): Span {
+    return { key: this.#object.key, from, to: from + sizeBytes };
   }
 }

@@ -16,6 +16,7 @@ import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { probeObjectStore } from '../../../std/probe-object-store.ts';
+import { budgetsOf } from '../../../std/work-budgets.ts';
 import type { BucketProblems } from './bucket-problems.ts';
 import { readExtent } from './read-extent.ts';
 import type { TierRules } from './tier-rules.ts';
@@ -23,7 +24,7 @@ import type { TierRules } from './tier-rules.ts';
 export interface TierUploadsOptions {
   readonly store: ObjectStore;
   readonly prefix: string;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   readonly rules: TierRules;
   /** Shared by all uploads of this broker. */
   readonly pace: Pace;
@@ -139,6 +140,7 @@ export class TierUploads {
     if (!(await this.#findsEarlier(partition, term))) return false;
     const records = await readExtent(partition, untiered, rules);
     if (records === undefined) return partition.untiered(rules.objectBytes)?.from !== untiered.from;
+    if (records.extent.next < untiered.to) budgetsOf(environment).filled('tieredObject');
     await pace.take(records.sizeBytes);
     if (partition.ledTerm !== term) return false;
     const extent = { ...records.extent, term, nonce: toHex(environment.random.bytes(NONCE_BYTES)) };

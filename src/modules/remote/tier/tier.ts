@@ -25,7 +25,7 @@ export interface TierOptions {
   readonly store: ObjectStore;
   /** The prefix of all keys of the cluster. It ends with a slash. */
   readonly prefix: string;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   readonly log: Log;
   readonly rules: TierRules;
   /** Shared by all uploads of this broker. */
@@ -87,12 +87,18 @@ export class Tier {
       keyOf: (log, extent) => prefix + tieredKey(log, extent),
       chunkBytes: rules.chunkBytes,
       clock: environment.clock,
+      budgets: environment.budgets,
     });
   }
 
   /** How long uploads have been failing or invisible to other brokers, or 0. */
   get copyStalledMs(): number {
     return Math.max(this.#problems.ageMs('copy'), this.#problems.ageMs('share'));
+  }
+
+  /** How long a read has been waiting for room in the cache, or 0. */
+  get cacheWaitMs(): number {
+    return this.#chunks.blockedMs;
   }
 
   get isBucketFull(): boolean {
