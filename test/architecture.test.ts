@@ -69,7 +69,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   salvage: ['cluster', 'partition'],
   recovery: ['calls', 'cluster', 'coordinator', 'partition', 'salvage'],
   handlers: ['cluster', 'config', 'coordinator', 'limits', 'network', 'partition', 'security'],
-  gateway: ['cluster', 'config', 'coordinator', 'handlers', 'limits', 'network', 'partition', 'security'],
+  gateway: ['calls', 'cluster', 'config', 'coordinator', 'handlers', 'limits', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'limits', 'network', 'partition', 'security'],
   findings: ['cluster', 'config', 'metrics', 'partition'],
   '.': ['cluster', 'config', 'coordinator', 'handlers', 'http', 'limits', 'network', 'replicas', 'security'],
