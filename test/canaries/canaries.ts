@@ -13,6 +13,7 @@ import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { INTAKE_CANARIES } from './intake-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
@@ -1338,8 +1339,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'restoredCluster',
     file: 'src/broker/partition/partition-state-machine.ts',
-    find: 'return this.#checkpoints.durable.localStartOffset <= this.log.commonStartOffset;',
-    replace: 'return this.log.localStartOffset <= this.log.commonStartOffset;',
+    find: 'return this.#checkpoints.durable.localStartOffset <= (this.expiredTo ?? this.log.commonStartOffset);',
+    replace: 'return this.log.localStartOffset <= (this.expiredTo ?? this.log.commonStartOffset);',
   },
   {
     name: 'two-owners',
@@ -1837,6 +1838,7 @@ export const CANARIES: readonly Canary[] = [
   ...SCHEMA_CANARIES,
   ...SLOW_CANARIES,
   ...LINK_CANARIES,
+  ...LARGE_DATA_CANARIES,
   ...LIST_CANARIES,
   ...VOLUME_CANARIES,
 ];

@@ -51,7 +51,10 @@ test.each([
   expect(follower.listOf(GROUP)!.items.map(({ id }) => id)).toEqual(ids);
 });
 
-test('a voter does not wait for the snapshot transfer of a learner', async () => {
+test.each([
+  ['a voter does not wait for the snapshot transfer of a learner', true],
+  ['a group that rejects writes does not wait for the snapshot transfer of one that accepts them', false],
+])('%s', async (_, isLearner) => {
   const limits = { catchUpsSendingMax: 1, catchUpsReceivingMax: 1 };
   const { time, brokers } = await smallCluster(3, 4, limits, 'partition');
   const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
@@ -60,7 +63,7 @@ test('a voter does not wait for the snapshot transfer of a learner', async () =>
   const isFollower = ({ brokerId }: Member): boolean => brokerId === follower.brokerId;
   const { voters } = moving!.membership;
   const others = voters.filter((voter) => !isFollower(voter));
-  expect(await time.settle(moving!.changeVoters(others, voters.filter(isFollower)))).toBe(true);
+  if (isLearner) expect(await time.settle(moving!.changeVoters(others, voters.filter(isFollower)))).toBe(true);
   await time.runFor(500);
   let id = 0;
   const writeWithoutFollower = async (): Promise<void> => {
@@ -76,7 +79,7 @@ test('a voter does not wait for the snapshot transfer of a learner', async () =>
   follower.crash(new SeededRandom(1), false);
   await writeWithoutFollower();
 
-  // The learner's transfer never ends, and the voter's fails until the learner's has begun.
+  // The less urgent transfer never ends, and the other fails until that one has begun.
   let hasBegun = false;
   moving!.stateMachine.openCatchUp = () => {
     hasBegun = true;
@@ -87,6 +90,11 @@ test('a voter does not wait for the snapshot transfer of a learner', async () =>
   const installs = vi.spyOn(ObservedPartition.prototype, 'installCatchUp');
   onTestFinished(() => installs.mockRestore());
   follower.start();
+  if (!isLearner) {
+    await time.runUntilTrue(() => follower.driver?.get(lacking!.groupId) !== undefined, 5_000);
+    for (const { driver } of brokers)
+      Object.defineProperty(driver!.get(lacking!.groupId)!.stateMachine, 'inSyncMin', { value: 3 });
+  }
   await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === id / 2, 20_000);
   await time.runFor(100);
   expect(hasBegun).toBe(true);

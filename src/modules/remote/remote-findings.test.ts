@@ -11,6 +11,7 @@ test.each([
   ['backup-damaged', backupFindings({ isDamaged: true, recoveryPointAgeMs: () => 0 } as never)],
   ['tiered-objects-unreadable', ofTier({ unreadable: [['orders-0', 's3://b/a is corrupt']] })],
   ['bucket-full', ofTier({ isBucketFull: true, copyStalledMs: 0 })],
+  ['tiered-reads-wait', ofTier({ cacheWaitMs: 15_000 })],
   ['bucket-away', ofTier({ isBucketFull: false, copyStalledMs: 90_000 })],
   [
     'tiered-objects-missing',

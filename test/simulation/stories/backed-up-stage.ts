@@ -9,7 +9,7 @@ import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
-import { StoryCluster } from './story-cluster.ts';
+import { type SharedStage, StoryCluster } from './story-cluster.ts';
 
 const STEP_MS = 60_000;
 const ANSWER_MS = 10_000;
@@ -20,6 +20,14 @@ export async function formBackedUpCluster(
   intervalMs = 300,
   prepare: (backup: SimulatedBackup) => void = () => undefined,
 ): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
+  const stage = backedUpStage(seed, intervalMs);
+  prepare(stage.backup);
+  const cluster = new StoryCluster(seed, [1, 1, 1], properties, stage);
+  await cluster.form();
+  return { cluster, backup: stage.backup };
+}
+
+export function backedUpStage(seed: number, intervalMs: number): SharedStage {
   const time = new SimulatedTime();
   const backup = new SimulatedBackup(time, {
     seed,
@@ -34,10 +42,7 @@ export async function formBackedUpCluster(
     faultEveryMs: undefined,
     excludedTopic: undefined,
   });
-  prepare(backup);
-  const cluster = new StoryCluster(seed, [1, 1, 1], properties, { time, backup });
-  await cluster.form();
-  return { cluster, backup };
+  return { time, backup };
 }
 
 /** Resolves when the restore has begun, and its retention is confirmed. */

@@ -54,6 +54,7 @@ import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { brieflyFrozenGateway, returningGateway } from './kafkajs/returning-gateway.ts';
 import { abandonedBatch, shortTimeouts } from './kafkajs/short-timeouts.ts';
+import { LARGE_DATA_STORIES } from './large-data.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
@@ -143,6 +144,7 @@ export const STORIES = {
   ...GROUP_STORIES,
   ...QUEUE_STORIES,
   ...SLOW_STORIES,
+  ...LARGE_DATA_STORIES,
   abandonedBatch,
   abandonedProposals,
   campaignBeforeCatchUp,

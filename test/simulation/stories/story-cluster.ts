@@ -14,6 +14,7 @@ import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ClusterOracle } from '../cluster/cluster-oracle.ts';
 import { CopiedBroker } from '../cluster/copied-broker.ts';
 import { isDamageLine } from '../cluster/coverage.ts';
+import type { BudgetPlan } from '../cluster/large-data/budget-plan.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { NO_TOPIC_ID } from '../cluster/partition-reader.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
@@ -23,7 +24,7 @@ import { SimulatedNode } from '../cluster/simulated-node.ts';
 import { SimulatedPeerPorts } from '../cluster/simulated-peer-network.ts';
 import { Tempo } from '../cluster/tempo.ts';
 import type { UsersPlan } from '../cluster/users-plan.ts';
-import { VirtualClient } from '../cluster/virtual-client.ts';
+import { VirtualClient, type VirtualClientOptions } from '../cluster/virtual-client.ts';
 import { Violation } from '../raft-oracle.ts';
 import { ResendCheck } from '../resend-check.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -57,6 +58,7 @@ export class StoryCluster {
   readonly network: SimulatedNetwork;
   readonly nodes: SimulatedNode[];
   readonly clients: SimulatedClientNetwork;
+  readonly clientOptions: VirtualClientOptions;
   readonly client: VirtualClient;
   readonly oracle: ClusterOracle;
   readonly backups: SimulatedBucket;
@@ -70,6 +72,8 @@ export class StoryCluster {
   readonly hosts = new Map<number, string>();
   /** broker.rack, likewise. */
   readonly racks = new Map<number, string>();
+  /** Undefined: those of production. They are read at each start. */
+  budgets: BudgetPlan | undefined;
   /** How long a {@link step} may take. */
   stepMs = 120_000;
   /** A second process with the properties of a broker, and an empty disk. */
@@ -109,6 +113,7 @@ export class StoryCluster {
     const ignore = (): void => undefined;
     this.copyOf = (node) => new CopiedBroker({ node, time, random, peers, fail, ended: ignore, log: ignore });
     const { hosts, racks } = this;
+    const budgets = (): BudgetPlan | undefined => this.budgets;
     this.#createNode = (id) =>
       new SimulatedNode({
         time,
@@ -134,6 +139,9 @@ export class StoryCluster {
             return racks.get(id);
           },
         },
+        get budgets() {
+          return budgets();
+        },
         voters: IDS,
         users,
         clockRate: clockRates[id - 1] ?? 1,
@@ -154,7 +162,7 @@ export class StoryCluster {
       });
     this.nodes = IDS.map(this.#createNode);
     this.#bootstrap = this.nodes.map(({ port }) => port);
-    this.client = new VirtualClient({
+    this.clientOptions = {
       time,
       network: clients,
       random: random.fork(),
@@ -162,7 +170,8 @@ export class StoryCluster {
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       tempo: new Tempo(),
       broken: fail,
-    });
+    };
+    this.client = new VirtualClient(this.clientOptions);
   }
 
   /** Ends the story with this error, from inside an event. */

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { brotliDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
@@ -9,6 +11,7 @@ import {
 } from '../../../../test/support/partition-fixture.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { StateCheckpoint } from '../../../raft/state-machine.ts';
+import { replaceFile } from '../../../std/replace-file.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { firstTermOf } from '../../../std/term-era.ts';
 import { encodeCompactionCommand } from '../partition-command.ts';
@@ -199,4 +202,23 @@ it('writes nothing new below feature level 17, but still continues after a broke
   expect(follower.platter.paths().filter((path) => path.includes('copy'))).toEqual([]);
   await follower.copyFrom(leader);
   expect(follower.receivedBytes).toBeLessThan(1.1 * leader.stateMachine.log.sizeBytes);
+});
+
+it('continues a copy that feature level 17 has stored, beside a log whose expired segments are gone', async () => {
+  const archive = readFileSync(new URL('../../../../test/stored-data/version-17.copy', import.meta.url));
+  const { checkpoint, files } = JSON.parse(`${brotliDecompressSync(archive)}`);
+  const [leader, follower] = await pair();
+  follower.platter.kill(new SeededRandom(1));
+  const disk = follower.platter.mount();
+  await follower.time.settle(disk.makeDirectory(follower.stateMachine.log.directory));
+  for (const [path, content] of Object.entries<string>(files))
+    await follower.time.settle(replaceFile(disk, path, Buffer.from(content, 'base64')));
+  follower.platter.kill(new SeededRandom(1));
+  await follower.start({ ...checkpoint, payload: Buffer.from(checkpoint.payload, 'base64') });
+  expect(follower.stateMachine.expiredTo).toBe(12);
+  expect(follower.stateMachine.incoming.kept).toEqual({ from: 20, to: 29, index: 41, term: 1 });
+  append(40, leader);
+  leader.apply(moveLogStartCommand(15));
+  await follower.copyFrom(leader);
+  expect((await follower.readAll()).map(({ baseOffset }) => baseOffset - 15)).toEqual([...Array(25).keys()]);
 });

@@ -1,0 +1,91 @@
+/** Work that is larger than every budget on its path. Seeds end with the first three too, after their faults. */
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
+import { SMALL_BUDGETS } from '../cluster/large-data/budget-plan.ts';
+import {
+  appendLarge,
+  COPIED_TOPIC,
+  checkInterruptedCopy,
+  leaveBehind,
+  throttle,
+} from '../cluster/large-data/interrupted-copy.ts';
+import { LargeStage } from '../cluster/large-data/large-stage.ts';
+import { checkLongCompaction, SLOW_CLEANER } from '../cluster/large-data/long-compaction.ts';
+import { checkWideReplay } from '../cluster/large-data/wide-replay.ts';
+import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { backedUpStage } from './backed-up-stage.ts';
+import { expectSame, recoverAll, STEP_MS, valuesIn, write } from './recovery/recovery-stage.ts';
+import { type SharedStage, StoryCluster } from './story-cluster.ts';
+
+const FINISH_MS = 900_000;
+
+function smallCluster(seed: number, shared?: SharedStage): [StoryCluster, LargeStage] {
+  const cluster = new StoryCluster(seed, undefined, { 'log.retention.check.interval.ms': '500' }, shared);
+  cluster.budgets = { ...SMALL_BUDGETS, overrides: { ...SMALL_BUDGETS.overrides, ...SLOW_CLEANER } };
+  cluster.stepMs = FINISH_MS;
+  return [cluster, new LargeStage(cluster.clientOptions, cluster.nodes)];
+}
+
+async function wideReplay(seed: number): Promise<void> {
+  const shared = backedUpStage(seed, 60_000);
+  const [cluster, stage] = smallCluster(seed, shared);
+  await cluster.form();
+  await cluster.step(checkWideReplay(stage, shared.backup.bucket));
+}
+
+async function interruptedCopy(seed: number): Promise<void> {
+  const [cluster, stage] = smallCluster(seed);
+  await cluster.form();
+  await cluster.step(checkInterruptedCopy(stage, cluster.network));
+}
+
+async function longCompaction(seed: number): Promise<void> {
+  const [cluster, stage] = smallCluster(seed);
+  await cluster.form();
+  await cluster.step(checkLongCompaction(stage));
+}
+
+/**
+ * A follower drops its expired log to make room for a copy. Then the others are lost, and with them the entry that freed
+ * those records. The recovered partition must start where its files do.
+ */
+async function recoveredDuringCopy(seed: number): Promise<void> {
+  const [cluster, stage] = smallCluster(seed);
+  cluster.ignoreHistory();
+  await cluster.form();
+  const [survivor, ...others] = cluster.nodes as [SimulatedNode, ...SimulatedNode[]];
+  await cluster.step(stage.createTopic(COPIED_TOPIC, [[...others, survivor]], { 'segment.bytes': '20000' }));
+  for (let count = 0; count < 10; count++) await cluster.step(appendLarge(stage));
+  await write(cluster, 'kept', 2, COPIED_TOPIC);
+  const before = await valuesIn(cluster, COPIED_TOPIC);
+  survivor.driver!.checkpoint(cluster.groupIdOf(COPIED_TOPIC)!);
+  await cluster.time.runFor(1_000);
+  await cluster.step(leaveBehind(stage, survivor, others));
+  await trim(cluster, 24);
+  await cluster.step(throttle(stage, others));
+  survivor.start();
+  const isCopying = (): boolean => (stage.machineOn(survivor, COPIED_TOPIC)?.incoming.sizeBytes ?? 0) > 50_000;
+  await cluster.until(isCopying, STEP_MS, 'The follower gets no copy');
+  const { localStartOffset } = stage.machineOn(survivor, COPIED_TOPIC)!.log;
+  expectSame('The follower has dropped its expired segments', localStartOffset > 0, true);
+
+  for (const node of others) node.crash(cluster.random, true);
+  await cluster.step(stage.restart(survivor));
+  await recoverAll(cluster, [2, 3]);
+  const startsAtItsFiles = (): boolean => stage.machineOn(survivor, COPIED_TOPIC)?.log.startOffset === localStartOffset;
+  await cluster.until(startsAtItsFiles, STEP_MS, 'The recovered partition offers records that it has dropped');
+  const after = await write(cluster, 'new', 2, COPIED_TOPIC);
+  expectSame('The records', await valuesIn(cluster, COPIED_TOPIC), [...before.slice(localStartOffset), ...after]);
+}
+
+async function trim(cluster: StoryCluster, offset: number): Promise<void> {
+  const request = { topics: [{ name: COPIED_TOPIC, partitions: [{ partitionIndex: 0, offset }] }], timeoutMs: 1_000 };
+  const ask = async (): Promise<true | undefined> => {
+    const response = await cluster.client.ask(deleteRecordsApi, 1, request);
+    cluster.client.switchBroker();
+    return response?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE || undefined;
+  };
+  await cluster.retry(ask, STEP_MS, 'The records are not deleted');
+}
+
+export const LARGE_DATA_STORIES = { wideReplay, interruptedCopy, longCompaction, recoveredDuringCopy };
