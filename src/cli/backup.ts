@@ -17,13 +17,13 @@ import { sizeText } from '../std/size-text.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
 import { type Column, print, progress, style, table } from './terminal.ts';
+import { untilUploaded } from './until-uploaded.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
 
 /** How many recovery points to try for one in which no partition lags. */
 const ROUNDS_MAX = 3;
 const LINES_MAX = 20;
-const UPLOAD_WAIT_MS = 10_000;
 
 export function addBackupCommands(program: Command): void {
   const backup = program.command('backup').description('manage the cluster backup');
@@ -65,7 +65,9 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
     if (answer.behind.length > 0 ? round >= ROUNDS_MAX : answer.incomplete.length === 0) break;
     if (answer.incomplete.length > 0) {
       if (!options.json) progress(`Uploading the older records of ${counted(answer.incomplete.length, 'partition')}`);
-      await untilUploaded(client, endMs);
+      const poll = (): Promise<BackupStatus> => client.pause().then(() => runCommand(client, BACKUP.status, {}));
+      const latest = await untilUploaded(poll, nodeClock, endMs);
+      if (latest.point !== undefined) answer = { ...answer, ...latest };
     }
     // On timeout, report the current recovery point and what it lacks.
     if (nodeClock.monotonicMs() < endMs) answer = await onePoint(client, endMs);
@@ -83,13 +85,6 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
     printMissing(answer);
   }
   if (!isWhole) process.exitCode = 1;
-}
-
-/** Older records are uploaded between rounds, and become part of the next recovery point. */
-async function untilUploaded(client: KafkaClient, endMs: number): Promise<void> {
-  const untilMs = Math.min(endMs, nodeClock.monotonicMs() + UPLOAD_WAIT_MS);
-  do await client.pause();
-  while (nodeClock.monotonicMs() < untilMs && (await runCommand(client, BACKUP.status, {})).uploading !== 0);
 }
 
 async function onePoint(client: KafkaClient, endMs: number): Promise<BackupStatus> {

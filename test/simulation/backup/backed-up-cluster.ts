@@ -14,10 +14,12 @@ import { tieredRecords } from '../../../src/modules/remote/tier/tiered-records.t
 import type { Log } from '../../../src/std/log.ts';
 import { Pace } from '../../../src/std/pace.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
+import type { WorkBudgets } from '../../../src/std/work-budgets.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
 import { CLUSTER_ID, ModelPartition, RECORD_BYTES } from './model-partition.ts';
 import { ModelTier } from './model-tier.ts';
+import { overSlowLink } from './slow-link.ts';
 
 const READ_RECORDS = 8;
 /** The link to a broker drops after this much silence. */
@@ -26,7 +28,11 @@ const DELETION_TIMEOUT_MS = 6_000;
 const NO_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 type ClusterSettings = Pick<BackupOptions, 'intervalMs' | 'rules' | 'retention' | 'sweepMs'> &
-  Partial<Pick<BackupOptions, 'log'>>;
+  Partial<Pick<BackupOptions, 'log'>> & {
+    readonly budgets?: WorkBudgets;
+    /** The speed of each broker's uploads. */
+    readonly linkBytesPerSecond?: () => number;
+  };
 
 /** A cluster that another one took over. */
 export interface Predecessor {
@@ -49,6 +55,8 @@ export class BackedUpCluster {
   /** The backup leader, and a deposed one that has not noticed yet. */
   backupLeaders: readonly (number | undefined)[] = [1, undefined];
   metadataIndex = 0;
+  /** Sees each request between brokers as it arrives. If it throws, the request fails. */
+  changeRequest: (request: object, kind: string, to: number) => object = (request) => request;
   /** Pending requests by target broker. They fail when the link drops. */
   readonly #asked = new Map<number, Set<(error: Error) => void>>();
   readonly #time: SimulatedTime;
@@ -73,8 +81,10 @@ export class BackedUpCluster {
   /** Starts a broker. Its previous process must be dead. */
   start(broker: number): void {
     const machine = this.#time.machine();
-    const environment = { clock: machine, timers: machine, random: this.#random.fork() };
-    const store = this.#bucket.connect(machine);
+    const { budgets, linkBytesPerSecond } = this.#settings;
+    const environment = { clock: machine, timers: machine, random: this.#random.fork(), budgets };
+    const direct = this.#bucket.connect(machine);
+    const store = linkBytesPerSecond === undefined ? direct : overSlowLink(direct, machine, linkBytesPerSecond);
     const folder = new BackupFolder(store, 'prod/', this.clusterId);
     const ownership = new OwnerWatch({ folder, clusterId: this.clusterId, environment, log: NO_LOG });
     ownership.know(this.owner);
@@ -218,7 +228,7 @@ export class BackedUpCluster {
           const asked = this.backups.get(to);
           if (asked === undefined) return reject(new Error(`The link to broker ${to} is down`));
           this.#pass(asked.machine)
-            .then(() => asked.backup.answer(kind, JSON.parse(JSON.stringify(question))))
+            .then(() => asked.backup.answer(kind, JSON.parse(JSON.stringify(this.changeRequest(question, kind, to)))))
             .then((answer) => JSON.parse(JSON.stringify(answer)))
             .then((answer) => this.#pass(machine).then(() => resolve(answer)), reject);
         }),

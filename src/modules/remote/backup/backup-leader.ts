@@ -11,16 +11,12 @@ import { ObjectStoreError } from '../../../std/object-store.ts';
 import { probeObjectStore } from '../../../std/probe-object-store.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
+import { Backfill, type BackfillState } from './backfill.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
-import {
-  type BackfilledRecords,
-  BackupLeaderChangedError,
-  BackupRound,
-  completeUntil,
-  type RoundResult,
-} from './backup-round.ts';
+import { BackupLeaderChangedError, BackupRound, completeUntil, type RoundResult } from './backup-round.ts';
 import { type BackupCounters, newCounters } from './backup-status.ts';
-import { nextBackfill, oldPacks, withBackfilled } from './choose-extent.ts';
+import { BrokerWaits } from './broker-waits.ts';
+import { nextBackfill, oldPacks } from './choose-extent.ts';
 import type { ClusterSource } from './cluster-source.ts';
 import { createPoint } from './create-point.ts';
 import { DamagedObjects, type DamagedObjectsOptions } from './damaged-objects.ts';
@@ -29,7 +25,7 @@ import type { ExtentRules } from './extent-rules.ts';
 import { OldBackups } from './old-backups.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 import { TakenOverError } from './ownership.ts';
-import { type Extent, encodePoint, type Gap, isConsistent, isIncomplete, type Point, type PointRow } from './point.ts';
+import { encodePoint, type Gap, isConsistent, isIncomplete, type Point } from './point.ts';
 import type { ListedPoint, RetentionRules } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
 import { type Flaw, verifyNames } from './verify-point.ts';
@@ -37,7 +33,7 @@ import { type Flaw, verifyNames } from './verify-point.ts';
 export interface BackupLeaderOptions extends DamagedObjectsOptions {
   readonly cluster: ClusterSource;
   readonly ownership: OwnerWatch;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   /** backup.interval.ms */
   readonly intervalMs: number;
   readonly rules: ExtentRules;
@@ -49,7 +45,8 @@ export interface BackupLeaderOptions extends DamagedObjectsOptions {
 const POLL_MS = 500;
 /** An idle cluster still gets a recovery point this often, so that old ones can expire. */
 const IDLE_MS = 3_600_000;
-const BACKFILL_TIMEOUT_MS = 120_000;
+/** How long a round waits for a broker's uploads. */
+const UPLOAD_WAIT = { minMs: 300_000, maxMs: 2_400_000 };
 /** Backoff after a failed round. */
 const PAUSE_MS = 2_000;
 const REMINDER_MS = 600_000;
@@ -57,16 +54,11 @@ const FAILING_MS = 10_000;
 const URGENT_PAUSE_MS = 10;
 
 /** State that lasts while this broker is the backup leader. */
-interface LeaderState {
-  last: Point;
+interface LeaderState extends BackfillState {
   completeUntilMs: number;
   gaps: ReadonlyMap<string, Gap>;
   lost?: RoundResult['lost'];
   fingerprint: number | undefined;
-  /** Partitions with records to backfill, by {@link nameOf}. */
-  toBackfill: string[];
-  backfilled: Map<string, BackfilledRecords>;
-  backfilledObjects: Map<string, number>;
 }
 
 export class BackupLeader {
@@ -93,12 +85,16 @@ export class BackupLeader {
   #sweptAtMs: number | undefined;
   #oldest: ListedPoint | undefined;
   readonly #damaged: DamagedObjects;
+  readonly #backfills: Backfill;
+  readonly #uploadWaits: BrokerWaits;
   #completeUntilMs: number | undefined;
   #problem: { readonly message: string; readonly sinceMs: number; saidAtMs: number } | undefined;
 
   constructor(options: BackupLeaderOptions) {
     this.#options = options;
     this.#damaged = new DamagedObjects(options);
+    this.#backfills = new Backfill(options);
+    this.#uploadWaits = new BrokerWaits(options.environment.clock, UPLOAD_WAIT);
     const { cluster, retention } = options;
     const { clusterId } = cluster;
     this.oldBackups = new OldBackups({
@@ -332,6 +328,7 @@ export class BackupLeader {
       backfilledObjects,
       isWanted,
       damaged: this.#damaged.keys,
+      uploadWaits: this.#uploadWaits,
     };
     const result = await new BackupRound(options).run();
     if (result.point !== undefined) {
@@ -406,54 +403,9 @@ export class BackupLeader {
     await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
-  /** Requests one large object from each broker that has records to backfill. */
   async #backfill(state: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
     if (state.toBackfill.length === 0) return;
-    const { cluster } = this.#options;
-    const rows = new Map(state.last.rows.map((row) => [nameOf(row), row]));
-    const byBroker = new Map<number, PointRow>();
-    for (const name of state.toBackfill.filter(isChosen)) {
-      const row = rows.get(name);
-      const leader = row && cluster.leaderOf(row);
-      if (leader !== undefined && !byBroker.has(leader)) byBroker.set(leader, row!);
-    }
-    await Promise.all([...byBroker].map(([broker, row]) => this.#backfillAt(state, broker, row)));
-  }
-
-  async #backfillAt(state: LeaderState, broker: number, row: PointRow): Promise<void> {
-    const { cluster } = this.#options;
-    const name = nameOf(row);
-    const { topicId, partition } = row;
-    const number = state.last.number + 1;
-    const { extents: before, index = 0 } = state.backfilled.get(name) ?? {};
-    const extents = before === undefined ? row.extents : withBackfilled(row, before)!;
-    const range = nextBackfill({ ...row, extents }, this.#outdated(state.last));
-    const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
-    // A range that is not adjacent to the one already backfilled waits for the next round.
-    if (range === undefined || isOther) return this.#drop(state, name);
-    try {
-      const isThere = ({ base, next }: Extent): boolean => next > (range.from ?? range.to) && base < range.to;
-      const question = { topicId, partition, number, ...range, kept: extents.filter(isThere) };
-      const answer = await cluster.ask(broker, 'backfill', question, BACKFILL_TIMEOUT_MS);
-      const { emptyFrom } = answer;
-      const following = before ?? extents.slice(0, 1);
-      const backfilled =
-        emptyFrom === undefined
-          ? [...answer.extents, ...(before ?? [])]
-          : following.map((extent, at) => (at === 0 ? { ...extent, base: emptyFrom } : extent));
-      const isNews = answer.extents.length > 0 || emptyFrom !== undefined;
-      if (!isNews || withBackfilled(row, backfilled) === undefined) return this.#drop(state, name);
-      state.backfilled.set(name, { extents: backfilled, index: Math.max(index, answer.index ?? 0) });
-      for (const [key, sizeBytes] of answer.objects) state.backfilledObjects.set(key, sizeBytes);
-    } catch (error) {
-      this.#drop(state, name);
-      this.#options.log.debug({ broker, error: (error as Error).message }, 'Failed to upload old records');
-    }
-  }
-
-  /** Skips a partition until the next round. */
-  #drop(state: LeaderState, name: string): void {
-    state.toBackfill = state.toBackfill.filter((other) => other !== name);
+    await this.#backfills.step(state, state.toBackfill.filter(isChosen), this.#outdated(state.last));
   }
 
   async #sweep(): Promise<void> {

@@ -98,8 +98,10 @@ export interface TieredObjects {
 /** Asks a broker to upload old records as large objects: those that predate the backup or are in old packs. */
 export interface BackfillRequest extends PartitionId {
   readonly number: number;
-  /** If undefined, one object's worth of records before `to`. */
+  /** If undefined, about `sizeBytes` of records before `to`. */
   readonly from?: number | undefined;
+  /** The default is the full size of an object. Older brokers ignore it. */
+  readonly sizeBytes?: number | undefined;
   readonly to: number;
   readonly level: number;
   /** The backup's extents in this range. Compaction may have removed some of their records from the log. */

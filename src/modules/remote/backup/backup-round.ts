@@ -18,6 +18,7 @@ import { eraOf } from '../../../std/term-era.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-requests.ts';
+import type { BrokerWaits } from './broker-waits.ts';
 import { nextExtent, oldPacks, withBackfilled, withUploaded } from './choose-extent.ts';
 import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
@@ -33,7 +34,6 @@ const SEARCH_PAUSE_MS = 200;
 const HOLD_MS = 250;
 const SECOND_HOLD_MS = 2_000;
 const CAPTURE_TIMEOUT_MS = 10_000;
-const UPLOAD_TIMEOUT_MS = 300_000;
 /** The most states that one round uploads again only because their packs are old. */
 const RENEWED_MAX = 100;
 /** Stored in recovery points and compared as text. */
@@ -44,6 +44,7 @@ export interface RoundOptions {
   readonly folder: BackupFolder;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly rules: ExtentRules;
+  readonly uploadWaits: BrokerWaits;
   readonly last: Point;
   /** The last round's gaps, by {@link nameOf}. */
   readonly gaps: ReadonlyMap<string, Gap>;
@@ -315,7 +316,9 @@ export class BackupRound {
       return { topicId, partition, from: end, level, prefersWhole: this.#options.last.number > 0, ...known };
     });
     try {
-      const answer = await cluster.ask(broker, 'upload', { round: this.#id, partitions }, UPLOAD_TIMEOUT_MS);
+      const answer = await this.#options.uploadWaits.send(broker, (timeoutMs) =>
+        cluster.ask(broker, 'upload', { round: this.#id, partitions }, timeoutMs),
+      );
       for (const [key, sizeBytes] of answer.objects) this.#objects.set(key, sizeBytes);
       const sample = answer.objects[0]?.[0];
       if (sample !== undefined) this.#samples.set(broker, sample);

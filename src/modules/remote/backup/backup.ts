@@ -42,7 +42,7 @@ export interface BackupOptions extends Pick<DamagedObjectsOptions, 'rebuildList'
   readonly ownership: OwnerWatch;
   /** The prefix of all keys. It is empty or ends with a slash. */
   readonly prefix: string;
-  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
   readonly log: Log;
   /** backup.interval.ms */
   readonly intervalMs: number;

@@ -143,7 +143,7 @@ export class PartitionUploads {
     const source = this.#options.find({ topicId, partition });
     if (source === undefined) throw new Error('This broker has no replica of the partition');
     const uploads = new DataUploads(this.#options, number);
-    const first = from ?? source.offsetBefore(to, this.#options.rules.objectBytes);
+    const first = from ?? source.offsetBefore(to, request.sizeBytes ?? this.#options.rules.objectBytes);
     const wasCompacted = isCompacted(source, first);
     const uploaded = await this.#uploadRange(uploads, source, {
       from: first,

@@ -1,0 +1,109 @@
+import { expect, it } from 'vitest';
+import { BackedUpCluster } from '../../../../test/simulation/backup/backed-up-cluster.ts';
+import { CLUSTER_ID, RECORD_BYTES, recordsOf } from '../../../../test/simulation/backup/model-partition.ts';
+import { DirectStore } from '../../../../test/simulation/cluster/direct-store.ts';
+import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
+import { SeededRandom } from '../../../std/seeded-random.ts';
+import { WORK_SIZES, type WorkBudget } from '../../../std/work-budgets.ts';
+import type { Backup } from './backup.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { EXTENT_RULES } from './extent-rules.ts';
+import { isConsistent, type Point } from './point.ts';
+import { POINTS_KEPT } from './retained-points.ts';
+
+const HOUR_MS = 3_600_000;
+/** A kilobyte stands for a megabyte. */
+const RULES = { ...EXTENT_RULES, objectBytes: 64_000, fullBytes: 32_000, singleBytes: 4_000, packBytes: 32_000 };
+const LOG_BYTES = 640_000;
+const BATCH_RECORDS = 100;
+const BROKERS = [1, 2, 3];
+
+/** Three brokers, each with a log that predates the backup. */
+class Stage {
+  readonly time = new SimulatedTime();
+  readonly bucket = new SimulatedBucket(this.time);
+  readonly folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
+  readonly cluster: BackedUpCluster;
+  readonly filled = new Set<WorkBudget>();
+  readonly warnings: string[] = [];
+  readonly objectSizes: number[] = [];
+  bytesPerSecond: number;
+
+  constructor(bytesPerSecond: number, backfillWaitMs = WORK_SIZES.backfillWaitMs) {
+    this.bytesPerSecond = bytesPerSecond;
+    this.cluster = new BackedUpCluster(this.time, new SeededRandom(1), this.bucket, {
+      intervalMs: 30_000,
+      rules: RULES,
+      retention: { ...POINTS_KEPT, retentionMs: 24 * HOUR_MS },
+      sweepMs: HOUR_MS,
+      log: { debug() {}, info() {}, warn: (_, message) => void this.warnings.push(message), error() {} },
+      budgets: { ...WORK_SIZES, backfillWaitMs, filled: (budget) => void this.filled.add(budget) },
+      linkBytesPerSecond: () => this.bytesPerSecond,
+    });
+    this.bucket.onStored = (key, content) => {
+      if (key.includes('/data/')) this.objectSizes.push(content.length);
+    };
+    for (const broker of BROKERS) {
+      this.cluster.start(broker);
+      this.cluster.create({ topicId: 'A'.repeat(22), partition: 2 * broker });
+      const log = [...this.cluster.partitions.values()].at(-1)!;
+      log.leader = broker;
+      while (log.now.end * RECORD_BYTES < LOG_BYTES) log.append(BATCH_RECORDS, this.time.wallMs());
+    }
+  }
+
+  get leader(): Backup {
+    return this.cluster.backups.get(1)!.backup;
+  }
+
+  /** Waits for a point with all records, and returns the uploaded bytes as a multiple of theirs. */
+  async finish(): Promise<number> {
+    // Twice the time that the link needs.
+    const endMs = this.time.now + 120_000 + (2_000 * LOG_BYTES) / this.bytesPerSecond;
+    const partitions = [...this.cluster.partitions.values()];
+    while (!this.leader.hasWhole(partitions) && this.time.now < endMs) await this.time.runFor(10_000);
+    const point = await this.#newest();
+    expect(isConsistent(point)).toBe(true);
+    expect(point.rows).toHaveLength(BROKERS.length);
+    for (const { extents, logEndOffset } of point.rows) {
+      const records = Buffer.concat(await Promise.all(extents.map((extent) => this.folder.readPlace(extent))));
+      expect(records.equals(recordsOf(0, logEndOffset))).toBe(true);
+    }
+    return this.objectSizes.reduce((sum, size) => sum + size) / (BROKERS.length * LOG_BYTES);
+  }
+
+  async #newest(): Promise<Point> {
+    return (await this.folder.readPoint((await this.folder.pointNumbers()).at(-1)!))!;
+  }
+}
+
+it.each([500, 250, 100])('the backfill ends over a link of %i kB/s, and uploads little twice', async (speed) => {
+  const stage = new Stage(speed);
+  expect(await stage.finish()).toBeLessThan(1.3);
+  expect(stage.filled).toContain('backfillWaitMs');
+});
+
+it('objects grow to their full size over a fast link', async () => {
+  const stage = new Stage(100_000);
+  expect(await stage.finish()).toBeLessThan(1.01);
+  expect(stage.objectSizes.filter((size) => size === RULES.objectBytes).length).toBeGreaterThan(8 * BROKERS.length);
+  expect(stage.filled).not.toContain('backfillWaitMs');
+});
+
+it('objects shrink when the link becomes slow', async () => {
+  const stage = new Stage(10_000);
+  await stage.time.runFor(28_000);
+  stage.bytesPerSecond = 300;
+  expect(await stage.finish()).toBeLessThan(1.3);
+});
+
+it('the backfill ends although older brokers ignore the size', async () => {
+  const stage = new Stage(400);
+  stage.cluster.changeRequest = (request) => ({ ...request, sizeBytes: undefined });
+  expect(await stage.finish()).toBeLessThan(1.3);
+});
+
+it('the backfill ends although the smallest object takes longer than the wait', async () => {
+  expect(await new Stage(2_000, 50).finish()).toBeLessThan(1.3);
+});

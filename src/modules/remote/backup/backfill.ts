@@ -1,0 +1,139 @@
+/**
+ * Has partition leaders upload records that predate the backup or are in old packs, between the rounds.
+ *
+ * An object is useless once the point with the number in its key exists, because the sweep would delete it. So a late
+ * result cannot be kept. Instead, each broker's objects are as small as its link to the bucket requires.
+ */
+import type { Environment } from '../../../std/environment.ts';
+import type { Log } from '../../../std/log.ts';
+import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
+import { nameOf } from './backup-keys.ts';
+import type { BackfillRequest, BackfillResponse } from './backup-requests.ts';
+import type { BackfilledRecords } from './backup-round.ts';
+import { BrokerWaits } from './broker-waits.ts';
+import { nextBackfill, withBackfilled } from './choose-extent.ts';
+import type { ClusterSource } from './cluster-source.ts';
+import type { ExtentRules } from './extent-rules.ts';
+import type { Extent, Point, PointRow } from './point.ts';
+
+export interface BackfillOptions {
+  readonly cluster: ClusterSource;
+  readonly environment: Pick<Environment, 'clock' | 'budgets'>;
+  readonly rules: ExtentRules;
+  readonly log: Log;
+}
+
+/** The backfill since the newest point. */
+export interface BackfillState {
+  readonly last: Point;
+  /** Partitions with records to backfill, by {@link nameOf}. */
+  toBackfill: string[];
+  readonly backfilled: Map<string, BackfilledRecords>;
+  readonly backfilledObjects: Map<string, number>;
+}
+
+/** The size of a broker's first object, and of the smallest, as a share of the full size. */
+const SMALLEST_SHARE = 1 / 16;
+/** For uploads that cannot shrink: the smallest objects, those that replace others, and those of older brokers. */
+const WAIT_MS_MAX = 480_000;
+
+export class Backfill {
+  readonly #options: BackfillOptions;
+  readonly #budgets: WorkBudgets;
+  readonly #waits: BrokerWaits;
+  /** The size of the next object, by broker. */
+  readonly #sizes = new Map<number, number>();
+
+  constructor(options: BackfillOptions) {
+    this.#options = options;
+    this.#budgets = budgetsOf(options.environment);
+    this.#waits = new BrokerWaits(options.environment.clock, {
+      minMs: this.#budgets.backfillWaitMs,
+      maxMs: WAIT_MS_MAX,
+    });
+  }
+
+  /** Requests one object from each broker that leads one of the partitions `names`. */
+  async step(state: BackfillState, names: readonly string[], outdated: ReadonlySet<string>): Promise<void> {
+    const { cluster } = this.#options;
+    const rows = new Map(state.last.rows.map((row) => [nameOf(row), row]));
+    const byBroker = new Map<number, PointRow>();
+    for (const name of names) {
+      const row = rows.get(name);
+      const leader = row && cluster.leaderOf(row);
+      if (leader !== undefined && !byBroker.has(leader)) byBroker.set(leader, row!);
+    }
+    await Promise.all([...byBroker].map(([broker, row]) => this.#stepAt(state, broker, row, outdated)));
+  }
+
+  async #stepAt(state: BackfillState, broker: number, row: PointRow, outdated: ReadonlySet<string>): Promise<void> {
+    const name = nameOf(row);
+    const { topicId, partition } = row;
+    const number = state.last.number + 1;
+    const { extents: before, index = 0 } = state.backfilled.get(name) ?? {};
+    const extents = before === undefined ? row.extents : withBackfilled(row, before)!;
+    const range = nextBackfill({ ...row, extents }, outdated);
+    const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
+    // A range that is not adjacent to the one already backfilled waits for the next round.
+    if (range === undefined || isOther) return skip(state, name);
+    try {
+      const isThere = ({ base, next }: Extent): boolean => next > (range.from ?? range.to) && base < range.to;
+      const response = await this.#send(broker, {
+        topicId,
+        partition,
+        number,
+        ...range,
+        kept: extents.filter(isThere),
+      });
+      const { emptyFrom } = response;
+      const following = before ?? extents.slice(0, 1);
+      const backfilled =
+        emptyFrom === undefined
+          ? [...response.extents, ...(before ?? [])]
+          : following.map((extent, at) => (at === 0 ? { ...extent, base: emptyFrom } : extent));
+      const isNews = response.extents.length > 0 || emptyFrom !== undefined;
+      if (!isNews || withBackfilled(row, backfilled) === undefined) return skip(state, name);
+      state.backfilled.set(name, { extents: backfilled, index: Math.max(index, response.index ?? 0) });
+      for (const [key, sizeBytes] of response.objects) state.backfilledObjects.set(key, sizeBytes);
+    } catch (error) {
+      skip(state, name);
+      this.#options.log.debug({ broker, error: (error as Error).message }, 'Failed to upload old records');
+    }
+  }
+
+  async #send(broker: number, request: BackfillRequest): Promise<BackfillResponse> {
+    const { cluster, environment, rules } = this.#options;
+    const send = (sized: BackfillRequest): Promise<BackfillResponse> =>
+      this.#waits.send(broker, (timeoutMs) => cluster.ask(broker, 'backfill', sized, timeoutMs));
+    if (request.from !== undefined) return send(request);
+    const smallest = Math.ceil(rules.objectBytes * SMALLEST_SHARE);
+    const sizeBytes = this.#sizes.get(broker) ?? smallest;
+    const startMs = environment.clock.monotonicMs();
+    let uploadedBytes = 0;
+    try {
+      const response = await send({ ...request, sizeBytes });
+      uploadedBytes = response.objects.reduce((sum, [, bytes]) => sum + bytes, 0);
+      return response;
+    } finally {
+      const waitShare = (environment.clock.monotonicMs() - startMs) / this.#budgets.backfillWaitMs;
+      const next = Math.max(smallest, nextSize(sizeBytes, uploadedBytes, waitShare));
+      this.#sizes.set(broker, Math.min(rules.objectBytes, next));
+      if (waitShare >= FAST_SHARE && next < rules.objectBytes) this.#budgets.filled('backfillWaitMs');
+    }
+  }
+}
+
+/** An upload should take about a quarter of the wait. Between these shares, its size stays the same. */
+const FAST_SHARE = 1 / 8;
+const SLOW_SHARE = 1 / 2;
+
+function nextSize(sizeBytes: number, uploadedBytes: number, waitShare: number): number {
+  if (waitShare > SLOW_SHARE) return Math.ceil(sizeBytes / (4 * waitShare));
+  // A failure or the small rest of a partition says nothing about the link.
+  return waitShare < FAST_SHARE && uploadedBytes > sizeBytes / 2 ? 2 * sizeBytes : sizeBytes;
+}
+
+/** Skips a partition until the next round. */
+function skip(state: BackfillState, name: string): void {
+  state.toBackfill = state.toBackfill.filter((other) => other !== name);
+}
