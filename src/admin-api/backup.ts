@@ -57,7 +57,8 @@ export interface BackupStatus {
   readonly point: PointFacts | undefined;
   readonly oldest: PointTime | undefined;
   readonly behind: InPartitions<{ readonly completeUntilMs: number; readonly reason: string }>;
-  readonly incomplete: InPartitions<{ readonly from: number; readonly to: number }>;
+  /** Older records that are not uploaded yet. `bytes` is an estimate, and older brokers do not send it. */
+  readonly incomplete: InPartitions<{ readonly from: number; readonly to: number; readonly bytes?: number }>;
   /** Partitions that lost their majority for good. Older brokers do not send it. */
   readonly lost?: InPartitions;
   /** The number of partitions whose older records are being uploaded. */

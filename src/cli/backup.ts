@@ -241,6 +241,9 @@ function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
   }
   const more = Math.max(0, behind.length - LINES_MAX) + Math.max(0, incomplete.length - LINES_MAX);
   if (more > 0) print(`… and ${more} more (--json shows all)`);
+  const leftBytes = incomplete.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
+  if (leftBytes > 0)
+    print(`Left to upload: about ${sizeText(leftBytes)} in ${counted(incomplete.length, 'partition')}`);
 }
 
 function sizeOf({ partitions, bytes }: PointFacts): string {

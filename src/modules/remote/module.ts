@@ -7,7 +7,7 @@ import { sumOf } from '../../broker/metrics/sum-of.ts';
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { BACKUP_METRICS } from './backup-metrics.ts';
-import { backupFindings, tierFindings } from './remote-findings.ts';
+import { backfillFindings, backupFindings, tierFindings } from './remote-findings.ts';
 import type { RemoteStorage } from './remote-storage.ts';
 import type { Tier } from './tier/tier.ts';
 import { TIER_METRICS } from './tier-metrics.ts';
@@ -38,7 +38,11 @@ export function remoteModule(
           TIER_METRICS.register(registry, tier);
           BACKUP_METRICS.register(registry, backup);
         },
-        findings: () => [...backupFindings(backup), ...tierFindings(tier, cluster.brokerId)],
+        findings: () => [
+          ...backupFindings(backup),
+          ...backfillFindings(backup),
+          ...tierFindings(tier, cluster.brokerId),
+        ],
         refuseProduce: () => ownership.refusal,
         // A cluster that was taken over must learn of it before it accepts a record.
         async beforeServing() {

@@ -1,5 +1,6 @@
 import type { Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
+import { longWorkFindings, type WorkKind } from '../../broker/findings/long-work-findings.ts';
 import { aboutPartitions } from '../../broker/findings/named.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
@@ -10,6 +11,17 @@ import type { MissingObject } from './tier/tier-repairs.ts';
 const RECOVERY_POINT_MS_MAX = 300_000;
 const COPY_STALLED_MS_MAX = 60_000;
 const CACHE_WAIT_MS_MAX = 10_000;
+
+const BACKFILL: WorkKind = {
+  doing: 'backing up the older records of',
+  consequence: 'A restore lacks these records until they are uploaded',
+  faster: 'Wait. The speed depends on the link to the bucket, and on remote.log.manager.copy.max.bytes.per.second',
+  unstick: "Check that the broker reaches the bucket. The controller's log has the reason of failed uploads",
+};
+
+export function* backfillFindings(backup: Pick<Backup, 'backfills'>): Generator<Finding> {
+  for (const [broker, work] of backup.backfills()) yield* longWorkFindings(broker, BACKFILL, work);
+}
 
 export function* backupFindings(backup: Backup): Generator<Finding> {
   if (backup.isTakenOver) {

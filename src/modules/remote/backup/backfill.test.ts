@@ -4,8 +4,11 @@ import { CLUSTER_ID, RECORD_BYTES, recordsOf } from '../../../../test/simulation
 import { DirectStore } from '../../../../test/simulation/cluster/direct-store.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
+import type { BackupStatus } from '../../../admin-api/backup.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { WORK_SIZES, type WorkBudget } from '../../../std/work-budgets.ts';
+import { backfillFindings } from '../remote-findings.ts';
+import { missingBytes } from './backfill-progress.ts';
 import type { Backup } from './backup.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { EXTENT_RULES } from './extent-rules.ts';
@@ -57,6 +60,11 @@ class Stage {
     return this.cluster.backups.get(1)!.backup;
   }
 
+  /** Each as `code broker`. */
+  get findings(): string[] {
+    return [...backfillFindings(this.leader)].map(({ code, broker }) => `${code} ${broker}`).sort();
+  }
+
   /** Waits for a point with all records, and returns the uploaded bytes as a multiple of theirs. */
   async finish(): Promise<number> {
     // Twice the time that the link needs.
@@ -106,4 +114,57 @@ it('the backfill ends although older brokers ignore the size', async () => {
 
 it('the backfill ends although the smallest object takes longer than the wait', async () => {
   expect(await new Stage(2_000, 50).finish()).toBeLessThan(1.3);
+});
+
+it('doctor and the status show how far the backfill has come', async () => {
+  const stage = new Stage(500);
+  await stage.time.runFor(600_000);
+  expect(stage.findings).toEqual(['work-running 1', 'work-running 2', 'work-running 3']);
+  expect([...backfillFindings(stage.leader)][0]!.cause).toMatch(/^A+-2 is at 2\d\d.* of 6\d\d/);
+  const status = stage.leader.commands().find(({ command }) => command.name === 'status')!;
+  const { result } = (await stage.time.settle(status.run('{}', ''))) as { result: BackupStatus };
+  expect(result.incomplete).toHaveLength(BROKERS.length);
+  for (const { from, to, bytes } of result.incomplete) expect(bytes).toBe((to - from) * RECORD_BYTES);
+  await stage.finish();
+  expect(stage.findings).toEqual([]);
+  expect(stage.warnings).toEqual([]);
+});
+
+it('a partition that waits for its turn is not stuck', async () => {
+  const stage = new Stage(500);
+  for (const log of stage.cluster.partitions.values()) log.leader = 2;
+  await stage.time.runFor(1_500_000);
+  expect(stage.findings).toEqual(['work-running 2']);
+});
+
+it('a backfill that keeps failing is stuck, and is logged every ten minutes', async () => {
+  const stage = new Stage(2_000);
+  stage.cluster.changeRequest = (request, kind, to) => {
+    if (kind === 'backfill' && to === 2) throw new Error('Offset 7 cannot be read');
+    return request;
+  };
+  await stage.time.runFor(900_000);
+  expect(stage.findings).toEqual(['work-stuck 2']);
+  expect(stage.warnings).toEqual(['Failed to upload old records', 'Failed to upload old records']);
+  stage.cluster.changeRequest = (request) => request;
+  await stage.time.runFor(60_000);
+  expect(stage.findings).toEqual(['work-running 2']);
+});
+
+it('a backfill whose objects are discarded again and again is stuck until it gets further', async () => {
+  const stage = new Stage(500);
+  await stage.time.runFor(300_000);
+  const now = stage.leader.commands().find(({ command }) => command.name === 'now')!;
+  for (let left = 20; left > 0; left--) {
+    await stage.time.settle(now.run('{}', ''));
+    await stage.time.runFor(5_000);
+  }
+  expect([...backfillFindings(stage.leader)][0]).toMatchObject({ cause: expect.stringContaining('started over') });
+  await stage.time.runFor(100_000);
+  expect(stage.findings).toEqual(['work-running 1', 'work-running 2', 'work-running 3']);
+});
+
+it('estimates the missing records of a partition without a local replica from the uploaded ones', () => {
+  const row = { logStartOffset: 100, logEndOffset: 1_000, extents: [{ base: 900, next: 1_000, sizeBytes: 5_000 }] };
+  expect(missingBytes(row as never, () => undefined)).toBe(40_000);
 });

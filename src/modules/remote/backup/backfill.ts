@@ -7,6 +7,7 @@
 import type { Environment } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
+import { BackfillProgress, type BackfillProgressOptions } from './backfill-progress.ts';
 import { nameOf } from './backup-keys.ts';
 import type { BackfillRequest, BackfillResponse } from './backup-requests.ts';
 import type { BackfilledRecords } from './backup-round.ts';
@@ -16,7 +17,7 @@ import type { ClusterSource } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import type { Extent, Point, PointRow } from './point.ts';
 
-export interface BackfillOptions {
+export interface BackfillOptions extends BackfillProgressOptions {
   readonly cluster: ClusterSource;
   readonly environment: Pick<Environment, 'clock' | 'budgets'>;
   readonly rules: ExtentRules;
@@ -36,16 +37,21 @@ export interface BackfillState {
 const SMALLEST_SHARE = 1 / 16;
 /** For uploads that cannot shrink: the smallest objects, those that replace others, and those of older brokers. */
 const WAIT_MS_MAX = 480_000;
+/** The shortest time between two warnings about one broker. */
+const WARNING_MS = 600_000;
 
 export class Backfill {
+  readonly progress: BackfillProgress;
   readonly #options: BackfillOptions;
   readonly #budgets: WorkBudgets;
   readonly #waits: BrokerWaits;
   /** The size of the next object, by broker. */
   readonly #sizes = new Map<number, number>();
+  readonly #warnedAtMs = new Map<number, number>();
 
   constructor(options: BackfillOptions) {
     this.#options = options;
+    this.progress = new BackfillProgress(options);
     this.#budgets = budgetsOf(options.environment);
     this.#waits = new BrokerWaits(options.environment.clock, {
       minMs: this.#budgets.backfillWaitMs,
@@ -76,6 +82,8 @@ export class Backfill {
     const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
     // A range that is not adjacent to the one already backfilled waits for the next round.
     if (range === undefined || isOther) return skip(state, name);
+    const isOlder = range.from === undefined;
+    if (isOlder) this.progress.requested(broker, name, range.to);
     try {
       const isThere = ({ base, next }: Extent): boolean => next > (range.from ?? range.to) && base < range.to;
       const response = await this.#send(broker, {
@@ -95,10 +103,20 @@ export class Backfill {
       if (!isNews || withBackfilled(row, backfilled) === undefined) return skip(state, name);
       state.backfilled.set(name, { extents: backfilled, index: Math.max(index, response.index ?? 0) });
       for (const [key, sizeBytes] of response.objects) state.backfilledObjects.set(key, sizeBytes);
+      if (isOlder) this.progress.uploaded(broker, name, backfilled[0]!.base);
     } catch (error) {
       skip(state, name);
-      this.#options.log.debug({ broker, error: (error as Error).message }, 'Failed to upload old records');
+      this.#logFailure(broker, row, error as Error);
     }
+  }
+
+  #logFailure(broker: number, { topicId, partition }: PointRow, error: Error): void {
+    const { cluster, environment, log } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    const isDue = nowMs >= (this.#warnedAtMs.get(broker) ?? Number.NEGATIVE_INFINITY) + WARNING_MS;
+    if (isDue) this.#warnedAtMs.set(broker, nowMs);
+    const facts = { broker, topic: cluster.topicOf(topicId), partition, error: error.message };
+    log[isDue ? 'warn' : 'debug'](facts, 'Failed to upload old records');
   }
 
   async #send(broker: number, request: BackfillRequest): Promise<BackfillResponse> {

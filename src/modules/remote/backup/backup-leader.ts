@@ -7,11 +7,12 @@
  */
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import type { LongWork } from '../../../std/long-work.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { probeObjectStore } from '../../../std/probe-object-store.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
-import { Backfill, type BackfillState } from './backfill.ts';
+import { Backfill, type BackfillOptions, type BackfillState } from './backfill.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
 import { BackupLeaderChangedError, BackupRound, completeUntil, type RoundResult } from './backup-round.ts';
 import { type BackupCounters, newCounters } from './backup-status.ts';
@@ -30,7 +31,7 @@ import type { ListedPoint, RetentionRules } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
 import { type Flaw, verifyNames } from './verify-point.ts';
 
-export interface BackupLeaderOptions extends DamagedObjectsOptions {
+export interface BackupLeaderOptions extends DamagedObjectsOptions, Pick<BackfillOptions, 'find'> {
   readonly cluster: ClusterSource;
   readonly ownership: OwnerWatch;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random' | 'budgets'>;
@@ -85,7 +86,7 @@ export class BackupLeader {
   #sweptAtMs: number | undefined;
   #oldest: ListedPoint | undefined;
   readonly #damaged: DamagedObjects;
-  readonly #backfills: Backfill;
+  readonly #backfill: Backfill;
   readonly #uploadWaits: BrokerWaits;
   #completeUntilMs: number | undefined;
   #problem: { readonly message: string; readonly sinceMs: number; saidAtMs: number } | undefined;
@@ -93,7 +94,7 @@ export class BackupLeader {
   constructor(options: BackupLeaderOptions) {
     this.#options = options;
     this.#damaged = new DamagedObjects(options);
-    this.#backfills = new Backfill(options);
+    this.#backfill = new Backfill(options);
     this.#uploadWaits = new BrokerWaits(options.environment.clock, UPLOAD_WAIT);
     const { cluster, retention } = options;
     const { clusterId } = cluster;
@@ -135,6 +136,12 @@ export class BackupLeader {
     return this.#oldest;
   }
 
+  /** The partitions whose older records are being uploaded, by the broker that leads them. */
+  backfills(): ReadonlyMap<number, readonly LongWork[]> {
+    const state = this.#options.cluster.isBackupLeader() ? this.#state : undefined;
+    return state === undefined ? new Map() : this.#backfill.progress.work(state.last.rows, state.backfilled);
+  }
+
   get damagedObjects(): number {
     return this.#damaged.keys.size;
   }
@@ -169,7 +176,7 @@ export class BackupLeader {
     await this.#maintenance;
     while (this.#state?.toBackfill.some(isUrgent) === true && clock.monotonicMs() < untilMs) {
       // A backfill that started meanwhile may be working on other topics.
-      this.#maintenance ??= this.#backfill(this.#state, isUrgent).finally(() => {
+      this.#maintenance ??= this.#backfillOnce(this.#state, isUrgent).finally(() => {
         this.#maintenance = undefined;
       });
       await this.#maintenance;
@@ -193,6 +200,7 @@ export class BackupLeader {
     if (this.#isBusy) return;
     if (!this.#options.cluster.isBackupLeader()) {
       this.#state = undefined;
+      this.#backfill.progress.keepOnly([]);
       this.#hasNewestPoint = false;
       this.#problem = undefined;
       this.#failingSinceMs = undefined;
@@ -253,7 +261,7 @@ export class BackupLeader {
   async #tidyUp(state: LeaderState): Promise<void> {
     const { environment, sweepMs } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#backfill(state);
+    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#backfillOnce(state);
     this.#sweptAtMs = nowMs;
     await this.#sweep();
     await this.#sweepOldBackups(state);
@@ -360,6 +368,7 @@ export class BackupLeader {
   }
 
   #stateAt(last: Point, known: Pick<LeaderState, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): LeaderState {
+    this.#backfill.progress.keepOnly(last.rows);
     const toBackfill = this.#toBackfillIn(last);
     return { ...known, last, toBackfill, backfilled: new Map(), backfilledObjects: new Map() };
   }
@@ -403,9 +412,9 @@ export class BackupLeader {
     await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
-  async #backfill(state: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
+  async #backfillOnce(state: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
     if (state.toBackfill.length === 0) return;
-    await this.#backfills.step(state, state.toBackfill.filter(isChosen), this.#outdated(state.last));
+    await this.#backfill.step(state, state.toBackfill.filter(isChosen), this.#outdated(state.last));
   }
 
   async #sweep(): Promise<void> {

@@ -16,10 +16,12 @@ import { serve } from '../../../admin-api/serve.ts';
 import { CountedStore } from '../../../std/counted-store.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
+import type { LongWork } from '../../../std/long-work.ts';
 import { compareObjectKeys } from '../../../std/object-key.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
+import { missingBytes } from './backfill-progress.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { BackupLeader } from './backup-leader.ts';
@@ -180,7 +182,12 @@ export class Backup {
   /** Counts partitions with records missing from the newest point. */
   uncoveredPartitions(): number {
     const { state } = this.#leader;
-    return state === undefined ? 0 : state.gaps.size + incomplete(state.last).length;
+    return state === undefined ? 0 : state.gaps.size + state.last.rows.filter(isIncomplete).length;
+  }
+
+  /** The partitions whose older records are being uploaded, by broker. Only the backup leader knows them. */
+  backfills(): ReadonlyMap<number, readonly LongWork[]> {
+    return this.#leader.backfills();
   }
 
   get damagedObjects(): number {
@@ -251,7 +258,7 @@ export class Backup {
       point: state === undefined || state.last.number === 0 ? undefined : describe(state.last),
       oldest: oldest && { number: oldest.number, startedMs: oldest.modifiedMs },
       behind: [...(state?.gaps.values() ?? [])].map(named),
-      incomplete: state === undefined ? [] : incomplete(state.last).map(named),
+      incomplete: state === undefined ? [] : incomplete(state.last, this.#options.find).map(named),
       lost: (state?.lost ?? []).map(named),
       uploading: state?.toBackfill.length,
       problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
@@ -333,11 +340,15 @@ function describe(point: Point): PointFacts {
 }
 
 /** Partitions whose first records are not uploaded yet. */
-function incomplete({ rows }: Point): { topicId: string; partition: number; from: number; to: number }[] {
+function incomplete(
+  { rows }: Point,
+  find: BackupOptions['find'],
+): (PartitionId & { from: number; to: number; bytes: number })[] {
   return rows.filter(isIncomplete).map((row) => ({
     topicId: row.topicId,
     partition: row.partition,
     from: row.logStartOffset,
     to: firstOffset(row),
+    bytes: missingBytes(row, find),
   }));
 }
