@@ -48,18 +48,22 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
     };
   }
   const ageMs = backup.recoveryPointAgeMs();
-  if (ageMs !== undefined && ageMs > RECOVERY_POINT_MS_MAX) {
+  const { firstPointWaitMs } = backup;
+  if (ageMs !== undefined && (firstPointWaitMs ?? ageMs) > RECOVERY_POINT_MS_MAX) {
     yield {
       code: 'backup-old',
       severity: 'warning',
-      problem: Number.isFinite(ageMs)
-        ? `The backup is ${Math.round(ageMs / 60_000)} min old`
-        : 'The age of the backup is unknown',
+      problem: describeAge(ageMs, firstPointWaitMs === undefined),
       cause: 'The bucket is not writable, or brokers are offline',
       consequence: 'If all brokers are lost, newer records are lost too',
       ...advise('Find the cause', 'flotilla backup status'),
     };
   }
+}
+
+function describeAge(ageMs: number, hasPoint: boolean): string {
+  if (!Number.isFinite(ageMs)) return 'The age of the backup is unknown';
+  return hasPoint ? `The backup is ${Math.round(ageMs / 60_000)} min old` : 'The first recovery point is overdue';
 }
 
 export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {

@@ -7,7 +7,7 @@ import { SimulatedBucket } from '../../../../test/simulation/simulated-object-st
 import type { BackupStatus } from '../../../admin-api/backup.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { WORK_SIZES, type WorkBudget } from '../../../std/work-budgets.ts';
-import { backfillFindings } from '../remote-findings.ts';
+import { backfillFindings, backupFindings } from '../remote-findings.ts';
 import { missingBytes } from './backfill-progress.ts';
 import type { Backup } from './backup.ts';
 import { BackupFolder } from './backup-folder.ts';
@@ -63,6 +63,10 @@ class Stage {
   /** Each as `code broker`. */
   get findings(): string[] {
     return [...backfillFindings(this.leader)].map(({ code, broker }) => `${code} ${broker}`).sort();
+  }
+
+  get problems(): string[] {
+    return [...backupFindings(this.leader)].map(({ code, problem }) => `${code}: ${problem}`);
   }
 
   /** Waits for a point with all records, and returns the uploaded bytes as a multiple of theirs. */
@@ -167,4 +171,21 @@ it('a backfill whose objects are discarded again and again is stuck until it get
 it('estimates the missing records of a partition without a local replica from the uploaded ones', () => {
   const row = { logStartOffset: 100, logEndOffset: 1_000, extents: [{ base: 900, next: 1_000, sizeBytes: 5_000 }] };
   expect(missingBytes(row as never, () => undefined)).toBe(40_000);
+});
+
+it('doctor gives the first recovery point five minutes', async () => {
+  const stage = new Stage(150);
+  for (let seconds = 0; seconds < 300; seconds += 10) {
+    expect(stage.problems).toEqual([]);
+    await stage.time.runFor(10_000);
+  }
+  await stage.time.runFor(10_000);
+  expect(stage.problems).toEqual(['backup-old: The first recovery point is overdue']);
+});
+
+it('doctor does not wait for the first recovery point if the bucket is unavailable', async () => {
+  const stage = new Stage(500);
+  stage.bucket.faults.unavailable = true;
+  await stage.time.runFor(60_000);
+  expect(stage.problems).toEqual(['backup-old: The age of the backup is unknown']);
 });

@@ -71,6 +71,7 @@ export class Backup {
   readonly #folder: BackupFolder;
   readonly #leader: BackupLeader;
   readonly #uploads: PartitionUploads;
+  readonly #startedAtMs: number;
   #waiting: TimerHandle | undefined;
   /** A verification found listed objects of tiered storage damaged, which the backup cannot replace. */
   #hasTieredDamage = false;
@@ -78,6 +79,7 @@ export class Backup {
   constructor(options: BackupOptions) {
     this.#options = options;
     const { cluster, prefix } = options;
+    this.#startedAtMs = options.environment.clock.monotonicMs();
     this.store = new CountedStore(new OwnedStore(options.store, options.ownership));
     this.#folder = new BackupFolder(this.store, prefix, cluster.clusterId);
     this.#leader = new BackupLeader({ ...options, folder: this.#folder });
@@ -163,6 +165,16 @@ export class Backup {
     if (!cluster.isBackupLeader()) return undefined;
     const untilMs = this.#leader.completeUntilMs;
     return untilMs === undefined ? Number.POSITIVE_INFINITY : Math.max(0, cluster.nowMs() - untilMs);
+  }
+
+  /**
+   * How long this broker has run without knowing of a point that has every partition, and Infinity if the backup is
+   * failing too. Undefined once it knows of one.
+   */
+  get firstPointWaitMs(): number | undefined {
+    if ((this.#leader.completeUntilMs ?? 0) > 0) return undefined;
+    if (this.#leader.isFailing) return Number.POSITIVE_INFINITY;
+    return this.#options.environment.clock.monotonicMs() - this.#startedAtMs;
   }
 
   /** Whether the newest point has all records of these partitions. Only the backup leader can tell. */
