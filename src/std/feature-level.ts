@@ -70,6 +70,8 @@ export const LEVEL = {
   delayedJobs: 16,
   /** A snapshot transfer survives a restart, and its follower first drops the segments that have expired. */
   savedCopies: 17,
+  /** The backup of a compacted topic is replaced with what compaction has left. */
+  refreshedBackup: 17,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -12,6 +12,13 @@ export interface BatchRun {
   readonly bytes: Uint8Array;
 }
 
+/** The end of a run, from its first batch that has `offset` or a later one. */
+export function restOf({ next, bytes }: BatchRun, offset: number): BatchRun {
+  let at = 0;
+  while (at < bytes.length && storedNextOffset(bytes, at) <= offset) at += storedSizeBytes(bytes, at);
+  return { base: at < bytes.length ? storedBaseOffset(bytes, at) : next, next, bytes: bytes.subarray(at) };
+}
+
 /** Reads some batches, from the one containing `from` up to the batch boundary `to`. Undefined if they were deleted. */
 export async function readBatchRun(
   log: Pick<PartitionLog, 'read'>,

@@ -48,6 +48,7 @@ import {
   storedSizeBytes,
 } from './log/stored-batch.ts';
 import {
+  type CompactedLog,
   decodeProducers,
   encodePartitionState,
   encodeProducers,
@@ -281,6 +282,11 @@ export class PartitionStateMachine implements StateMachine {
   #allowedCompaction(): CompactionState {
     if (this.#hold !== undefined && this.#resources.clock.monotonicMs() >= this.#hold.untilMs) this.#hold = undefined;
     return this.#hold?.compaction ?? this.#compaction;
+  }
+
+  /** How far this replica's files have followed {@link compaction}. */
+  get compacted(): CompactedLog {
+    return this.#compacted;
   }
 
   get compactedTo(): number {

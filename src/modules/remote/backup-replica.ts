@@ -1,6 +1,6 @@
 /** Adapts a replica for the backup. Its state is captured as for a snapshot transfer. */
 
-import { type BatchRun, readBatchRun } from '../../broker/partition/batch-run.ts';
+import { type BatchRun, readBatchRun, restOf } from '../../broker/partition/batch-run.ts';
 import type { CompactionState } from '../../broker/partition/compaction/compaction-state.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import {
@@ -10,10 +10,11 @@ import {
 } from '../../broker/partition/partition-state-machine.ts';
 import { encodeShareCommand } from '../../broker/partition/shares/share-command.ts';
 import { assert } from '../../std/assert.ts';
+import type { CapturedLog, CompactedLog } from './backup/backup-requests.ts';
 import type { TieredRecords } from './backup/partition-source.ts';
 import { tieredRecords } from './tier/tiered-records.ts';
 
-export interface BackupCapture extends StateCapture {
+export interface BackupCapture extends StateCapture, Pick<CapturedLog, 'logBytes' | 'isCompacting'> {
   readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
@@ -55,6 +56,10 @@ export class BackupReplica {
     return compaction.to === 0 ? undefined : compaction;
   }
 
+  get filesCompacted(): CompactedLog {
+    return this.#stateMachine.compacted;
+  }
+
   get shares(): Uint8Array {
     return this.#stateMachine.shares.encode();
   }
@@ -78,6 +83,7 @@ export class BackupReplica {
       ...this.#stateMachine.capture(shares),
       knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
+      ...(this.compacted && { logBytes: log.sizeBytes, isCompacting: !this.#stateMachine.isCompacted }),
       tiered,
       hold: this.#stateMachine.holdCompaction(HOLD_MS),
     };
@@ -85,6 +91,10 @@ export class BackupReplica {
 
   read(from: number, to: number): Promise<BatchRun | undefined> {
     return readBatchRun(this.#log, from, to);
+  }
+
+  restOf(run: BatchRun, offset: number): BatchRun {
+    return restOf(run, offset);
   }
 
   /** The offset about `sizeBytes` before `to`, but not below the log start. */

@@ -19,8 +19,15 @@ const BACKFILL: WorkKind = {
   unstick: "Check that the broker reaches the bucket. The controller's log has the reason of failed uploads",
 };
 
-export function* backfillFindings(backup: Pick<Backup, 'backfills'>): Generator<Finding> {
+const REFRESH: WorkKind = {
+  ...BACKFILL,
+  doing: 'refreshing the backup of',
+  consequence: 'New recovery points keep values that compaction has removed until then',
+};
+
+export function* backfillFindings(backup: Pick<Backup, 'backfills' | 'refreshes'>): Generator<Finding> {
   for (const [broker, work] of backup.backfills()) yield* longWorkFindings(broker, BACKFILL, work);
+  for (const [broker, work] of backup.refreshes()) yield* longWorkFindings(broker, REFRESH, work);
 }
 
 export function* backupFindings(backup: Backup): Generator<Finding> {

@@ -2,6 +2,7 @@
  * A model of a cluster for backup tests, in virtual time. Records contain their own offsets, a coordinator commits
  * offsets, and partition and backup leaders change. Each partition's state is kept for every index.
  */
+
 import { Backup, type BackupOptions } from '../../../src/modules/remote/backup/backup.ts';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
 import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
@@ -17,6 +18,7 @@ import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { WorkBudgets } from '../../../src/std/work-budgets.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
+import { type Compaction, compacted } from './compacted-records.ts';
 import { CLUSTER_ID, ModelPartition, RECORD_BYTES } from './model-partition.ts';
 import { ModelTier } from './model-tier.ts';
 import { overSlowLink } from './slow-link.ts';
@@ -238,6 +240,7 @@ export class BackedUpCluster {
   #replica(id: PartitionId, broker: number, machine: SimulatedMachineTime): PartitionSource | undefined {
     const partition = this.partitions.get(nameOf(id));
     if (partition === undefined) return undefined;
+    const files = (): Compaction => partition.filesCompacted(this.#time.wallMs());
     return {
       ...id,
       get logStartOffset() {
@@ -248,6 +251,9 @@ export class BackedUpCluster {
       },
       get compacted() {
         return partition.now.compaction.to === 0 ? undefined : partition.now.compaction;
+      },
+      get filesCompacted() {
+        return files();
       },
       capture: async (knownIndex) => {
         await this.#pass(machine);
@@ -261,6 +267,8 @@ export class BackedUpCluster {
           logStartOffset: isCoordinator ? now.end : now.start,
           logEndOffset: now.end,
           compacted: now.compaction.to === 0 ? undefined : now.compaction,
+          logBytes: compacted(now.start, now.end, files()).length * RECORD_BYTES,
+          isCompacting: files() !== now.compaction,
           state: isCoordinator ? async () => encode() : encode(),
           tiered: tieredRecords(partition, tier.extents),
         };
@@ -268,8 +276,9 @@ export class BackedUpCluster {
       read: async (from, to) => {
         await this.#pass(machine);
         if (from < partition.now.start) return undefined;
-        return partition.read(from, to, READ_RECORDS);
+        return partition.read(from, to, READ_RECORDS, files());
       },
+      restOf: (run, offset) => partition.restOf(run, offset),
       offsetBefore: (to, sizeBytes) => Math.max(partition.now.start, to - Math.ceil(sizeBytes / RECORD_BYTES)),
       sizeBetween: (from, to) => (to - from) * RECORD_BYTES,
     };

@@ -95,9 +95,10 @@ export class Scenario {
     this.folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
     // At this level recovery points reference no tiered objects, because older brokers would delete them.
     if (seed % 5 === 0) this.cluster.featureLevel = 5;
+    else if (seed % 2 === 1 && !migrates) this.cluster.featureLevel = LEVEL.refreshedBackup;
     if (migrates) {
       this.time.after(this.random.next() * 40_000, () => {
-        this.cluster.featureLevel = LEVEL.extentLists;
+        this.cluster.featureLevel = seed % 2 === 0 ? LEVEL.refreshedBackup : LEVEL.extentLists;
         this.cluster.metadataIndex++;
       });
     }
@@ -115,6 +116,7 @@ export class Scenario {
   create(id: Parameters<BackedUpCluster['create']>[0]): void {
     this.cluster.create(id);
     for (const [name, partition] of this.cluster.partitions) this.known.set(name, partition);
+    if (id.partition === 1) this.logs.at(-1)!.compactionMs = this.random.pick([0, 1_500]);
   }
 
   /** Performs one random action. */
@@ -378,6 +380,19 @@ export class Scenario {
     }
   }
 
+  /** The newest recovery point has no batch with records that compaction has removed. */
+  async checkRefreshed(): Promise<void> {
+    if (this.cluster.featureLevel < LEVEL.refreshedBackup) return;
+    for (const row of (await this.points()).at(-1)!.rows) {
+      const { name, now, borders, isCompacted } = this.known.get(`${row.topicId}-${row.partition}`)!;
+      if (!isCompacted) continue;
+      const end = borders.findLast((border) => border <= now.compaction.to)!;
+      const pieces = await Promise.all(row.extents.map((extent) => this.folder.readPlace(extent)));
+      const offsets = pieces.flatMap(offsetsIn).filter((offset) => offset >= now.start && offset < end);
+      deepEqual(offsets, compacted(now.start, end, now.compaction), `The backup of ${name} is not compacted`);
+    }
+  }
+
   /** Objects that no recovery point references must have been deleted. */
   async checkLeftovers(): Promise<void> {
     const named = new Set((await this.points()).flatMap(({ objects }) => [...objects.keys()]));
@@ -437,6 +452,7 @@ export async function runBackupScenario(seed: number, migrates = false): Promise
     await scenario.checkAll();
     await scenario.checkLeftovers();
     await scenario.checkNewest();
+    await scenario.checkRefreshed();
   } catch (error) {
     throw new Error(`Seed ${seed} at ${Math.round(time.now)} ms: ${(error as Error).message}`, { cause: error });
   }

@@ -34,6 +34,8 @@ export class ModelPartition {
   /** First offsets of batches, and the end. */
   readonly borders = [0];
   term = 1;
+  /** How long the files lag behind a compaction. */
+  compactionMs = 0;
   leader: number | undefined;
   tier = TierState.NONE;
   /** The stale view of the previous leader. */
@@ -99,13 +101,23 @@ export class ModelPartition {
     if (next.to > compaction.to) this.apply({ compaction: next }, atMs);
   }
 
+  /** The files follow a compaction a moment after its command. */
+  filesCompacted(nowMs: number): Compaction {
+    return this.moments.findLast(({ atMs }, at) => at === 0 || atMs <= nowMs - this.compactionMs)!.compaction;
+  }
+
+  restOf({ next, bytes }: Run, offset: number): Run {
+    const base = this.borders.findLast((border) => border <= offset)!;
+    return { base, next, bytes: textOf(offsetsIn(bytes).filter((each) => each >= base)) };
+  }
+
   /** Reads the surviving records of some batches, starting with the batch that holds `from`. */
-  read(from: number, to: number, records: number): Run {
-    const { borders, now } = this;
+  read(from: number, to: number, records: number, compaction = this.now.compaction): Run {
+    const { borders } = this;
     let at = borders.findLastIndex((border) => border <= from);
     let run: Run | undefined;
     for (; borders[at]! < to && (run === undefined || run.next < from + records); at++) {
-      const left = compacted(borders[at]!, borders[at + 1]!, now.compaction);
+      const left = compacted(borders[at]!, borders[at + 1]!, compaction);
       const next = left.at(-1)! + 1;
       if (left.length === 0 || next <= from) continue;
       run = {

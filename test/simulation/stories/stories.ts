@@ -91,6 +91,7 @@ import * as lostWals from './recovery/lost-wals.ts';
 import { storedDeletions } from './recovery/stored-deletions.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { refilledTieredReplica } from './refilled-tiered-replica.ts';
+import { compactedDuringRefresh, refreshAtLaggingLeader } from './refreshed-backup.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedColumn } from './replaced-column.ts';
 import { replacedWal } from './replaced-wal.ts';
@@ -148,6 +149,8 @@ export const STORIES = {
   abandonedBatch,
   abandonedProposals,
   campaignBeforeCatchUp,
+  compactedDuringRefresh,
+  refreshAtLaggingLeader,
   compactedReplicas,
   cancelledMove,
   carelessClients,

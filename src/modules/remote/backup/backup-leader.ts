@@ -27,7 +27,7 @@ import { OldBackups } from './old-backups.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 import { TakenOverError } from './ownership.ts';
 import { encodePoint, type Gap, isConsistent, isIncomplete, type Point } from './point.ts';
-import type { ListedPoint, RetentionRules } from './retained-points.ts';
+import { type ListedPoint, type RetentionRules, staleMsOf } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
 import { type Flaw, verifyNames } from './verify-point.ts';
 
@@ -85,6 +85,8 @@ export class BackupLeader {
   #pointAtMs = Number.NEGATIVE_INFINITY;
   #sweptAtMs: number | undefined;
   #oldest: ListedPoint | undefined;
+  /** See {@link oldPacks}. */
+  #staleNumber = 0;
   readonly #damaged: DamagedObjects;
   readonly #backfill: Backfill;
   readonly #uploadWaits: BrokerWaits;
@@ -142,6 +144,11 @@ export class BackupLeader {
     return state === undefined ? new Map() : this.#backfill.progress.work(state.last.rows, state.backfilled);
   }
 
+  /** The compacted partitions whose backup is being replaced, likewise. */
+  refreshes(): ReadonlyMap<number, readonly LongWork[]> {
+    return this.#backfill.refreshes.work(this.state?.last.rows ?? []);
+  }
+
   get damagedObjects(): number {
     return this.#damaged.keys.size;
   }
@@ -149,7 +156,7 @@ export class BackupLeader {
   /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
   replace(flaws: readonly Pick<Flaw, 'key' | 'lists'>[]): void {
     const state = this.#options.cluster.isBackupLeader() ? this.#state : undefined;
-    if (state !== undefined && this.#damaged.add(flaws, state.last)) state.toBackfill = this.#toBackfillIn(state.last);
+    if (state !== undefined && this.#damaged.add(flaws, state.last)) Object.assign(state, this.#workIn(state.last));
   }
 
   /** Why the backup is failing or incomplete, and since when. */
@@ -176,7 +183,7 @@ export class BackupLeader {
     await this.#maintenance;
     while (this.#state?.toBackfill.some(isUrgent) === true && clock.monotonicMs() < untilMs) {
       // A backfill that started meanwhile may be working on other topics.
-      this.#maintenance ??= this.#backfillOnce(this.#state, isUrgent).finally(() => {
+      this.#maintenance ??= this.#backfillOnce(this.#state, this.#state.toBackfill.filter(isUrgent)).finally(() => {
         this.#maintenance = undefined;
       });
       await this.#maintenance;
@@ -201,6 +208,7 @@ export class BackupLeader {
     if (!this.#options.cluster.isBackupLeader()) {
       this.#state = undefined;
       this.#backfill.progress.keepOnly([]);
+      this.#backfill.refreshes.follow([]);
       this.#hasNewestPoint = false;
       this.#problem = undefined;
       this.#failingSinceMs = undefined;
@@ -261,7 +269,8 @@ export class BackupLeader {
   async #tidyUp(state: LeaderState): Promise<void> {
     const { environment, sweepMs } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs) return this.#backfillOnce(state);
+    if (this.#sweptAtMs !== undefined && nowMs < this.#sweptAtMs + sweepMs)
+      return this.#backfillOnce(state, [...state.toBackfill, ...state.toRefresh]);
     this.#sweptAtMs = nowMs;
     await this.#sweep();
     await this.#sweepOldBackups(state);
@@ -330,12 +339,13 @@ export class BackupLeader {
       cluster,
       folder,
       environment,
-      rules,
+      rules: { ...rules, staleMs: staleMsOf(retention) },
       ...state,
       backfilled,
       backfilledObjects,
       isWanted,
       damaged: this.#damaged.keys,
+      outdated: new Set([...oldPacks(state.last, rules, this.#staleNumber), ...this.#damaged.keys]),
       uploadWaits: this.#uploadWaits,
     };
     const result = await new BackupRound(options).run();
@@ -356,7 +366,7 @@ export class BackupLeader {
       point,
     );
     const known = { completeUntilMs, gaps, lost: result.lost, fingerprint };
-    if (result.point === undefined) Object.assign(state, known, { toBackfill: this.#toBackfillIn(state.last) });
+    if (result.point === undefined) Object.assign(state, known, this.#workIn(state.last));
     else this.#state = this.#stateAt(result.point, known);
     this.#completeUntilMs = completeUntil(known);
     this.counters.roundSeconds.observe((clock.monotonicMs() - beganAtMs) / 1000);
@@ -369,19 +379,22 @@ export class BackupLeader {
 
   #stateAt(last: Point, known: Pick<LeaderState, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): LeaderState {
     this.#backfill.progress.keepOnly(last.rows);
-    const toBackfill = this.#toBackfillIn(last);
-    return { ...known, last, toBackfill, backfilled: new Map(), backfilledObjects: new Map() };
+    this.#backfill.refreshes.follow(last.rows);
+    return { ...known, last, ...this.#workIn(last), backfilled: new Map(), backfilledObjects: new Map() };
   }
 
   /** Objects whose records must be uploaded again. */
   #outdated(point: Point): ReadonlySet<string> {
     const damaged = [...this.#damaged.keys].filter((key) => !isTiered(key));
-    return new Set([...oldPacks(point, this.#options.rules), ...damaged]);
+    return new Set([...oldPacks(point, this.#options.rules, this.#staleNumber), ...damaged]);
   }
 
-  #toBackfillIn(point: Point): string[] {
+  #workIn(point: Point): Pick<BackfillState, 'toBackfill' | 'toRefresh'> {
     const old = this.#outdated(point);
-    return point.rows.filter((row) => nextBackfill(row, old) !== undefined).map(nameOf);
+    return {
+      toBackfill: point.rows.filter((row) => nextBackfill(row, old) !== undefined).map(nameOf),
+      toRefresh: point.rows.filter(({ compaction }) => compaction?.refresh).map(nameOf),
+    };
   }
 
   /** Prevents a point that refers to uploads in another location, or in a folder that is not shared. */
@@ -412,15 +425,15 @@ export class BackupLeader {
     await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
-  async #backfillOnce(state: LeaderState, isChosen = (_: string): boolean => true): Promise<void> {
-    if (state.toBackfill.length === 0) return;
-    await this.#backfill.step(state, state.toBackfill.filter(isChosen), this.#outdated(state.last));
+  async #backfillOnce(state: LeaderState, names: readonly string[]): Promise<void> {
+    if (names.length > 0) await this.#backfill.step(state, names, this.#outdated(state.last));
   }
 
   async #sweep(): Promise<void> {
     const { folder, retention } = this.#options;
     try {
-      const { oldest, objects } = await sweepBackup(folder, retention);
+      const { oldest, objects, staleNumber } = await sweepBackup(folder, retention);
+      this.#staleNumber = staleNumber;
       this.#oldest = oldest;
       this.counters.removedObjects += objects;
     } catch (error) {

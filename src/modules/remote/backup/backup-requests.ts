@@ -30,6 +30,9 @@ export interface CapturedLog {
   /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
   readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
+  /** The size of a compacted log, and whether this replica has yet to finish that compaction. */
+  readonly logBytes?: number | undefined;
+  readonly isCompacting?: boolean | undefined;
   /** Reserved: older brokers send it, and it is ignored. */
   readonly hasCompactedAbort?: true | undefined;
   readonly hasShares?: true | undefined;
@@ -106,11 +109,13 @@ export interface BackfillRequest extends PartitionId {
   readonly level: number;
   /** The backup's extents in this range. Compaction may have removed some of their records from the log. */
   readonly kept?: readonly Extent[] | undefined;
+  /** Set for a refresh. The records below `to` then come from the log, which must be compacted this far. */
+  readonly refresh?: CompactedLog | undefined;
 }
 
 export interface BackfillResponse {
   readonly objects: UploadResponse['objects'];
-  /** Empty if the records were deleted. */
+  /** Empty if the records were deleted, or if a refresh has to wait for compaction. */
   readonly extents: readonly Extent[];
   /** Compaction removed the whole range from this offset on, so the following extent is extended back to it. */
   readonly emptyFrom?: number | undefined;

@@ -19,10 +19,11 @@ import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './backup-requests.ts';
 import type { BrokerWaits } from './broker-waits.ts';
-import { nextExtent, oldPacks, withBackfilled, withUploaded } from './choose-extent.ts';
+import { nextExtent, withBackfilled, withUploaded } from './choose-extent.ts';
 import type { BackupPartition, ClusterSource, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { type Extent, type Gap, type ObjectRange, objectsOf, type Point, type PointRow } from './point.ts';
+import { capturedCompaction, isUnmeasured, type RefreshRules, withRefresh } from './row-compaction.ts';
 import { RowLists } from './row-lists.ts';
 import { extentsOf, needsAllTiered, newestTiered } from './tiered-extents.ts';
 import { uploadSchemas } from './upload-schemas.ts';
@@ -34,7 +35,7 @@ const SEARCH_PAUSE_MS = 200;
 const HOLD_MS = 250;
 const SECOND_HOLD_MS = 2_000;
 const CAPTURE_TIMEOUT_MS = 10_000;
-/** The most states that one round uploads again only because their packs are old. */
+/** The most states that one round uploads again although they have not changed. */
 const RENEWED_MAX = 100;
 /** Stored in recovery points and compared as text. */
 const WENT_BACK = 'It went back';
@@ -43,7 +44,7 @@ export interface RoundOptions {
   readonly cluster: ClusterSource;
   readonly folder: BackupFolder;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
-  readonly rules: ExtentRules;
+  readonly rules: ExtentRules & RefreshRules;
   readonly uploadWaits: BrokerWaits;
   readonly last: Point;
   /** The last round's gaps, by {@link nameOf}. */
@@ -55,6 +56,8 @@ export interface RoundOptions {
   readonly backfilledObjects: ReadonlyMap<string, number>;
   /** Missing or corrupt objects of the last point. */
   readonly damaged: ReadonlySet<string>;
+  /** Objects whose states must be uploaded again. */
+  readonly outdated: ReadonlySet<string>;
   /** The fingerprint of the last point's metadata, if known. */
   readonly fingerprint: number | undefined;
   /** Create a point even if nothing changed. */
@@ -65,6 +68,8 @@ export interface BackfilledRecords {
   readonly extents: readonly Extent[];
   /** Rows with a lower Raft index cannot use these extents. */
   readonly index: number;
+  /** Set if they are from a refresh, which has reached this offset. */
+  readonly refreshedTo?: number | undefined;
 }
 
 export interface RoundResult {
@@ -104,18 +109,17 @@ export class BackupRound {
   readonly #lost = new Map<string, PartitionId>();
   readonly #objects: Map<string, number>;
   readonly #samples = new Map<number, string>();
-  /** Objects whose states must be uploaded again. */
-  readonly #outdated: ReadonlySet<string>;
   /** Partitions whose backup starts over. */
   readonly #begun = new Set<string>();
   #renewed = 0;
+  #featureLevel: number;
 
   constructor(options: RoundOptions) {
     this.#options = options;
     this.#id = toHex(options.environment.random.bytes(8));
     this.#rows = new Map(options.last.rows.map((row) => [nameOf(row), row]));
+    this.#featureLevel = options.last.featureLevel;
     this.#objects = new Map([...options.last.objects, ...options.backfilledObjects]);
-    this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
     this.#lists = new RowLists({ ...options, number: options.last.number + 1, objects: this.#objects });
   }
 
@@ -130,7 +134,8 @@ export class BackupRound {
     const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
     const existing = new Set(metadata.partitions.map(nameOf));
-    const uploaded = await this.#upload(existing, metadata.featureLevel >= LEVEL.tierInBackup);
+    this.#featureLevel = metadata.featureLevel;
+    const uploaded = await this.#upload(existing);
     for (const name of this.#gaps.keys()) if (!existing.has(name)) this.#gaps.delete(name);
     const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
     const deletedTopicIds = [...topicIds].filter((topicId) => !metadata.hasTopic(topicId));
@@ -147,11 +152,13 @@ export class BackupRound {
       unreadableLists: this.#lists.unreadable,
     };
     const schemas = await uploadSchemas(this.#options, metadata.schemas);
-    const current = [...new Map([...this.#rows, ...uploaded])]
+    const updated = [...new Map([...this.#rows, ...uploaded])]
       .filter(([name]) => existing.has(name))
       .map(([, row]) => this.#withBackfilled(row));
+    const current = updated.map((row) => withRefresh(row, startedMs, this.#options.rules));
     const rows = metadata.featureLevel >= LEVEL.extentLists ? await this.#lists.shorten(current) : current;
-    const areRowsSame = uploaded.size === 0 && backfilled.size === 0 && !this.#lists.hasChanged;
+    const isRefreshSame = current.every((row, at) => row === updated[at]);
+    const areRowsSame = uploaded.size === 0 && backfilled.size === 0 && isRefreshSame && !this.#lists.hasChanged;
     if (areRowsSame && fingerprint === previous && schemas === last.schemas && !isWanted) {
       return { ...result, point: undefined };
     }
@@ -268,7 +275,9 @@ export class BackupRound {
     if (typeof first === 'object') return first.index;
     const row = this.#rows.get(nameOf(partition));
     if (row === undefined || this.#isDamaged(row.extents) || needsAllTiered(row.extents)) return -1;
-    if (!this.#outdated.has(row.state.key) || this.#renewed === RENEWED_MAX) return row.index;
+    const isDue =
+      this.#options.outdated.has(row.state.key) || (this.#featureLevel >= LEVEL.refreshedBackup && isUnmeasured(row));
+    if (!isDue || this.#renewed === RENEWED_MAX) return row.index;
     this.#renewed++;
     return -1;
   }
@@ -278,21 +287,20 @@ export class BackupRound {
     return damaged.size > 0 && extents.some(({ key }) => damaged.has(key));
   }
 
-  /** Returns the rows that changed. With `namesTiered`, rows refer to tiered objects instead of copies. */
-  async #upload(existing: ReadonlySet<string>, namesTiered: boolean): Promise<ReadonlyMap<string, PointRow>> {
+  /** Returns the rows that changed. */
+  async #upload(existing: ReadonlySet<string>): Promise<ReadonlyMap<string, PointRow>> {
     const byBroker = new Map<number, Captured[]>();
     for (const [name, captured] of this.#captured) {
       if (captured.log === 'same' || !existing.has(name)) continue;
       addTo(byBroker, captured.broker, captured);
     }
-    const rows = await Promise.all(
-      [...byBroker].map(([broker, captures]) => this.#uploadAt(broker, captures, namesTiered)),
-    );
+    const rows = await Promise.all([...byBroker].map(([broker, captures]) => this.#uploadAt(broker, captures)));
     return new Map(rows.flat().map((row) => [nameOf(row), row]));
   }
 
-  async #uploadAt(broker: number, captures: readonly Captured[], namesTiered: boolean): Promise<PointRow[]> {
+  async #uploadAt(broker: number, captures: readonly Captured[]): Promise<PointRow[]> {
     const { cluster } = this.#options;
+    const namesTiered = this.#featureLevel >= LEVEL.tierInBackup;
     const partitions = captures.map((captured) => {
       const { topicId, partition } = captured.partition;
       const name = nameOf({ topicId, partition });
@@ -383,7 +391,10 @@ export class BackupRound {
       return undefined;
     }
     const uploaded = tiered === undefined ? extents : [...extentsOf(tiered), ...extents];
-    return this.#row(partition, log, state, withUploaded(this.#extentsBefore(captured), uploaded));
+    const row = this.#row(partition, log, state, withUploaded(this.#extentsBefore(captured), uploaded));
+    if (this.#featureLevel < LEVEL.refreshedBackup) return row;
+    const before = this.#begun.has(nameOf(row)) ? undefined : previous?.compaction;
+    return { ...row, compaction: capturedCompaction(before, log, this.#options.cluster.nowMs()) };
   }
 
   #row(
@@ -418,13 +429,18 @@ export class BackupRound {
   }
 
   #withBackfilled(row: PointRow): PointRow {
-    const { extents: backfilled, index = 0 } = this.#options.backfilled.get(nameOf(row)) ?? {};
+    const { extents: backfilled, index = 0, refreshedTo: from } = this.#options.backfilled.get(nameOf(row)) ?? {};
     if (row.index < index || this.#begun.has(nameOf(row))) return row;
     // Discard copies of records that have been tiered since.
     const isWanted =
       backfilled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > backfilled[0]!.base);
     const extents = isWanted && row.extents.length > 0 ? withBackfilled(row, backfilled) : undefined;
-    return extents?.some(({ next }) => next === row.logEndOffset) ? { ...row, extents } : row;
+    if (!extents?.some(({ next }) => next === row.logEndOffset)) return row;
+    const { compaction } = row;
+    if (from === undefined) return { ...row, extents };
+    return compaction?.refresh
+      ? { ...row, extents, compaction: { ...compaction, refresh: { ...compaction.refresh, from } } }
+      : row;
   }
 
   #leaveGap({ topicId, partition }: PartitionId, reason: string): void {

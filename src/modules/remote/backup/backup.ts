@@ -202,6 +202,11 @@ export class Backup {
     return this.#leader.backfills();
   }
 
+  /** The compacted partitions whose backup is being replaced, likewise. */
+  refreshes(): ReadonlyMap<number, readonly LongWork[]> {
+    return this.#leader.refreshes();
+  }
+
   get damagedObjects(): number {
     return this.#leader.damagedObjects;
   }

@@ -18,9 +18,13 @@ export function nextExtent(extents: readonly Extent[], { joined, fullBytes }: Ex
   }
 }
 
-/** Packs whose remaining contents must move to other objects. */
-export function oldPacks({ objects, number }: Point, { packPoints }: ExtentRules): ReadonlySet<string> {
-  return new Set([...objects.keys()].filter((key) => isPack(key) && dataNumberOf(key)! < number - packPoints));
+/**
+ * Packs whose remaining contents must move to other objects, so that the rest of them is deleted. Those up to the point
+ * `staleNumber` are old too, because an idle cluster creates few points.
+ */
+export function oldPacks({ objects, number }: Point, { packPoints }: ExtentRules, staleNumber: number): Set<string> {
+  const last = Math.max(number - packPoints - 1, staleNumber);
+  return new Set([...objects.keys()].filter((key) => isPack(key) && dataNumberOf(key)! <= last));
 }
 
 /** The next range to upload as large objects: records that predate the backup or are in old packs. */

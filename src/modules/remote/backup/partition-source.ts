@@ -36,6 +36,8 @@ export interface PartitionSource extends PartitionId {
   readonly index: number;
   /** Undefined if the log was never compacted. */
   readonly compacted: CompactedLog | undefined;
+  /** How far this replica's files have followed `compacted`. */
+  readonly filesCompacted: CompactedLog;
   /** The encoded progress of its share groups. Empty if it has none. */
   readonly shares?: Uint8Array;
   /**
@@ -48,6 +50,8 @@ export interface PartitionSource extends PartitionId {
    * were deleted.
    */
   read(from: number, to: number): Promise<BatchRun | undefined>;
+  /** The end of a run of this partition, from its first batch that has `offset` or a later one. */
+  restOf(run: BatchRun, offset: number): BatchRun;
   /** The offset about `sizeBytes` before `to`, but not below the log start. */
   offsetBefore(to: number, sizeBytes: number): number;
   /** An estimate, in bytes. */

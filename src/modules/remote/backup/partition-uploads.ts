@@ -13,6 +13,7 @@ import {
   type CapturedLog,
   type CaptureRequest,
   type CaptureResponse,
+  type CompactedLog,
   ROLLED_BACK,
   type TieredObjects,
   type UploadedPartition,
@@ -20,7 +21,8 @@ import {
   type UploadResponse,
 } from './backup-requests.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
-import type { BatchRun, PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
+import { refreshedBelow, withKept } from './kept-records.ts';
+import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
 import type { Extent, ObjectRange } from './point.ts';
 
 /** Bounds the memory of states that are not in a pack yet. */
@@ -60,8 +62,7 @@ interface Range {
   /** Each extent becomes an object of its own. */
   readonly isSingle: boolean;
   readonly untilMs: number;
-  /** Read instead of the log, from which compaction may have removed records. */
-  readonly kept: readonly Extent[];
+  readonly read: PartitionSource['read'];
 }
 
 interface Uploaded {
@@ -142,6 +143,7 @@ export class PartitionUploads {
     const { number, topicId, partition, from, to, level, kept = [] } = request;
     const source = this.#options.find({ topicId, partition });
     if (source === undefined) throw new Error('This broker has no replica of the partition');
+    if (request.refresh !== undefined) return this.#refresh(source, request, request.refresh);
     const uploads = new DataUploads(this.#options, number);
     const first = from ?? source.offsetBefore(to, request.sizeBytes ?? this.#options.rules.objectBytes);
     const wasCompacted = isCompacted(source, first);
@@ -151,11 +153,24 @@ export class PartitionUploads {
       level,
       isSingle: true,
       untilMs: Number.POSITIVE_INFINITY,
-      kept: wasCompacted ? kept : [],
+      read: withKept(source, this.#options.folder, wasCompacted ? kept : []),
     });
     const index = isCompacted(source, Math.min(first, uploaded.extents[0]?.base ?? first)) ? source.index : undefined;
     if (index !== undefined && !wasCompacted && kept.length > 0) throw new Error(COMPACTED);
     return { objects: await uploads.finish(), ...uploaded, index };
+  }
+
+  async #refresh(source: PartitionSource, request: BackfillRequest, target: CompactedLog): Promise<BackfillResponse> {
+    const { number, to, level, kept = [] } = request;
+    const isReady = (): boolean =>
+      source.filesCompacted.to >= target.to && source.filesCompacted.removeTo >= target.removeTo;
+    if (!isReady()) return { objects: [], extents: [] };
+    const uploads = new DataUploads(this.#options, number);
+    const read = await refreshedBelow(source, this.#options.folder, target.to, kept.at(-1)!);
+    const range = { from: kept[0]!.base, to, level, isSingle: true, untilMs: Number.POSITIVE_INFINITY, read };
+    const uploaded = await this.#uploadRange(uploads, source, range);
+    if (!isReady()) throw new Error('Its log was replaced meanwhile');
+    return { objects: await uploads.finish(), ...uploaded, index: source.index };
   }
 
   async #capture(
@@ -227,7 +242,8 @@ export class PartitionUploads {
     if (this.#options.environment.clock.monotonicMs() >= untilMs) return LATE;
     try {
       const first = tiered === undefined ? from : capture.tiered!.end;
-      const range = { from: first, to, level: tiered === undefined ? level : 0, isSingle: false, untilMs, kept };
+      const read = withKept(source, this.#options.folder, kept);
+      const range = { from: first, to, level: tiered === undefined ? level : 0, isSingle: false, untilMs, read };
       const { extents } = await this.#uploadRange(round.uploads, source, range);
       const now = capture.hold?.isKept() === true ? log.compacted : source.compacted;
       const isOlder = now?.to !== log.compacted?.to || now?.removeTo !== log.compacted?.removeTo;
@@ -267,9 +283,8 @@ export class PartitionUploads {
 
   /** Stops at the deadline, but uploads at least one extent. */
   async #uploadRange(uploads: DataUploads, source: PartitionSource, range: Range): Promise<Uploaded> {
-    const { environment, rules, folder } = this.#options;
-    const { to, level, isSingle, untilMs, kept } = range;
-    const read = withKept(source, folder, kept);
+    const { environment, rules } = this.#options;
+    const { to, level, isSingle, untilMs, read } = range;
     let extents: Extent[] = [];
     let emptyFrom: number | undefined;
     for (let at = range.from; at < to; ) {
@@ -355,15 +370,4 @@ async function continuesExtent(
     throw error;
   });
   return stored?.length === own.length ? Buffer.compare(stored, own) === 0 : undefined;
-}
-
-/** Like `source.read`, but prefers the `kept` extents, which still have the records that compaction has removed. */
-function withKept(source: PartitionSource, folder: BackupFolder, kept: readonly Extent[]): PartitionSource['read'] {
-  return async (from, to): Promise<BatchRun | undefined> => {
-    const extent = kept.find(({ base, next }) => base <= from && from < next);
-    if (extent === undefined) return source.read(from, to);
-    if (from < source.logStartOffset) return undefined;
-    const { base, next } = extent;
-    return { base, next, bytes: await folder.readPlace(extent) };
-  };
 }

@@ -16,6 +16,19 @@ const count = fc.maxSafeNat();
 const topicId = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => Buffer.from(id).toString('base64url'));
 const partition = fc.nat(0x7fff_ffff);
 
+const offsets = { to: fc.integer({ min: 1 }), removeTo: count };
+const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 });
+const compaction = fc.oneof(
+  fc.constantFrom(undefined, { to: 0, removeTo: 0, logBytes: 0, isRunning: false }),
+  fc.record({
+    ...offsets,
+    logBytes: count,
+    isRunning: fc.boolean(),
+    staleSinceMs: maybe(count),
+    refresh: maybe(fc.record({ ...offsets, from: count })),
+  }),
+);
+
 const point: fc.Arbitrary<Point> = fc
   .uniqueArray(fc.string({ minLength: 1 }), { minLength: 1, maxLength: 5 })
   .chain((keys) => {
@@ -29,7 +42,7 @@ const point: fc.Arbitrary<Point> = fc
       .record({
         offsets: fc.uniqueArray(count, { minLength: 1, maxLength: 6 }),
         places: fc.array(fc.record({ place, level: fc.nat(9) }), { minLength: 6, maxLength: 6 }),
-        fields: fc.record({ topicId, partition, index: count, term: count, state: place }),
+        fields: fc.record({ topicId, partition, index: count, term: count, state: place, compaction }),
         logStartOffset: count,
         later: fc.nat(3),
       })

@@ -17,7 +17,7 @@
  *
  * In version 3 an extent can stand for a list (`extent-list.ts`), and ends with its facts. Keys leave out what they share
  * with their predecessors (both in `extent-codec.ts`). Sizes and positions are uvarints, an object's size one for each of its
- * halves. The schemas are optional.
+ * halves. The schemas are optional. In version 4 a row ends with its compaction (`row-compaction.ts`).
  *
  * A row has the contents of a snapshot transfer to an empty follower (`partition/copy/catch-up-source.ts`): the batches and
  * the state. A restore must set the state's log start to {@link firstOffset}.
@@ -28,9 +28,10 @@ import { assert } from '../../../std/assert.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import { type ListFacts, readFacts, readKey, writeFacts, writeKey } from './extent-codec.ts';
+import { type RowCompaction, readRowCompaction, writeRowCompaction } from './row-compaction.ts';
 
 const MAGIC = 0x464c_5654;
-const VERSION = 3;
+const VERSION = 4;
 const CHECKSUM_BYTES = 4;
 
 /** A byte range of an object. */
@@ -70,6 +71,8 @@ export interface PointRow {
    * point. Empty for a coordinator, whose data is all in its state.
    */
   readonly extents: readonly Extent[];
+  /** Undefined if it was captured below feature level 17. */
+  readonly compaction?: RowCompaction | undefined;
 }
 
 /** A partition whose row may be out of date, because it was not captured or uploaded in time. */
@@ -140,7 +143,8 @@ export function objectsOf(rows: readonly PointRow[], known: ReadonlyMap<string, 
 }
 
 function versionOf({ featureLevel, rows, schemas }: Point): number {
-  if (featureLevel >= LEVEL.extentLists || rows.some(({ extents }) => extents.some(({ list }) => list))) return VERSION;
+  if (rows.some(({ compaction }) => compaction)) return VERSION;
+  if (featureLevel >= LEVEL.extentLists || rows.some(({ extents }) => extents.some(({ list }) => list))) return 3;
   return schemas === undefined ? 1 : 2;
 }
 
@@ -189,7 +193,10 @@ export function encodePoint(point: Point): Uint8Array {
     previous = key;
   }
   writer.uvarint(point.rows.length);
-  for (const row of point.rows) writeRow(writer, row, table);
+  for (const row of point.rows) {
+    writeRow(writer, row, table);
+    if (version >= 4) writeRowCompaction(writer, row.compaction);
+  }
   if (point.schemas !== undefined) writePlace(writer, point.schemas, table);
   const body = Buffer.concat(writer.finish());
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
@@ -228,7 +235,10 @@ export function decodePoint(bytes: Uint8Array): Point {
     return [key, isCompact ? reader.uvarint() * 2 ** 32 + reader.uvarint() : reader.int64()];
   });
   const table = { keys: objects.map(([each]) => each), isCompact };
-  const rows = array(reader, () => readRow(reader, table));
+  const rows = array(reader, () => ({
+    ...readRow(reader, table),
+    ...(version >= 4 && { compaction: readRowCompaction(reader) }),
+  }));
   const schemas = version > 1 && reader.remaining > 0 && { schemas: readPlace(reader, table) };
   assert(reader.remaining === 0, 'The recovery point has trailing bytes');
   return { number, clusterId, featureLevel, startedMs, metadata, gaps, objects: new Map(objects), rows, ...schemas };

@@ -20,6 +20,11 @@ export const POINTS_KEPT: Omit<RetentionRules, 'retentionMs'> = {
   step: 128,
 };
 
+/** How long the newest point may keep what its logs no longer have: once in its extents, and once more in their packs. */
+export function staleMsOf({ retentionMs }: RetentionRules): number {
+  return retentionMs / 2;
+}
+
 export interface ListedPoint {
   readonly number: number;
   readonly modifiedMs: number;

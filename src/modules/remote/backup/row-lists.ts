@@ -45,23 +45,32 @@ export class RowLists {
   }
 
   /** Takes damaged extents out of their lists to be replaced, and gives up lists that have lost a copy. */
-  async openDamaged(entries: readonly Extent[]): Promise<readonly Extent[]> {
-    const opened: Extent[] = [];
-    for (const entry of entries) {
-      const isWanted = entry.list && !isTiered(entry.key) && this.#options.damaged.has(entry.key);
-      const listed = isWanted ? await this.#attempt(this.#read(entry)) : undefined;
-      this.hasChanged ||= listed !== undefined;
-      opened.push(...(listed ? await this.openDamaged(listed) : [entry]));
-    }
-    return opened;
+  openDamaged(entries: readonly Extent[]): Promise<readonly Extent[]> {
+    return this.#open(entries, ({ key }) => this.#options.damaged.has(key));
   }
 
   shorten(rows: readonly PointRow[]): Promise<PointRow[]> {
     return pMap(rows, (row) => this.#shorten(row), { concurrency: ROWS_AT_ONCE });
   }
 
+  async #open(entries: readonly Extent[], isChosen: (list: Extent) => boolean): Promise<readonly Extent[]> {
+    const opened: Extent[] = [];
+    for (const entry of entries) {
+      const isWanted = entry.list && !isTiered(entry.key) && isChosen(entry);
+      const listed = isWanted ? await this.#attempt(this.#read(entry)) : undefined;
+      this.hasChanged ||= listed !== undefined;
+      opened.push(...(listed ? await this.#open(listed, isChosen) : [entry]));
+    }
+    return opened;
+  }
+
   async #shorten(original: PointRow): Promise<PointRow> {
     const { rules } = this.#options;
+    // A refresh replaces single extents.
+    if (original.compaction?.refresh !== undefined) {
+      const extents = await this.#open(original.extents, () => this.#listsLeft > 0);
+      return { ...original, extents: extents.filter(({ next }) => next > original.logStartOffset) };
+    }
     let row = original;
     // The first list may name deleted records, which it must not keep from expiring.
     while (row.extents[0]?.list && this.#listsLeft > 0) {

@@ -22,7 +22,7 @@ import {
 } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
 import type { Extent, Point } from './point.ts';
-import { type ListedPoint, pointsToRemove, type RetentionRules } from './retained-points.ts';
+import { type ListedPoint, pointsToRemove, type RetentionRules, staleMsOf } from './retained-points.ts';
 import { hasTiered } from './tiered-extents.ts';
 
 const REMOVED_AT_ONCE = 1_000;
@@ -33,6 +33,8 @@ export interface Swept {
   readonly objects: number;
   /** The oldest remaining point. */
   readonly oldest: ListedPoint | undefined;
+  /** The newest point that is older than {@link staleMsOf}, or 0. */
+  readonly staleNumber: number;
 }
 
 export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): Promise<Swept> {
@@ -59,7 +61,9 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
     }
     previous = number;
   }
-  return { points: going.size, objects, oldest: points.find(({ number }) => !going.has(number)) };
+  const stale = points.findLast(({ modifiedMs }) => points.at(-1)!.modifiedMs - modifiedMs > staleMsOf(rules));
+  const oldest = points.find(({ number }) => !going.has(number));
+  return { points: going.size, objects, oldest, staleNumber: stale?.number ?? 0 };
 }
 
 /** Deletes expired notes. Returns the points that are the last to have a deleted topic or superseded records. */
