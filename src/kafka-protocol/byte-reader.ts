@@ -145,6 +145,13 @@ export class ByteReader {
     return this.utf8(length);
   }
 
+  /** Throws on null. */
+  skipCompactString(): void {
+    const length = this.compactLength();
+    if (length < 0) throw new ProtocolError('A string is null');
+    this.skip(length);
+  }
+
   /** Classic array count; −1 is null. Throws if that many elements cannot fit in the remaining bytes. */
   arrayCount(elementBytesMin: number): number {
     return this.#checkedCount(this.int32(), elementBytesMin);

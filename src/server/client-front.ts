@@ -21,6 +21,7 @@ import { MemoryBudget } from '../broker/network/memory-budget.ts';
 import { RateLimitedLog } from '../broker/network/rate-limited-log.ts';
 import { SaslServers } from '../broker/network/sasl-servers.ts';
 import type { PauseFence } from '../broker/recovery/pause-fence.ts';
+import { AclWait } from '../broker/security/acl-wait.ts';
 import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
@@ -199,6 +200,7 @@ export class ClientFront {
   ): ClientListener {
     const { config, machine, onFailure } = this.#options;
     const { clock, timers, log, network } = machine;
+    const aclWait = new AclWait(authorizer, timers);
     return new ClientListener({
       network,
       timers,
@@ -222,6 +224,7 @@ export class ClientFront {
         timers,
         quotas,
         authorizer,
+        holdsRequests: (retry) => aclWait.holds(retry),
         holdsResponses: (retry) => fence.holds(retry),
         onDenied: (denial) => this.#denied(denial),
         onFailure,

@@ -1390,8 +1390,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'cluster',
     requires: ['acls'],
     file: 'src/broker/security/authorizer.ts',
-    find: 'if (acls !== this.#acls) this.#follow(acls);',
-    replace: 'if (this.#acls === undefined) this.#follow(acls);',
+    find: 'this.#following === undefined && acls === this.#acls',
+    replace: 'this.#acls !== undefined',
   },
   {
     name: 'revoked-here-only',

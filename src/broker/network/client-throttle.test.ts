@@ -94,7 +94,7 @@ function setUp(limits: ClientQuota['limits'], handlingMs = 0, committed?: Promis
     const socket = new FakeSocket();
     return { socket, connection: new ClientConnection(1, socket, environment, () => undefined) };
   };
-  return { time, handled, connect };
+  return { time, handled, connect, environment };
 }
 
 let correlationId = 0;
@@ -185,4 +185,22 @@ describe('a client above its quota', () => {
     for (const socket of sockets) produce(socket, 90_000);
     expect(decodeResponse(produceApi, 9, sockets.at(-1)!.answers[0]!).body.throttleTimeMs).toBe(2 ** 31 - 1);
   });
+});
+
+test('requests that the broker holds are handled when it calls back', () => {
+  const { handled, environment } = setUp([]);
+  let resume: (() => void) | undefined;
+  let isHeld = true;
+  const holdsRequests = (retry: () => void): boolean => {
+    resume = retry;
+    return isHeld;
+  };
+  const socket = new FakeSocket();
+  new ClientConnection(1, socket, { ...environment, holdsRequests }, () => undefined);
+  produce(socket, 10);
+  produce(socket, 10);
+  expect([handled.length, socket.isPaused]).toEqual([0, true]);
+  isHeld = false;
+  resume!();
+  expect([socket.answers.length, socket.isPaused]).toEqual([2, false]);
 });

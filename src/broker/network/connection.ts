@@ -70,6 +70,8 @@ export interface ConnectionEnvironment {
   readonly observer: RequestObserver;
   readonly authorizer: Authorizer;
   readonly onDenied: (denial: Denial) => void;
+  /** True if requests must wait until `retry` is called. */
+  readonly holdsRequests?: (retry: () => void) => boolean;
   /** True if responses must wait until `retry` is called. */
   readonly holdsResponses?: (retry: () => void) => boolean;
   /** A handler failed: a broken invariant. The broker stops. */
@@ -125,6 +127,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #isStopping = false;
   #dropsQueue = false;
   #hasReceived = false;
+  readonly #resume = (): void => this.#advance();
   readonly #memoryFreed = (): void => this.#updateReading();
 
   constructor(
@@ -325,6 +328,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #hasRoom(): boolean {
     const { limits } = this.#environment;
     if (this.#isMuted && !this.#isClosed) return false;
+    if (!this.#isClosed && this.#environment.holdsRequests?.(this.#resume)) return false;
     if (this.#bufferedResponseBytes >= limits.bufferedResponseBytesMax) return false;
     if (this.#inFlight.length === 0) return true;
     return this.#inFlight.length < limits.inFlightRequestsMax && this.#inFlightBytes < limits.inFlightBytesMax;

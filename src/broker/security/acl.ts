@@ -55,3 +55,9 @@ export function readAcl(reader: ByteReader): Acl {
     permission: reader.int8(),
   };
 }
+
+export function skipAcl(reader: ByteReader): void {
+  reader.skip(2);
+  for (let text = 0; text < 3; text++) reader.skipCompactString();
+  reader.skip(2);
+}

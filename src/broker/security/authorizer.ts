@@ -6,6 +6,7 @@
  * bounded, because clients choose the names.
  */
 import { CLUSTER_NAME } from '../../kafka-protocol/acl-codes.ts';
+import { forEachInSteps, type Steps } from '../../std/steps.ts';
 import { type Acl, ANY_HOST, EVERYBODY } from './acl.ts';
 import { AclRules, allowedBy } from './acl-rules.ts';
 import { isWithin, parseAddress, parseAddressRange } from './ip-address.ts';
@@ -40,6 +41,8 @@ export interface Authorizer {
   rightsOf(client: Client): ClientRights;
   /** A super user needs no ACLs, here or on the controller. */
   isSuperUser(client: Client): boolean;
+  /** Indexes some new ACLs, and returns whether more are left. {@link rightsOf} indexes all that are left at once. */
+  indexSome?(): boolean;
 }
 
 export const EVERY_RIGHT: ClientRights = {
@@ -57,6 +60,8 @@ export const NO_AUTHORIZER: Authorizer = {
 
 /** An immutable map of ACLs (`PersistentMap`). */
 export interface AclMap {
+  /** Decodes the ACLs, which would otherwise happen at once when they are first read. */
+  load(): Steps;
   get(key: string): Acl | undefined;
   keys(): Iterable<string>;
   values(): Iterable<Acl>;
@@ -79,6 +84,8 @@ export class AclAuthorizer implements Authorizer {
   readonly #options: AclAuthorizerOptions;
   #acls: AclMap | undefined;
   readonly #byPrincipal = new Map<string, Map<string, Acl>>();
+  /** The remaining steps of an update of `#byPrincipal`. */
+  #following: Steps | undefined;
   /** The ACLs of all principals, built lazily. */
   #allRules: AclRules | undefined;
   /** Principal → address → permissions. */
@@ -98,9 +105,17 @@ export class AclAuthorizer implements Authorizer {
     return superUsers.has(principal) && (superUserListeners === undefined || superUserListeners.has(listener));
   }
 
-  rightsOf(client: Client): ClientRights {
+  indexSome(): boolean {
     const acls = this.#options.acls();
-    if (acls !== this.#acls) this.#follow(acls);
+    if (this.#following === undefined && acls === this.#acls) return false;
+    this.#following ??= this.#follow(acls);
+    if (!this.#following.next().done) return true;
+    this.#following = undefined;
+    return acls !== this.#acls;
+  }
+
+  rightsOf(client: Client): ClientRights {
+    while (this.indexSome());
     const { principal, clientHost, listener } = client;
     if (principal === this.#lastPrincipal && clientHost === this.#lastHost && listener === this.#lastListener) {
       return this.#last;
@@ -113,17 +128,18 @@ export class AclAuthorizer implements Authorizer {
   }
 
   /** Updates the index and clears the caches. */
-  #follow(acls: AclMap): void {
+  *#follow(acls: AclMap): Steps {
+    yield* acls.load();
     const previous = this.#acls;
-    for (const key of previous === undefined ? acls.keys() : acls.changedSince(previous)) {
+    yield* forEachInSteps(previous === undefined ? acls.keys() : acls.changedSince(previous), (key) => {
       const old = previous?.get(key);
       if (old !== undefined) this.#byPrincipal.get(old.principal)?.delete(key);
       const acl = acls.get(key);
-      if (acl === undefined) continue;
+      if (acl === undefined) return;
       const own = this.#byPrincipal.get(acl.principal);
       if (own === undefined) this.#byPrincipal.set(acl.principal, new Map([[key, acl]]));
       else own.set(key, acl);
-    }
+    });
     this.#acls = acls;
     this.#allRules = undefined;
     this.#forgetClients();

@@ -38,3 +38,11 @@ export function readQuota(reader: ByteReader): ClientQuota {
     limits: Array.from({ length: reader.uvarint() }, () => [reader.compactString(), Number(reader.compactString())]),
   };
 }
+
+export function skipQuota(reader: ByteReader): void {
+  for (let left = reader.uvarint(); left > 0; left--) {
+    reader.skipCompactString();
+    if (reader.bool()) reader.skipCompactString();
+  }
+  for (let left = 2 * reader.uvarint(); left > 0; left--) reader.skipCompactString();
+}

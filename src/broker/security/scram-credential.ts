@@ -58,3 +58,9 @@ export function readCredential(reader: ByteReader): ScramCredential {
     id: reader.compactString(),
   };
 }
+
+export function skipCredential(reader: ByteReader): void {
+  reader.skipCompactString();
+  reader.skip(5);
+  for (let text = 0; text < 4; text++) reader.skipCompactString();
+}

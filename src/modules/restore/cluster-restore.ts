@@ -10,11 +10,13 @@ import type {
   PartialPoint,
 } from '../../admin-api/restore.ts';
 import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
-import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
+import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
+import { encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { canPauseRetention, pausedTopics } from '../../broker/cluster/metadata/paused-retention.ts';
-import { ownUsers } from '../../broker/cluster/metadata/security-state.ts';
+import { loadSecurity, NO_SECURITY, ownUsers } from '../../broker/cluster/metadata/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { assert } from '../../std/assert.ts';
+import { finishInTurns } from '../../std/steps.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
 import { checkOrRepairPoint, describeHoles } from './check-or-repair-point.ts';
@@ -22,6 +24,7 @@ import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
 import { findLostSources } from './lost-sources.ts';
+import { pointMetadata } from './point-metadata.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
 import { withSchemas } from './with-schemas.ts';
@@ -63,12 +66,14 @@ export class ClusterRestore {
       store,
       prefix,
       { ...request, ownClusterId: clusterId },
-      (metadata) => decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
+      (metadata) => pointMetadata(metadata).topics.has(TRANSACTION_STATE_TOPIC),
     );
     refuseNewerPoint(found.point, controller.image);
     if (request.takesOver === true) await this.#checkOwner(found, address, isCheck);
-    const whole = await withSchemas(found, decodeMetadataState(found.point.metadata), request.skipDamaged === true);
+    const whole = await withSchemas(found, pointMetadata(found.point.metadata), request.skipDamaged === true);
     const { captured, holes: sourceless } = await findLostSources(openStore, found.point, whole.captured);
+    // Brokers decode these after they have applied the restore, when it is too late to reject it.
+    await finishInTurns(loadSecurity(captured.security), environment.timers);
     const [lost] = sourceless;
     if (lost !== undefined && request.skipDamaged !== true) {
       throw new Error(
@@ -78,7 +83,8 @@ export class ClusterRestore {
     const change: RestoreClusterChange = {
       kind: 'restoreCluster',
       origin: originAt(this.#parts, address, found.point),
-      metadata: Buffer.from(encodeMetadataState(captured)).toString('base64'),
+      // The validation needs no users, ACLs or quotas, which can be most of the metadata.
+      metadata: textOf(captured.with({ security: NO_SECURITY })),
       replicationFactor: request.replicationFactor,
       validateOnly: true,
     };
@@ -113,7 +119,7 @@ export class ClusterRestore {
     const hold = clusterHold(clusterId, change.origin);
     refuseWithoutHold(await access.hold({ ...found, point }, hold), holes);
     try {
-      await executeRestore(controller.changes, { ...change, validateOnly: false });
+      await executeRestore(controller.changes, { ...change, metadata: textOf(captured), validateOnly: false });
     } catch (error) {
       if (error instanceof RefusedError) await access.release(change.origin, hold);
       throw error;
@@ -163,8 +169,13 @@ export class ClusterRestore {
   }
 }
 
+function textOf(state: MetadataState): string {
+  const bytes = encodeMetadataState(state);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}
+
 function describePartial({ number, startedMs, gaps, rows, metadata }: Point): PartialPoint {
-  const { topicNames } = decodeMetadataState(metadata);
+  const { topicNames } = pointMetadata(metadata);
   const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
   return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
 }

@@ -1,16 +1,16 @@
-import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { CommittedTransactions } from '../../broker/partition/transaction.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { PointRow } from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 import { decodeTransactionalIds } from '../transactions/transactional-id.ts';
+import { pointMetadata } from './point-metadata.ts';
 
 const READS_AT_ONCE = 16;
 
 /** Transactions that were decided as committed at the point, but may still be open in some of its partitions. */
 export async function readCommittedTransactions({ folder, point }: FoundPoint): Promise<CommittedTransactions> {
-  const topicId = decodeMetadataState(point.metadata).topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
+  const topicId = pointMetadata(point.metadata).topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
   const waiting = point.rows.filter((row) => row.topicId === topicId);
   const committed = new Map<number, number>();
   const read = async ({ state }: PointRow): Promise<void> => {

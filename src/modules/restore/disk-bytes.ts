@@ -1,10 +1,10 @@
 /** Estimates the disk space that all replicas of a restored point need. */
 
 import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import { type PointRow, sizeOfRecords } from '../remote/backup/point.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
+import { pointMetadata } from './point-metadata.ts';
 
 const READS_AT_ONCE = 16;
 
@@ -16,7 +16,7 @@ export interface DiskBytesOptions {
 }
 
 export async function diskBytes({ folder, point }: FoundPoint, options: DiskBytesOptions): Promise<number> {
-  const metadata = decodeMetadataState(point.metadata);
+  const metadata = pointMetadata(point.metadata);
   const bytesOf = async (row: PointRow): Promise<number> => {
     const topic = metadata.topicById(row.topicId);
     if (topic === undefined || row.extents.length === 0 || options.staysInBucket(topic)) return 0;

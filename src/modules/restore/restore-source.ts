@@ -4,7 +4,6 @@
  */
 
 import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
 import { type CapturedPartition, NO_PARTITION, restoredPieces } from '../../broker/partition/restored-partition.ts';
@@ -18,6 +17,7 @@ import { firstOffset, type PointRow } from '../remote/backup/point.ts';
 import { readCommittedTransactions } from './committed-transactions.ts';
 import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
+import { pointMetadata } from './point-metadata.ts';
 import type { StalledReplicas } from './stalled-replicas.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
 
@@ -148,7 +148,7 @@ export class RestoreSource implements BackupRecords {
   async #readPoint(origin: BackupOrigin, hold: string): Promise<OpenPoint> {
     const { folder, point } = await openPoint(this.#options.openStore, origin, hold);
     const rows = new Map(point.rows.map((row) => [nameOf(row), row]));
-    const state = decodeMetadataState(point.metadata);
+    const state = pointMetadata(point.metadata);
     return {
       folder,
       rows,

@@ -1,7 +1,6 @@
 /** Reads the committed offsets of a restored topic from its backup. */
 
 import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
@@ -15,6 +14,7 @@ import type { Point, PointRow } from '../remote/backup/point.ts';
 import { readCommittedTransactions } from './committed-transactions.ts';
 import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
+import { pointMetadata } from './point-metadata.ts';
 
 /** The target size of a response. A coordinator partition is never split across responses. */
 const OFFSETS_MIN = 10_000;
@@ -62,6 +62,6 @@ export async function readGroupPositions(
 }
 
 function coordinatorRows({ metadata, rows }: Point): readonly PointRow[] {
-  const topicId = decodeMetadataState(metadata).topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId;
+  const topicId = pointMetadata(metadata).topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId;
   return rows.filter((row) => row.topicId === topicId);
 }

@@ -12,7 +12,6 @@ import type {
 } from '../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
 import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
-import { decodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { canPauseRetention } from '../../broker/cluster/metadata/paused-retention.ts';
 import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
@@ -36,6 +35,7 @@ import { executeRestore, importSchemas, RefusedError } from './execute-restore.t
 import { topicHold } from './hold-names.ts';
 import { inheritedConfigs, keptFutureTimestamps } from './inherited-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
+import { pointMetadata } from './point-metadata.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
 import { planTopicSchemas } from './topic-schemas.ts';
@@ -85,7 +85,7 @@ export class TopicRestore {
     const skipsDamaged = request.skipDamaged === true;
     const { captured, holes: lostSchemas } = await withSchemas(
       whole,
-      decodeMetadataState(found.point.metadata),
+      pointMetadata(found.point.metadata),
       skipsDamaged,
     );
     const configsAdded = [
@@ -260,9 +260,9 @@ export class TopicRestore {
       clusterId: clusterId ?? (from ? undefined : controller.image.clusterId),
     };
     const { folder, point } = await findPointOfTopic(store, prefix, request, (metadata) =>
-      decodeMetadataState(metadata).topics.has(name),
+      pointMetadata(metadata).topics.has(name),
     );
-    const { topics } = decodeMetadataState(point.metadata);
+    const { topics } = pointMetadata(point.metadata);
     const topic = topics.get(name)!;
     return {
       address: trimmedAddress(address),
@@ -288,7 +288,7 @@ export class TopicRestore {
     const { address, point, topic, name, replicationFactor } = restoring;
     const { topicId, partitions, configs } = topic;
     const origin = originAt(this.#options, address, point);
-    const before = originOf(decodeMetadataState(point.metadata), topicId, partitions[0]!)?.pauseMs ?? 0;
+    const before = originOf(pointMetadata(point.metadata), topicId, partitions[0]!)?.pauseMs ?? 0;
     return {
       kind: 'restoreTopic',
       topic: {

@@ -13,6 +13,7 @@ import {
 } from '../metadata/metadata-limits.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import { type MetadataAmounts, type MetadataLimit, metadataUsage, topicBytes } from '../metadata/metadata-usage.ts';
+import { isSecurityLoaded } from '../metadata/security-state.ts';
 
 /** Only the controller's limits apply, so `controlled` returns undefined on other brokers. */
 export function metadataMeters(
@@ -23,7 +24,8 @@ export function metadataMeters(
   const meter = (limit: Limit, usage: (state: MetadataState) => Usage): LimitMeter =>
     new LimitMeter(limit, clock, () => {
       const state = controlled();
-      return state && usage(state);
+      // Measuring a map that is still being decoded would block the broker.
+      return state !== undefined && isSecurityLoaded(state.security) ? usage(state) : undefined;
     });
   const configured = (property: MetadataLimit, amountOf: (topic: TopicImage) => number): LimitMeter =>
     meter(LIMIT_BY_PROPERTY[property], (state) => ({

@@ -17,12 +17,14 @@ import { type LogIndex, logIndex, type Term, term } from '../../../std/brands.ts
 import type { Disk } from '../../../std/disk.ts';
 import type { Timers } from '../../../std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
+import { finishInTurns } from '../../../std/steps.ts';
 import type { ApplyResult } from '../changes/applied.ts';
 import { applyMetadataCommand } from './apply-metadata-command.ts';
 import { MetadataCheckpointFiles } from './metadata-checkpoint.ts';
 import { decodeMetadataCommand } from './metadata-command.ts';
 import { MetadataState } from './metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState, isMetadataStateIntact } from './metadata-state-codec.ts';
+import { encodeSecurity, isSecurityLoaded, loadSecurity } from './security-state.ts';
 
 const CATCH_UP_PIECE_BYTES = 1 << 20;
 /** Bounds the memory that a peer can make this broker use. 100,000 partitions take about 15 MB. */
@@ -51,6 +53,7 @@ export class MetadataStateMachine implements StateMachine {
   #bytesSinceCheckpoint = 0;
   #checkpointedSchemaRevision = 0;
   #isNotifying = false;
+  #isLoading = false;
   /** Set by ClusterController. Called when the metadata group's role, leader or readiness changes. */
   leadershipChanged: () => void = () => {};
 
@@ -97,6 +100,7 @@ export class MetadataStateMachine implements StateMachine {
   async checkpoint(): Promise<StateCheckpoint> {
     const state = this.#state;
     const bytesBefore = this.#bytesSinceCheckpoint;
+    await finishInTurns(encodeSecurity(state.security), this.#timers);
     const payload = await this.#files.save(encodeMetadataState(state), state.appliedIndex);
     this.#bytesSinceCheckpoint -= bytesBefore;
     this.#checkpointedSchemaRevision = state.schemas.revision;
@@ -117,11 +121,12 @@ export class MetadataStateMachine implements StateMachine {
     return new Uint8Array(0);
   }
 
-  openCatchUp(): Promise<CatchUpSource> {
+  async openCatchUp(): Promise<CatchUpSource> {
     const state = this.#state;
+    await finishInTurns(encodeSecurity(state.security), this.#timers);
     const bytes = encodeMetadataState(state);
     let sent = 0;
-    return Promise.resolve({
+    return {
       index: logIndex(state.appliedIndex),
       term: term(state.appliedTerm),
       next: () => {
@@ -131,7 +136,7 @@ export class MetadataStateMachine implements StateMachine {
         return Promise.resolve(piece);
       },
       close: () => Promise.resolve(),
-    });
+    };
   }
 
   async installCatchUp(source: CatchUpStream): Promise<StateCheckpoint> {
@@ -171,13 +176,26 @@ export class MetadataStateMachine implements StateMachine {
     assert(state.appliedIndex === index, `The metadata state has index ${state.appliedIndex} instead of ${index}`);
     this.#state = state;
     this.#checkpointedSchemaRevision = state.schemas.revision;
+    this.#loadSoon();
     this.#notifySoon();
   }
 
   #moveTo(state: MetadataState, index: LogIndex, atTerm: Term): void {
     assert(index > this.#state.appliedIndex, `Metadata entry ${index} is applied after ${this.#state.appliedIndex}`);
     this.#state = state.with({ appliedIndex: index, appliedTerm: atTerm });
+    this.#loadSoon();
     this.#notifySoon();
+  }
+
+  /** Decodes the users, ACLs and quotas of a restore or a checkpoint, before a reader needs them all at once. */
+  #loadSoon(): void {
+    if (this.#isLoading || isSecurityLoaded(this.#state.security)) return;
+    this.#isLoading = true;
+    this.#timers.soon(() => {
+      this.#isLoading = false;
+      loadSecurity(this.#state.security).next();
+      this.#loadSoon();
+    });
   }
 
   #notifySoon(): void {

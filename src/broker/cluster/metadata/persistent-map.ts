@@ -2,6 +2,8 @@
  * An immutable map with structural sharing. A change copies one of 256 shards, and a diff skips unchanged shards.
  * Iteration order depends on insertion order, so sort anything that must be equal on all brokers.
  */
+import { finishNow, type Steps } from '../../../std/steps.ts';
+
 const SHARDS = 256;
 /** Bounds the hashing cost: a request may look up a 32 KB name once per partition. */
 const HASHED_LENGTH_MAX = 256;
@@ -9,12 +11,14 @@ const HASHED_LENGTH_MAX = 256;
 type Shards<K, V> = readonly (ReadonlyMap<K, V> | undefined)[];
 
 export class PersistentMap<K extends string | number, V> implements ReadonlyMap<K, V> {
-  readonly size: number;
-  readonly #shards: Shards<K, V>;
+  #loadedShards: Shards<K, V>;
+  #loadedSize: number;
+  /** The remaining steps of a deferred map. */
+  #loading: Steps<PersistentMap<K, V>> | undefined;
 
   private constructor(shards: Shards<K, V>, size: number) {
-    this.#shards = shards;
-    this.size = size;
+    this.#loadedShards = shards;
+    this.#loadedSize = size;
   }
 
   static empty<K extends string | number, V>(): PersistentMap<K, V> {
@@ -23,6 +27,15 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
 
   static from<K extends string | number, V>(entries: Iterable<readonly [K, V]>): PersistentMap<K, V> {
     return PersistentMap.empty<K, V>().withChanges(entries);
+  }
+
+  /** The map that `steps` builds. {@link load} takes the steps one by one, and any read takes all that are left. */
+  static deferred<K extends string | number, V>(steps: Steps<PersistentMap<K, V>>): PersistentMap<K, V> {
+    const first = steps.next();
+    if (first.done) return first.value;
+    const map = PersistentMap.empty<K, V>();
+    map.#loading = steps;
+    return map;
   }
 
   /** Returns a function that sums `measure` over a map, and measures each shard only once. */
@@ -39,6 +52,31 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
       return sums.get(shard)!;
     };
     return (map) => map.#shards.reduce((sum, shard) => sum + (shard === undefined ? 0 : sumOf(shard)), 0);
+  }
+
+  get isLoaded(): boolean {
+    return this.#loading === undefined;
+  }
+
+  *load(): Steps {
+    while (this.#loading !== undefined) {
+      const step = this.#loading.next();
+      if (step.done) {
+        this.#loadedShards = step.value.#shards;
+        this.#loadedSize = step.value.size;
+        this.#loading = undefined;
+      } else yield;
+    }
+  }
+
+  get size(): number {
+    if (!this.isLoaded) finishNow(this.load());
+    return this.#loadedSize;
+  }
+
+  get #shards(): Shards<K, V> {
+    if (!this.isLoaded) finishNow(this.load());
+    return this.#loadedShards;
   }
 
   get(key: K): V | undefined {

@@ -3,9 +3,15 @@ import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluste
 import { CAPTURED } from '../../../../test/fakes/metadata-commands.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId, logIndex, METADATA_GROUP_ID, term } from '../../../std/brands.ts';
-import type { RestoreClusterChange } from '../changes/restore-cluster.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
+import { ITEMS_PER_STEP } from '../../../std/steps.ts';
+import { type Acl, aclKey } from '../../security/acl.ts';
+import { type RestoreClusterChange, restoreCluster } from '../changes/restore-cluster.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
+import { MetadataState } from './metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from './metadata-state-codec.ts';
+import { PersistentMap } from './persistent-map.ts';
+import { NO_SECURITY } from './security-state.ts';
 
 const ORIGIN = {
   address: 's3://backups/prod',
@@ -18,7 +24,7 @@ const ORIGIN = {
 
 async function restore(
   cluster: FakeMetadataCluster,
-  options: Partial<Pick<RestoreClusterChange, 'origin' | 'replicationFactor' | 'validateOnly'>> = {},
+  options: Partial<Pick<RestoreClusterChange, 'origin' | 'metadata' | 'replicationFactor' | 'validateOnly'>> = {},
 ): Promise<Outcome> {
   const { changes } = cluster.broker(2).controller;
   const executed = await cluster.time.settle(
@@ -85,6 +91,45 @@ describe('a cluster that is restored', () => {
     );
     const added = controller.image.topics.get('old')!.partitions[2]!;
     for (const { raft } of cluster.brokers) expect(raft.get(added.groupId)?.initialState).toBeUndefined();
+  });
+
+  test.each([0, 1])('with %i ACLs of its own decodes many restored ones after the entry, in turns', async (own) => {
+    const aclOf = (name: string): Acl => ({
+      resourceType: 2,
+      patternType: 3,
+      name,
+      principal: 'User:a',
+      host: '*',
+      operation: 3,
+      permission: 3,
+    });
+    const withAcls = (state: MetadataState, names: readonly string[]): MetadataState => {
+      const acls = PersistentMap.from(names.map(aclOf).map((acl) => [aclKey(acl), acl]));
+      return state.with({ featureLevel: HIGHEST_FEATURE_LEVEL, security: { ...NO_SECURITY, acls } });
+    };
+    const names = Array.from({ length: 3 * ITEMS_PER_STEP }, (_, at) => `topic-${at}`);
+    const metadata = encodeMetadataState(withAcls(MetadataState.initial('old-cluster'), names));
+    const { stateMachine } = (await FakeMetadataCluster.start()).broker(1);
+    const before = withAcls(stateMachine.image, ['own'].slice(0, own));
+    const { state } = restoreCluster.apply(before, {
+      kind: 'restoreCluster',
+      origin: ORIGIN,
+      metadata,
+      partitions: [],
+    });
+    expect(state.security.acls.isLoaded).toBe(false);
+    const expected = withAcls(state, [...names, ...['own'].slice(0, own)]);
+    expect(Buffer.compare(encodeMetadataState(state), encodeMetadataState(expected))).toBe(0);
+    expect(state.security.acls.size).toBe(names.length + own);
+
+    const cluster = await FakeMetadataCluster.start();
+    await restore(cluster, { metadata: Buffer.from(metadata).toString('base64') });
+    await cluster.time.runFor(1_000);
+    expect(cluster.brokers.map(({ controller }) => controller.image.security.acls.isLoaded)).toEqual([
+      true,
+      true,
+      true,
+    ]);
   });
 
   test('ignores a retry of the same restore and rejects a different one', async () => {

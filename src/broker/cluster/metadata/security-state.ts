@@ -1,15 +1,17 @@
 /** The users, ACLs and quotas in the cluster metadata. */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
-import { type Acl, aclKey, readAcl, writeAcl } from '../../security/acl.ts';
-import { type ClientQuota, quotaKey, readQuota, writeQuota } from '../../security/client-quota.ts';
+import { forEachInSteps, type Steps } from '../../../std/steps.ts';
+import { type Acl, aclKey, readAcl, skipAcl, writeAcl } from '../../security/acl.ts';
+import { type ClientQuota, quotaKey, readQuota, skipQuota, writeQuota } from '../../security/client-quota.ts';
 import {
   credentialKey,
   readCredential,
   type ScramCredential,
+  skipCredential,
   writeCredential,
 } from '../../security/scram-credential.ts';
-import { readList, writeList } from './list-codec.ts';
+import { MapCodec } from './map-codec.ts';
 import { PersistentMap } from './persistent-map.ts';
 
 export interface SecurityState {
@@ -27,34 +29,74 @@ export const NO_SECURITY: SecurityState = {
   quotas: PersistentMap.empty(),
 };
 
+const CREDENTIALS = new MapCodec<ScramCredential>({
+  keyOf: credentialKey,
+  write: writeCredential,
+  read: readCredential,
+  skip: skipCredential,
+});
+const ACLS = new MapCodec({ keyOf: aclKey, write: writeAcl, read: readAcl, skip: skipAcl });
+const QUOTAS = new MapCodec<ClientQuota>({
+  keyOf: ({ entity }) => quotaKey(entity),
+  write: writeQuota,
+  read: readQuota,
+  skip: skipQuota,
+});
+
 export function writeSecurity(writer: ByteWriter, { secret, credentials, acls, quotas }: SecurityState): void {
   writer.compactString(secret ?? '');
-  writeList(writer, sorted(credentials), (credential) => writeCredential(writer, credential));
-  writeList(writer, sorted(acls), (acl) => writeAcl(writer, acl));
-  writeList(writer, sorted(quotas), (quota) => writeQuota(writer, quota));
+  CREDENTIALS.write(writer, credentials);
+  ACLS.write(writer, acls);
+  QUOTAS.write(writer, quotas);
 }
 
+/** Does the work of {@link writeSecurity} in advance. */
+export function* encodeSecurity({ credentials, acls, quotas }: SecurityState): Steps {
+  yield* CREDENTIALS.encode(credentials);
+  yield* ACLS.encode(acls);
+  yield* QUOTAS.encode(quotas);
+}
+
+/** Large maps are deferred: see {@link loadSecurity}. */
 export function readSecurity(reader: ByteReader): SecurityState {
   const secret = reader.compactString();
-  const credentials = readList(reader, () => readCredential(reader));
-  const acls = readList(reader, () => readAcl(reader));
-  const quotas = readList(reader, () => readQuota(reader));
   return {
     secret: secret === '' ? undefined : secret,
-    credentials: PersistentMap.from(credentials.map((each) => [credentialKey(each), each])),
-    acls: PersistentMap.from(acls.map((acl) => [aclKey(acl), acl])),
-    quotas: PersistentMap.from(quotas.map((quota) => [quotaKey(quota.entity), quota])),
+    credentials: CREDENTIALS.read(reader),
+    acls: ACLS.read(reader),
+    quotas: QUOTAS.read(reader),
   };
+}
+
+export function isSecurityLoaded({ credentials, acls, quotas }: SecurityState): boolean {
+  return credentials.isLoaded && acls.isLoaded && quotas.isLoaded;
+}
+
+export function* loadSecurity({ credentials, acls, quotas }: SecurityState): Steps {
+  for (const map of [quotas, credentials, acls]) yield* map.load();
 }
 
 /** The target cluster's entries override the backup's. */
 export function restoredSecurity(own: SecurityState, captured: SecurityState): SecurityState {
   return {
     secret: own.secret ?? captured.secret,
-    credentials: captured.credentials.withChanges(own.credentials),
-    acls: captured.acls.withChanges(own.acls),
-    quotas: captured.quotas.withChanges(own.quotas),
+    credentials: overridden(captured.credentials, own.credentials),
+    acls: overridden(captured.acls, own.acls),
+    quotas: overridden(captured.quotas, own.quotas),
   };
+}
+
+function overridden<Value>(
+  captured: PersistentMap<string, Value>,
+  own: PersistentMap<string, Value>,
+): PersistentMap<string, Value> {
+  function* merge(): Steps<PersistentMap<string, Value>> {
+    yield* captured.load();
+    const draft = captured.draft();
+    yield* forEachInSteps(own, ([key, value]) => draft.set(key, value));
+    return draft.finish();
+  }
+  return own.size === 0 ? captured : PersistentMap.deferred(merge());
 }
 
 /** Users whose credentials in {@link restoredSecurity} are not those of the backup. */
@@ -63,9 +105,4 @@ export function ownUsers(own: SecurityState, captured: SecurityState): string[] 
     ([key, { storedKey }]) => captured.credentials.get(key)?.storedKey !== storedKey,
   );
   return [...new Set(differing.map(([, { user }]) => user))].sort();
-}
-
-/** Sorted by key, so that all brokers write the same bytes. */
-function sorted<Value>(map: PersistentMap<string, Value>): Value[] {
-  return [...map].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, value]) => value);
 }
