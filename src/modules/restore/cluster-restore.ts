@@ -13,9 +13,12 @@ import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-
 import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { encodeMetadataState } from '../../broker/cluster/metadata/metadata-state-codec.ts';
 import { canPauseRetention, pausedTopics } from '../../broker/cluster/metadata/paused-retention.ts';
+import type { BackupOrigin } from '../../broker/cluster/metadata/restored-from.ts';
 import { loadSecurity, NO_SECURITY, ownUsers } from '../../broker/cluster/metadata/security-state.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { assert } from '../../std/assert.ts';
+import { ObjectStoreError } from '../../std/object-store.ts';
 import { finishInTurns } from '../../std/steps.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
@@ -42,25 +45,42 @@ export class ClusterRestore {
 
   /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
   async restore(request: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
-    const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
-    const { restored, clusterId } = controller.image;
+    const { controller } = this.#parts;
     const address = trimmedAddress(request.from);
-    if (restored?.address === address) {
-      if (request.point !== undefined && request.point !== restored.point) {
-        throw new Error(
-          `This cluster was restored from recovery point ${restored.point}. Restoring point ${request.point} needs a new, empty cluster`,
-        );
-      }
-      if (request.takesOver === true && !isCheck) await this.#takeOver.run();
-      return {
-        isDone: true,
-        isRepeat: true,
-        isRetentionPaused: pausedTopics(controller.image).length > 0,
-        clusterId: restored.clusterId,
-        point: restored.point,
-        startedMs: restored.pointMs,
-      };
+    const isBegun = (): boolean => controller.image.restored?.address === address;
+    if (isBegun()) return this.#repeat(request, isCheck);
+    try {
+      return await this.#start(request, address, isCheck);
+    } catch (error) {
+      // An earlier attempt may have taken effect during this one's checks.
+      const isRepeat = error instanceof RefusedError && (await controller.refresh(ANSWER_MS)) && isBegun();
+      if (!isRepeat) throw error;
+      return this.#repeat(request, isCheck);
     }
+  }
+
+  async #repeat(request: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
+    const { controller } = this.#parts;
+    const restored = controller.image.restored!;
+    if (request.point !== undefined && request.point !== restored.point) {
+      throw new Error(
+        `This cluster was restored from recovery point ${restored.point}. Restoring point ${request.point} needs a new, empty cluster`,
+      );
+    }
+    if (request.takesOver === true && !isCheck) await this.#takeOver.run();
+    return {
+      isDone: true,
+      isRepeat: true,
+      isRetentionPaused: pausedTopics(controller.image).length > 0,
+      clusterId: restored.clusterId,
+      point: restored.point,
+      startedMs: restored.pointMs,
+    };
+  }
+
+  async #start(request: ClusterRestoreRequest, address: string, isCheck: boolean): Promise<FoundCluster> {
+    const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
+    const { clusterId } = controller.image;
     const { store, prefix } = await openStore(address);
     const { passedOver, ...found } = await findPoint(
       store,
@@ -88,7 +108,7 @@ export class ClusterRestore {
       replicationFactor: request.replicationFactor,
       validateOnly: true,
     };
-    await executeRestore(controller.changes, change);
+    await executeRestore(this.#parts, change);
     const { point, holes } = await checkOrRepairPoint(found, {
       environment,
       skipsDamaged: request.skipDamaged === true,
@@ -115,13 +135,17 @@ export class ClusterRestore {
       holes: describeHoles(allHoles, captured),
       ownUsers: ownUsers(controller.image.security, captured.security),
     };
+    // Another attempt's hold must not be replaced, nor created again after that restore has finished.
+    if (this.#isRestoredFrom(change.origin)) return this.#repeat(request, isCheck);
     if (isCheck) return description;
     const hold = clusterHold(clusterId, change.origin);
     refuseWithoutHold(await access.hold({ ...found, point }, hold), holes);
     try {
-      await executeRestore(controller.changes, { ...change, metadata: textOf(captured), validateOnly: false });
+      await executeRestore(this.#parts, { ...change, metadata: textOf(captured), validateOnly: false });
     } catch (error) {
-      if (error instanceof RefusedError) await access.release(change.origin, hold);
+      // All attempts share the hold. After any other rejection, such as for an offline broker, one may still succeed.
+      const isFinal = error instanceof RefusedError && error.errorCode === ErrorCode.INVALID_REQUEST;
+      if (isFinal) await this.#releaseUnused(change.origin);
       throw error;
     }
     log.info({ address, ...description }, 'Restoring the cluster from a backup: brokers are copying the records');
@@ -130,16 +154,27 @@ export class ClusterRestore {
   }
 
   async #checkOwner({ folder, point }: FoundPoint, address: string, isCheck: boolean): Promise<void> {
-    const { access, controller } = this.#parts;
     const { clusterId } = point;
     try {
       await this.#takeOver.check(folder, clusterId);
     } catch (error) {
       // An interrupted earlier attempt may have left a hold that nothing else would release.
-      const hold = clusterHold(controller.image.clusterId, { point: point.number });
-      if (!isCheck) await access.release({ address, clusterId }, hold);
+      const isFinal = !(error instanceof ObjectStoreError);
+      if (isFinal && !isCheck) await this.#releaseUnused({ address, clusterId, point: point.number });
       throw error;
     }
+  }
+
+  /** Keeps the hold unless the quorum confirms that no attempt has restored the point. */
+  async #releaseUnused(origin: Pick<BackupOrigin, 'address' | 'clusterId' | 'point'>): Promise<void> {
+    const { controller, access } = this.#parts;
+    if (!(await controller.refresh(ANSWER_MS)) || this.#isRestoredFrom(origin)) return;
+    await access.release(origin, clusterHold(controller.image.clusterId, origin));
+  }
+
+  #isRestoredFrom({ clusterId, point }: Pick<BackupOrigin, 'clusterId' | 'point'>): boolean {
+    const { restored } = this.#parts.controller.image;
+    return restored?.clusterId === clusterId && restored.point === point;
   }
 
   async status(): Promise<ClusterRestoreStatus> {

@@ -66,6 +66,18 @@ export class TopicRestore {
 
   /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
   async restore(request: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
+    try {
+      return await this.#start(request, isCheck);
+    } catch (error) {
+      // An earlier attempt may have taken effect during this one's checks.
+      const isCurrent = error instanceof RefusedError && (await this.#options.controller.refresh(ANSWER_MS));
+      const begun = isCurrent ? this.#begunBefore(request, request.as ?? request.topic) : undefined;
+      if (begun === undefined) throw error;
+      return begun;
+    }
+  }
+
+  async #start(request: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
     if (image.featureLevel < LEVEL.topicRestore) {
@@ -94,7 +106,7 @@ export class TopicRestore {
     ];
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
     const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
-    await executeRestore(controller.changes, change);
+    await executeRestore(this.#options, change);
     const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
       { environment, skipsDamaged, assumesCommitted: request.assumeCommitted, isCheck },
@@ -142,7 +154,7 @@ export class TopicRestore {
     try {
       // The schemas come first, because a retry does nothing once the topic exists.
       const restored = { ...description, schemas: await restoreSchemas() };
-      await executeRestore(controller.changes, { ...change, validateOnly: false });
+      await executeRestore(this.#options, { ...change, validateOnly: false });
       log.info({ address, ...restored }, 'Restoring a topic from a backup: brokers are copying the records');
       return restored;
     } catch (error) {

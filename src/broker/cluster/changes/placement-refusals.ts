@@ -32,7 +32,7 @@ export function brokersRefusal(
   return undefined;
 }
 
-/** A restored topic needs a live host for each replica. */
+/** A restored topic needs a live host for each replica. BROKER_NOT_AVAILABLE means that offline brokers would suffice. */
 export function restoredFactorRefusal(
   { state, liveBrokers }: Pick<PlanContext, 'state' | 'liveBrokers'>,
   topic: string,
@@ -41,9 +41,15 @@ export function restoredFactorRefusal(
   const hosts = hostsOf(state);
   const live = hosts.count(liveBrokers.map((broker) => broker.brokerId));
   if (factor <= live) return undefined;
+  const problem = `Topic ${topic} has ${factor} replicas, but only ${live} ${hosts.areShared ? 'hosts' : 'brokers'} are live`;
+  const registered = [...state.brokers.keys()].sort((a, b) => a - b);
+  if (factor > hosts.count(registered)) {
+    return refuse(ErrorCode.INVALID_REPLICATION_FACTOR, `${problem}: start more, or use --replication-factor ${live}`);
+  }
+  const offline = registered.filter((id) => !liveBrokers.some((broker) => broker.brokerId === id));
   return refuse(
-    ErrorCode.INVALID_REPLICATION_FACTOR,
-    `Topic ${topic} has ${factor} replicas, but only ${live} ${hosts.areShared ? 'hosts' : 'brokers'} are live: start more, or use --replication-factor ${live}`,
+    ErrorCode.BROKER_NOT_AVAILABLE,
+    `${problem}: start the offline brokers (${offline.join(', ')}) and retry. Only if they are lost for good, use --replication-factor ${live}`,
   );
 }
 
