@@ -17,8 +17,11 @@ const POINT = {
 };
 /** `takesOver`: the cluster that wrote the backup is gone for good. */
 const CLUSTER = { ...POINT, from: text, takesOver: flag };
-/** By default the topic keeps its name, and comes from this cluster's own backup. */
-const TOPIC = { ...POINT, topic: text, as: optional(text), from: optional(text) };
+/**
+ * By default the topic keeps its name, and comes from this cluster's own backup. A client without
+ * `reportsRetentionPause` learns of the pause in `configsLeftOut`.
+ */
+const TOPIC = { ...POINT, topic: text, as: optional(text), from: optional(text), reportsRetentionPause: flag };
 
 export type ClusterRestoreRequest = OptionsOf<typeof CLUSTER>;
 export type TopicRestoreRequest = OptionsOf<typeof TOPIC>;

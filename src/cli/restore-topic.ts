@@ -35,7 +35,18 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
   const { point, assumeCommitted } = options;
   const beganMs = nodeClock.monotonicMs();
-  const request = { topic, as, from, clusterId, asOfMs, point, replicationFactor, skipDamaged, assumeCommitted };
+  const request = {
+    topic,
+    as,
+    from,
+    clusterId,
+    asOfMs,
+    point,
+    replicationFactor,
+    skipDamaged,
+    assumeCommitted,
+    reportsRetentionPause: true,
+  };
   if (!json) progress('Checking the backup');
   const found = options.strict
     ? await startStrictly(client, request, dryRun)

@@ -103,6 +103,8 @@ test('a topic is restored beside the others, byte for byte, and groups resume fr
   const copy = await flotilla('restore', '--topic', 'orders', '--as', 'orders-copy');
   expect(copy).toMatchObject({ topic: 'orders-copy', partitions: PARTITIONS, behind: 0, incomplete: 0 });
   expect(await stored('orders-copy')).toEqual(before.map((partition) => ({ ...partition, producers: 0 })));
+  // Only a client that does not report the pause itself gets it as a config note.
+  expect(copy.configsLeftOut).toEqual([]);
   const paused = [{ name: 'orders-copy', cleanupPolicy: 'delete', retentionMs: 600_000, retentionBytes: -1 }];
   const confirm = (...names: string[]) => flotilla('topics', 'confirm-retention', ...names);
   expect(copy.isRetentionPaused).toBe(true);
@@ -117,6 +119,8 @@ test('a topic is restored beside the others, byte for byte, and groups resume fr
   expect(image().topics.has('orders')).toBe(false);
   const started = await Promise.all([startRestore('orders', 'orders'), startRestore('payments', 'payments-copy')]);
   expect(started.map(({ topic }) => topic)).toEqual(['orders', 'payments-copy']);
+  const note = { name: 'confirmation', reason: expect.stringMatching(/topics confirm-retention payments-copy$/) };
+  expect(started[1]).toMatchObject({ configsLeftOut: [note] });
   const groups = { copied: 1, running: [], problems: [] };
   expect(await flotilla('restore', '--topic', 'orders', '--groups')).toMatchObject({ isRepeat: true, groups });
   expect((await stored('orders')).map(({ checksum }) => checksum)).toEqual(before.map(({ checksum }) => checksum));

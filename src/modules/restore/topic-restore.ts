@@ -23,6 +23,7 @@ import {
   isInternalTopic,
   TRANSACTION_STATE_TOPIC,
 } from '../../kafka-protocol/internal-topics.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
 import type { Random } from '../../std/environment.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
@@ -119,10 +120,11 @@ export class TopicRestore {
       await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
     );
     const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
-    const configsLeftOut = leftOut.map((config) => ({
-      name: config,
-      reason: LEFT_OUT[config as keyof typeof LEFT_OUT],
-    }));
+    const isRetentionPaused = canPauseRetention(image);
+    const configsLeftOut = [
+      ...leftOut.map((config) => ({ name: config, reason: LEFT_OUT[config as keyof typeof LEFT_OUT] })),
+      ...(isRetentionPaused && request.reportsRetentionPause !== true ? [pauseNote(name)] : []),
+    ];
     const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
     const consistent = await consistentPointBefore(whole, { topicId: topic.topicId, decisionsId });
     const description: FoundTopic = {
@@ -140,7 +142,7 @@ export class TopicRestore {
       bytes,
       configsLeftOut,
       configsAdded,
-      isRetentionPaused: canPauseRetention(image),
+      isRetentionPaused,
       holes: describeHoles([...lostSchemas, ...holes], captured),
     };
     const restoreSchemas = (): Promise<RestoredSchemas> => {
@@ -323,6 +325,15 @@ export class TopicRestore {
       validateOnly: true,
     };
   }
+}
+
+/** The command of 0.3.0 does not know the pause, but prints this as "Config NAME is not set: REASON". */
+function pauseNote(topic: string): { name: string; reason: string } {
+  const confirm = flotillaCommand('topics', 'confirm-retention', { operand: topic });
+  return {
+    name: 'confirmation',
+    reason: `retention and compaction wait for it, and disk usage grows until then. Check the topic's configs, and then run with version 0.4.0 or later: ${confirm}`,
+  };
 }
 
 function withRowsOf(point: Point, { rows, objects }: Point): Point {
