@@ -153,6 +153,26 @@ describe('The scrubber', () => {
     expect(contents(0).equals(whole)).toBe(true);
   });
 
+  it.each([true, false])(
+    'counts the repairs of a background pass during a request, not before it: %s',
+    async (isDuring) => {
+      const { time, fixtures, scrubbers, logPaths, targets, options } = await replicas(2, 4_000);
+      const next = { ...targets[0]!, name: 'orders-4', group: { ...targets[1]!.group, groupId: groupId(6) } };
+      const scrubber = new Scrubber({ ...options[0]!, targets: () => [targets[0]!, next] });
+      fixtures[0]!.platter.loseFile(logPaths(0)[1]!);
+      scrubber.start();
+      await time.runUntilTrue(() => scrubber.report.rows.length === (isDuring ? 1 : 2), 300_000);
+      const { pass, rows } = await time.settle(scrubber.scrubNow());
+      const count = isDuring ? 1 : 0;
+      expect([pass, scrubber.metrics.replicasRepaired]).toEqual([2, 1]);
+      expect(rows).toMatchObject([
+        { found: count, repaired: count, state: 'whole' },
+        { found: 0, repaired: 0 },
+      ]);
+      for (const each of [scrubber, ...scrubbers]) each.stop();
+    },
+  );
+
   it('repairs a corrupt byte anywhere in a batch', async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(2);
     const whole = contents(1);

@@ -152,20 +152,28 @@ export class Scrubber {
     this.#pace.stop();
   }
 
-  /** Runs a full-speed pass, after finishing a running one unthrottled. Callers that wait share the same pass. */
+  /**
+   * Runs a full-speed pass, after finishing a running one unthrottled. It also reports what that one repairs meanwhile.
+   * Callers that wait share the same pass.
+   */
   scrubNow(): Promise<ScrubReport> {
     if (this.#running === undefined) return this.#pass(true);
     this.#isHurried = true;
-    this.#asked ??= this.#passAfter(this.#running);
+    this.#asked ??= this.#passAfterRunning();
     return this.#asked;
   }
 
-  async #passAfter(running: Promise<ScrubReport>): Promise<ScrubReport> {
-    await running;
-    while (this.#running !== undefined) await this.#running;
+  async #passAfterRunning(): Promise<ScrubReport> {
+    const endedBefore = new Set(this.#report.rows.filter(({ state }) => state !== 'running'));
+    const meanwhile: ScrubRow[] = [];
+    while (this.#running !== undefined) {
+      for (const row of (await this.#running).rows) if (row.repaired > 0 && !endedBefore.has(row)) meanwhile.push(row);
+    }
     this.#isHurried = false;
     this.#asked = undefined;
-    return this.#pass(true);
+    const report = await this.#pass(true);
+    for (const earlier of meanwhile) addRepairs(report.rows, earlier);
+    return report;
   }
 
   /** Starts repairing a file in which a read found corruption. */
@@ -533,6 +541,16 @@ class Comparison {
 function hasRange({ segments, endOffset }: SegmentedLog, { from, to }: OffsetRange): boolean {
   const [first] = segments;
   return first !== undefined && from >= first.baseOffset && from < to && to <= endOffset;
+}
+
+/** Leaves out the corruption that `earlier` did not repair, because the later pass has found it again. */
+function addRepairs(rows: readonly ScrubRow[], earlier: ScrubRow): void {
+  const row = rows.find(({ name }) => name === earlier.name);
+  if (row === undefined || row === earlier) return;
+  const mismatches = Math.min(earlier.mismatches, earlier.repaired);
+  row.mismatches += mismatches;
+  row.found += earlier.repaired - mismatches;
+  row.repaired += earlier.repaired;
 }
 
 function isLed({ group }: ScrubTarget): boolean {
