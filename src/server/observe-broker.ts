@@ -2,6 +2,7 @@
 
 import type { Registry } from 'prom-client';
 import { DOCTOR } from '../admin-api/doctor.ts';
+import type { Finding } from '../admin-api/finding.ts';
 import type { ServedCommand } from '../admin-api/serve.ts';
 import { serve } from '../admin-api/serve.ts';
 import { registeredBrokers } from '../broker/cluster/membership/registered-brokers.ts';
@@ -61,7 +62,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
     partitions.producerBudget!.meter,
     ...parts.flatMap((each) => each.limits ?? []),
   ];
-  finders.push(() => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []));
+  const limitFindings = (): Finding[] => limits.flatMap((meter) => meter.finding(cluster.brokerId) ?? []);
   const activity = new RecentActivity(() => activityOf(sources), machine.timers);
   const sources: MetricSources = {
     ...countersOf(context, observed),
@@ -96,7 +97,7 @@ export function observeBroker(context: StartContext, observed: Observed): Observ
   const commands = [
     serve(DOCTOR.events, ({ after = 0 }) => events.page(after)),
     serve(DOCTOR.raft, () => raftReport(driver, cluster.image, events.state)),
-    serve(DOCTOR.problems, () => ({ problems: findProblems(sources, finders) })),
+    serve(DOCTOR.problems, () => ({ problems: findProblems(sources, [...finders, limitFindings]) })),
     serve(DOCTOR.status, () => ({
       ...admin.status(),
       brokers: registeredBrokers(cluster, driver),

@@ -10,8 +10,10 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../../std/histogram.ts';
 import { SILENT_LOG } from '../../std/log.ts';
+import { ACLS } from '../cluster/metadata/metadata-limits.ts';
 import { findProblemsInSteps } from '../findings/find-problems.ts';
 import { GatewayMetrics } from '../gateway/gateway-metrics.ts';
+import { LimitMeter } from '../limits/limit-meter.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import { createMetricsRegistry } from './broker-metrics.ts';
 import { DenialMetrics } from './denial-metrics.ts';
@@ -22,7 +24,7 @@ import { RequestMetrics } from './request-metrics.ts';
 
 const WITHOUT_PREFIX = /^(process|offload|watermark)_/;
 
-function setUp() {
+function setUp(limits: readonly LimitMeter[] = []) {
   const broker = new FakeBroker();
   const requests = new RequestMetrics();
   const driver = new RaftDriverMetrics();
@@ -68,7 +70,7 @@ function setUp() {
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
-    limits: [],
+    limits,
     findProblemsInSteps: () => findProblemsInSteps(sources),
     gateway: new GatewayMetrics({ monotonicMs: () => 0 }),
     fetchSessions: broker.services.fetchSessions,
@@ -177,6 +179,14 @@ describe('createMetricsRegistry()', () => {
     expect(await value('certificate_refused', '{listener="SSL"}')).toBe(1);
     expect(await value('tls_handshakes_total', '{outcome="failed"}')).toBe(2);
     expect([await value('connections_waiting'), await value('open_listeners')]).toEqual([3, 1]);
+  });
+
+  test('counts a nearly reached limit as a problem, without searching for its heaviest user', async () => {
+    const heaviest = () => expect.unreachable();
+    const meterAt = (used: number) =>
+      new LimitMeter(ACLS, { monotonicMs: () => 0 }, () => ({ used, max: 100, heaviest }));
+    const { value } = setUp([meterAt(95), meterAt(5)]);
+    expect(await value('problems', '{code="metadata-limit",severity="warning"}')).toBe(1);
   });
 
   test('counts problems by code and severity', async () => {

@@ -131,6 +131,7 @@ export interface ProcessSources {
 }
 
 export interface MetricSources extends ProcessSources {
+  /** Without the findings of `limits`. */
   findProblemsInSteps(): Iterable<readonly Finding[]>;
   readonly limits: readonly LimitMeter[];
   readonly requests: RequestMetrics;

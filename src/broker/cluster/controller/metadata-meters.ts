@@ -1,3 +1,4 @@
+import { countBy } from '../../../std/count-by.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { type Holder, heaviestOf, namePattern } from '../../limits/holders.ts';
 import type { Limit } from '../../limits/limit.ts';
@@ -53,5 +54,12 @@ function heaviestTopics({ topics }: MetadataState, amountOf: (topic: TopicImage)
 }
 
 function entries<Entry>(map: Iterable<Entry> & { size: number }, nameOf: (entry: Entry) => string): Omit<Usage, 'max'> {
-  return { used: map.size, heaviest: () => heaviestOf(map, (entry) => namePattern(nameOf(entry))) };
+  // Many entries share a name, and finding its pattern is the slow part.
+  const heaviest = (): Holder | undefined =>
+    heaviestOf(
+      countBy(map, nameOf),
+      ([name]) => namePattern(name),
+      ([, count]) => count,
+    );
+  return { used: map.size, heaviest };
 }
