@@ -216,6 +216,8 @@ export function drawPlan(seed: number): ClusterPlan {
   const endsCarelessly = !holdsFault && memberBytes === 0 && newProducers === 0 && draw('careless').chance(0.3);
   const mayEndWithLargeData = !holdsFault && !endsCarelessly && !isLong && !hasQuota;
   const endsWithLargeData = mayEndWithLargeData && (backup !== undefined || draw('largeData').chance(0.4));
+  // The interrupted copy must not lose its follower to a reassignment.
+  const keepsPlaces = endsWithLargeData && backup === undefined;
   return {
     brokers,
     voters: Array.from({ length: voters }, (_, at) => at + 1),
@@ -237,7 +239,8 @@ export function drawPlan(seed: number): ClusterPlan {
       'offsets.retention.check.interval.ms': '1000',
       'disk.free.min.bytes': `${64 * KIB}`,
       'shutdown.transfer.timeout.ms': '1000',
-      'auto.replace.after.ms': electionMs === 300 ? '3000' : '900000',
+      'auto.replace.after.ms': electionMs === 300 && !keepsPlaces ? '3000' : '900000',
+      'auto.rebalance.enable': `${!keepsPlaces}`,
       'default.replication.factor': `${replicationFactor}`,
       'offsets.topic.replication.factor': `${replicationFactor}`,
       'transaction.state.log.replication.factor': `${replicationFactor}`,
