@@ -278,6 +278,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['restore.verify.ts', 'released-bucket.verify.ts'],
     programs: { versitygw: VERSITYGW, ...release('7f6b73d3') },
   },
+  'large-data': {
+    minutes: 30,
+    needs: ['git'],
+    note: "needs 20 GB of disk and the repository's history",
+    tests: ['wide-replay', 'copies', 'many-keys'].map((name) => `large-data/${name}.verify.ts`),
+    programs: release('5944f638'),
+  },
   'lake-alerts': {
     minutes: 20,
     needs: ['java', 'mvn', 'go', 'apt-get'],

@@ -1,0 +1,35 @@
+/** Brokers as in production, for checks with gigabytes. */
+import { onTestFinished } from 'vitest';
+import { asInProduction, type Program } from '../../support/broker-process.ts';
+import { build, builtFile } from '../../support/build.ts';
+import type { Properties } from '../../support/cluster-layout.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+
+export const GIGABYTE = 1e9;
+export const POLL_MS = 200;
+
+export function programIn(root?: string): Program {
+  return asInProduction([process.execPath, builtFile('flotilla-broker.js', root)]);
+}
+
+/** It is not started yet, and is removed after the test. */
+export async function largeCluster(
+  nodes: number,
+  properties: (directory: string) => Properties = () => ({}),
+): Promise<ProcessCluster> {
+  build();
+  const cluster = await ProcessCluster.create({
+    nodes,
+    program: programIn(),
+    properties: (_, { directory }) => properties(directory),
+  });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+/** The sum of a metric over its labels and these brokers. */
+export async function metricOf(cluster: ProcessCluster, name: string, ids = cluster.ids): Promise<number> {
+  const texts = await Promise.all(ids.map((id) => cluster.metrics(id)));
+  const samples = texts.join('').matchAll(new RegExp(`^flotilla_${name}(?:{.*})? (\\S+)$`, 'gm'));
+  return [...samples].reduce((sum, [, value]) => sum + Number(value), 0);
+}
