@@ -82,7 +82,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     name: 'backup-never-refreshed',
     bug: 'The backup of a compacted topic keeps an erased value until it has grown',
     harness: 'backup',
-    file: 'src/modules/remote/backup/row-compaction.ts',
+    file: 'src/modules/remote/backup/plan-refresh.ts',
     find: '!isLarge && Math.abs(nowMs - staleSinceMs) < rules.staleMs',
     replace: '!isLarge',
   },

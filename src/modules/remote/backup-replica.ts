@@ -10,8 +10,9 @@ import {
 } from '../../broker/partition/partition-state-machine.ts';
 import { encodeShareCommand } from '../../broker/partition/shares/share-command.ts';
 import { assert } from '../../std/assert.ts';
-import type { CapturedLog, CompactedLog } from './backup/backup-requests.ts';
+import type { CapturedLog } from './backup/backup-requests.ts';
 import type { TieredRecords } from './backup/partition-source.ts';
+import type { CompactedLog } from './backup/row-compaction.ts';
 import { tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture, Pick<CapturedLog, 'logBytes' | 'isCompacting'> {

@@ -15,9 +15,9 @@ import { BrokerWaits } from './broker-waits.ts';
 import { nextBackfill, withBackfilled } from './choose-extent.ts';
 import type { ClusterSource } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
+import { nextToRefresh } from './plan-refresh.ts';
 import type { Extent, Point, PointRow } from './point.ts';
 import { RefreshProgress } from './refresh-progress.ts';
-import { nextToRefresh } from './row-compaction.ts';
 
 export interface BackfillOptions extends BackfillProgressOptions {
   readonly cluster: ClusterSource;

@@ -1,6 +1,7 @@
 /** Requests and responses between the backup leader and all brokers, including itself. */
 import type { PartitionId } from './backup-keys.ts';
 import type { Extent, ObjectRange } from './point.ts';
+import type { CompactedLog } from './row-compaction.ts';
 
 /** Asks a broker to capture the states of partitions that it leads, and keep them for the upload. */
 export interface CaptureRequest {
@@ -141,11 +142,3 @@ export interface BackupRequests {
 }
 
 export type BackupRequestKind = keyof BackupRequests;
-
-/** How far a log is compacted. */
-export interface CompactedLog {
-  /** Superseded records are removed below this offset. */
-  readonly to: number;
-  /** Tombstones are removed below this offset. */
-  readonly removeTo: number;
-}

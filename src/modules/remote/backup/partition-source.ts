@@ -1,6 +1,7 @@
 /** The backup's view of a local replica. */
 import type { PartitionId } from './backup-keys.ts';
-import type { CapturedLog, CompactedLog, TieredObjects } from './backup-requests.ts';
+import type { CapturedLog, TieredObjects } from './backup-requests.ts';
+import type { CompactedLog } from './row-compaction.ts';
 
 export interface PartitionCapture extends CapturedLog {
   /** A function if encoding is slow, so that it can run after transaction commits have resumed. */

@@ -13,7 +13,6 @@ import {
   type CapturedLog,
   type CaptureRequest,
   type CaptureResponse,
-  type CompactedLog,
   ROLLED_BACK,
   type TieredObjects,
   type UploadedPartition,
@@ -24,6 +23,7 @@ import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
 import { refreshedBelow, withKept } from './kept-records.ts';
 import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
 import type { Extent, ObjectRange } from './point.ts';
+import type { CompactedLog } from './row-compaction.ts';
 
 /** Bounds the memory of states that are not in a pack yet. */
 const CAPTURED_AT_ONCE = 200;
