@@ -19,7 +19,6 @@ const SENT = 'raft_catch_up_bytes_sent_total';
 async function writeLarge(cluster: ProcessCluster, sizeBytes: number): Promise<() => Promise<void>> {
   const bootstrap = cluster.endpoints[0]!;
   await createTopic(bootstrap, { name: TOPIC, partitions: 1, replicationFactor: 3 });
-  await cluster.cli('partitions', 'move', TOPIC, '0', '--to', '1,2,3');
   let records = (await fill({ ...(await leadersOf(bootstrap, TOPIC)), topic: TOPIC }, sizeBytes)).get(0)!;
   const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
   const producer = kafka.producer({ idempotent: true });
@@ -44,7 +43,7 @@ async function wipe(cluster: ProcessCluster, id: number): Promise<void> {
 
 test('a copy to a new disk keeps its progress through ten interruptions, and a broker is decommissioned', async () => {
   const sizeBytes = 2 * GIGABYTE;
-  const cluster = await largeCluster(4);
+  const cluster = await largeCluster(3);
   await cluster.start();
   const finish = await writeLarge(cluster, sizeBytes);
   await cluster.cli('cluster', 'throttle', '50');
@@ -76,6 +75,7 @@ test('a copy to a new disk keeps its progress through ten interruptions, and a b
   console.log(`The interrupted copy has sent ${((await sent()) / sizeBytes).toFixed(2)}x its size`);
   expect((await sent()) / sizeBytes).toBeLessThanOrEqual(1.3);
   await cluster.cli('cluster', 'throttle', '500');
+  await cluster.start([4]);
   await cluster.cli('drain', '2');
   await cluster.broker(2).end('SIGTERM');
   await cluster.cli('decommission', '2');
