@@ -12,6 +12,8 @@ export const SLOW_CLEANER = {
 const LARGE = 'many-keys';
 const SMALL = 'one-key';
 const COMPACT = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1000' };
+/** The backup's oracle knows the keys only of the workloads' topics. */
+const NO_BACKUP = { 'backup.enable': 'false' };
 const BATCHES = 80;
 const RECORDS = 10;
 /** The lag, and a few rounds of the cleaner on a slow clock. */
@@ -23,8 +25,8 @@ const READ_MAX = 10;
 
 export async function checkLongCompaction(stage: LargeStage): Promise<void> {
   const node = stage.random.pick(stage.nodes);
-  await stage.createTopic(LARGE, [[node]], { 'segment.bytes': '20000' });
-  await stage.createTopic(SMALL, [[node]], COMPACT);
+  await stage.createTopic(LARGE, [[node]], { ...NO_BACKUP, 'segment.bytes': '20000' });
+  await stage.createTopic(SMALL, [[node]], { ...NO_BACKUP, ...COMPACT });
   for (let batch = 0; batch < BATCHES; batch++) {
     const keys = Array.from({ length: RECORDS }, (_, at) => `${batch} ${at}`);
     await stage.append(
