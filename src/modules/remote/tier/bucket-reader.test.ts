@@ -200,7 +200,7 @@ describe('BucketReader', () => {
           };
           await time.settle(Promise.all(log.extents.map(scan)));
           expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
-          expect(fixture.usedBytesMax).toBeLessThanOrEqual(Math.max(limitBytes, 3_000));
+          expect(fixture.usedBytesMax).toBeLessThanOrEqual(Math.max(limitBytes, sizes.at(-1)! + 200));
           await time.runFor(10_000);
           expect(fixture.chunks.usedBytes).toBeLessThanOrEqual(limitBytes);
         },

@@ -144,7 +144,7 @@ export class ChunkCache {
   readAhead(span: Span, end: number): void {
     const { key } = span;
     const { chunkBytes, limitBytes } = this.#options;
-    if (this.#waiting.size > 0) return;
+    if (this.#waiting.size > 0 || chunkBytes > limitBytes) return;
     for (let from = span.from; ; ) {
       from = endOf(this.#chunksFrom({ ...span, from }), { from });
       if (from >= span.to) return;
@@ -223,7 +223,7 @@ export class ChunkCache {
     const { chunkBytes, limitBytes } = this.#options;
     let readers = this.#waiting.size;
     for (const { use, keptUntilMs } of this.#chunks) if (use === 'current' && keptUntilMs > this.#nowMs) readers++;
-    return Math.ceil(Math.min(chunkBytes, Math.max(chunkBytes * SHRINK_MAX, limitBytes / readers)));
+    return Math.ceil(Math.min(chunkBytes, limitBytes, Math.max(chunkBytes * SHRINK_MAX, limitBytes / readers)));
   }
 
   #tryToStart(load: WaitingLoad, shareBytes: number, isAwaited: boolean): boolean {
