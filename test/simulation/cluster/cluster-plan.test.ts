@@ -8,6 +8,9 @@ const NEVER_TOGETHER = {
   'transactions + quota': 'The transactional clients have timeouts that do not allow for throttling',
   'acls + sasl': 'Users with ACLs authenticate with certificates',
   'quota + sasl': 'Only users with certificates have quotas',
+  'quota + largeData': 'A quota would throttle the clients that write the large data',
+  'careless + largeData': 'A run ends with only one of them',
+  'largeData + calm': 'Together they would make a seed too slow',
 };
 
 it('has every fault and every pair of features in 1,000 seeds', () => {
