@@ -23,7 +23,10 @@ import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
 import { StallTimer } from './stall-timer.ts';
 
+const APPLY_REFUSALS_MAX = 5;
+
 export class CatchUpReceiver {
+  readonly #applyRefusals = new WeakMap<GroupReplica, number>();
   readonly #context: DriverContext;
   readonly #checkpointer: Checkpointer;
   readonly #unfrozen: (replica: GroupReplica) => void;
@@ -87,6 +90,16 @@ export class CatchUpReceiver {
     this.#context.step(replica, { kind: 'leaderAnnounced', nowMs, leader: item.from, term: item.term });
   }
 
+  /**
+   * Entries that are applied after an interruption would move the position from which the transfer began. A slow WAL
+   * does not hold up the transfer for long.
+   */
+  #waitsForApply(replica: GroupReplica): boolean {
+    const refusals = replica.appliedIndex < replica.applyTarget ? (this.#applyRefusals.get(replica) ?? 0) + 1 : 0;
+    this.#applyRefusals.set(replica, refusals);
+    return refusals > 0 && refusals <= APPLY_REFUSALS_MAX;
+  }
+
   #problem(
     replica: GroupReplica | undefined,
     item: Extract<CatchUpItem, { kind: 'catchUpStart' }>,
@@ -96,8 +109,7 @@ export class CatchUpReceiver {
     if (replica === undefined || core === undefined) return 'Unknown replica';
     if (core.term !== item.term || core.leaderId !== item.from) return 'The replica follows another leader';
     if (replica.frozen) return 'Another snapshot transfer is running';
-    // Entries that are applied after an interruption would move the position from which the transfer began.
-    if (replica.appliedIndex < replica.applyTarget) return 'The replica is still applying its own log';
+    if (this.#waitsForApply(replica)) return 'The replica is still applying its own log';
     const alike = [...this.#receiving.values()].filter((other) => other.urgency === urgency);
     if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many snapshot transfers are running';
     return undefined;
