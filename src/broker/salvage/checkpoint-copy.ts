@@ -7,7 +7,8 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { type Disk, type DiskFile, isUnreadable } from '../../std/disk.ts';
+import type { Disk } from '../../std/disk.ts';
+import { readFile } from '../../std/read-file.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import { readList, writeList } from '../cluster/metadata/list-codec.ts';
 
@@ -66,24 +67,4 @@ export async function readCopy(disk: Disk, name: string): Promise<CheckpointCopy
     payload: reader.view(reader.int32()),
   }));
   return { isFinal, metadata: metadata!, partitions };
-}
-
-export async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
-  const sizeBytes = await disk.sizeOf(path);
-  if (sizeBytes === undefined) return undefined;
-  const file = await disk.openFile(path);
-  return readIfReadable(file, 0, sizeBytes).finally(() => file.close());
-}
-
-export async function readIfReadable(
-  file: DiskFile,
-  position: number,
-  length: number,
-): Promise<Uint8Array | undefined> {
-  try {
-    return await file.read(position, length);
-  } catch (error) {
-    if (isUnreadable(error)) return undefined;
-    throw error;
-  }
 }

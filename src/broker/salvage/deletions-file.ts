@@ -7,9 +7,9 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Disk } from '../../std/disk.ts';
+import { readFile } from '../../std/read-file.ts';
 import { readList, writeList } from '../cluster/metadata/list-codec.ts';
 import type { LogStart } from '../partition/log-start.ts';
-import { readFile } from './checkpoint-copy.ts';
 
 export const DELETIONS_FILE = 'deletions';
 

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../../../test/simulation/simulated-disk.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
+import { readFile } from '../../std/read-file.ts';
 import { replaceFile } from '../../std/replace-file.ts';
-import { readFile } from './checkpoint-copy.ts';
 import { intactBatches, logFiles } from './replica-files.ts';
 
 test('An unreadable sector counts as corruption, and the batches before it are read', async () => {

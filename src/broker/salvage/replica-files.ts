@@ -3,6 +3,7 @@ import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Disk } from '../../std/disk.ts';
+import { readFile, readIfReadable } from '../../std/read-file.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import { LogSegment } from '../partition/log/log-segment.ts';
@@ -13,7 +14,6 @@ import {
   type PartitionCheckpoint,
   type PartitionState,
 } from '../partition/partition-checkpoint.ts';
-import { readFile, readIfReadable } from './checkpoint-copy.ts';
 
 const READ_BYTES = 2 ** 20;
 

@@ -1,6 +1,4 @@
 /** Work that is larger than every budget on its path. Seeds end with the first three too, after their faults. */
-import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
 import { SMALL_BUDGETS } from '../cluster/large-data/budget-plan.ts';
 import {
   appendLarge,
@@ -16,6 +14,7 @@ import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { backedUpStage } from './backed-up-stage.ts';
 import { expectSame, recoverAll, STEP_MS, valuesIn, write } from './recovery/recovery-stage.ts';
 import { type SharedStage, StoryCluster } from './story-cluster.ts';
+import { deleteRecords } from './tiered-topic.ts';
 
 const FINISH_MS = 900_000;
 
@@ -61,7 +60,7 @@ async function recoveredDuringCopy(seed: number): Promise<void> {
   survivor.driver!.checkpoint(cluster.groupIdOf(COPIED_TOPIC)!);
   await cluster.time.runFor(1_000);
   await cluster.step(leaveBehind(stage, survivor, others));
-  await trim(cluster, 24);
+  await cluster.retry(() => deleteRecords(cluster, 24, COPIED_TOPIC), STEP_MS, 'The records are not deleted');
   await cluster.step(throttle(stage, others));
   survivor.start();
   const isCopying = (): boolean => (stage.machineOn(survivor, COPIED_TOPIC)?.incoming.sizeBytes ?? 0) > 50_000;
@@ -76,16 +75,6 @@ async function recoveredDuringCopy(seed: number): Promise<void> {
   await cluster.until(startsAtItsFiles, STEP_MS, 'The recovered partition offers records that it has dropped');
   const after = await write(cluster, 'new', 2, COPIED_TOPIC);
   expectSame('The records', await valuesIn(cluster, COPIED_TOPIC), [...before.slice(localStartOffset), ...after]);
-}
-
-async function trim(cluster: StoryCluster, offset: number): Promise<void> {
-  const request = { topics: [{ name: COPIED_TOPIC, partitions: [{ partitionIndex: 0, offset }] }], timeoutMs: 1_000 };
-  const ask = async (): Promise<true | undefined> => {
-    const response = await cluster.client.ask(deleteRecordsApi, 1, request);
-    cluster.client.switchBroker();
-    return response?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE || undefined;
-  };
-  await cluster.retry(ask, STEP_MS, 'The records are not deleted');
 }
 
 export const LARGE_DATA_STORIES = { wideReplay, interruptedCopy, longCompaction, recoveredDuringCopy };

@@ -64,10 +64,10 @@ export async function readAll(cluster: StoryCluster, from = 0, to = RECORDS): Pr
   return Buffer.concat(found);
 }
 
-export async function deleteRecords(cluster: StoryCluster, offset: number): Promise<true | undefined> {
-  const leader = cluster.leaderOf(TOPIC);
+export async function deleteRecords(cluster: StoryCluster, offset: number, name = TOPIC): Promise<true | undefined> {
+  const leader = cluster.leaderOf(name);
   const connection = leader && (await cluster.client.connect(leader.port));
-  const body = { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset }] }], timeoutMs: ANSWER_MS };
+  const body = { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }], timeoutMs: ANSWER_MS };
   const answer = await connection?.request(deleteRecordsApi, 1, body, ANSWER_MS).finally(() => connection.close());
   return answer?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE || undefined;
 }

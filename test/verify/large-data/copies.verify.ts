@@ -1,4 +1,5 @@
 /** Copies of a large partition beside a producer: interrupted, for a decommission, and to and from the last release. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,9 +9,10 @@ import { expect, test } from 'vitest';
 import { readAll } from '../../support/clients/consume-throughput.ts';
 import { fill } from '../../support/clients/fill.ts';
 import { createTopic, leadersOf } from '../../support/clients/raw-client.ts';
+import { metricTotal } from '../../support/metric-total.ts';
 import type { ProcessCluster } from '../../support/process-cluster.ts';
 import { until } from '../../support/until.ts';
-import { GIGABYTE, largeCluster, metricOf, POLL_MS, programIn } from './large-cluster.ts';
+import { GIGABYTE, largeCluster, POLL_MS, programIn } from './large-cluster.ts';
 
 const TOPIC = 'large';
 const SENT = 'raft_catch_up_bytes_sent_total';
@@ -48,8 +50,8 @@ test('a copy to a new disk keeps its progress through ten interruptions, and a b
   const finish = await writeLarge(cluster, sizeBytes);
   await cluster.cli('cluster', 'throttle', '50');
   await wipe(cluster, 3);
-  const before = await metricOf(cluster, SENT, [1, 2]);
-  const sent = async (): Promise<number> => (await metricOf(cluster, SENT, [1, 2])) - before;
+  const before = await metricTotal(cluster, SENT, [1, 2]);
+  const sent = async (): Promise<number> => (await metricTotal(cluster, SENT, [1, 2])) - before;
   cluster.spawn(3);
   const freeze = async (id: number, ms: number): Promise<void> => {
     cluster.broker(id).signal('SIGSTOP');
@@ -105,7 +107,7 @@ test.each([
   await cluster.cli('cluster', 'throttle', '50');
   await wipe(cluster, 3);
   spawn(3);
-  await until(async () => (await metricOf(cluster, SENT, [1, 2])) > 0.1 * GIGABYTE, undefined, POLL_MS);
+  await until(async () => (await metricTotal(cluster, SENT, [1, 2])) > 0.1 * GIGABYTE, undefined, POLL_MS);
   cluster.broker(3).signal('SIGSTOP');
   await sleep(7_000);
   cluster.broker(3).signal('SIGCONT');

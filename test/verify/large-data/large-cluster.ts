@@ -26,10 +26,3 @@ export async function largeCluster(
   onTestFinished(() => cluster.close());
   return cluster;
 }
-
-/** The sum of a metric over its labels and these brokers. */
-export async function metricOf(cluster: ProcessCluster, name: string, ids = cluster.ids): Promise<number> {
-  const texts = await Promise.all(ids.map((id) => cluster.metrics(id)));
-  const samples = texts.join('').matchAll(new RegExp(`^flotilla_${name}(?:{.*})? (\\S+)$`, 'gm'));
-  return [...samples].reduce((sum, [, value]) => sum + Number(value), 0);
-}

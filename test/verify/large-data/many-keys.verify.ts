@@ -1,12 +1,14 @@
 /** A compaction of several passes runs to its end, and a small topic beside it does not wait. */
+
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { readAll } from '../../support/clients/consume-throughput.ts';
 import { createTopic, type Endpoint, openConnection } from '../../support/clients/raw-client.ts';
+import { metricTotal } from '../../support/metric-total.ts';
 import { until } from '../../support/until.ts';
-import { largeCluster, metricOf } from './large-cluster.ts';
+import { largeCluster } from './large-cluster.ts';
 
 const KEYS = 20_000_000;
 const RECORDS = 24_000_000;
@@ -37,7 +39,7 @@ test('20 million keys are compacted, and a small topic meanwhile within its lag 
   const small = await createTopic(broker, { name: 'small', partitions: 1, replicationFactor: 1, configs: compact });
   await writeKeys(broker, 'large');
   await cluster.cli('topics', 'alter', 'large', ...Object.entries(compact).map(([name, value]) => `${name}=${value}`));
-  await until(async () => (await metricOf(cluster, 'log_cleaner_read_bytes_total')) > 0, undefined, POLL_MS);
+  await until(async () => (await metricTotal(cluster, 'log_cleaner_read_bytes_total')) > 0, undefined, POLL_MS);
   const beganMs = performance.now();
   const seconds = (): string => ((performance.now() - beganMs) / 1000).toFixed(0);
 
@@ -49,7 +51,7 @@ test('20 million keys are compacted, and a small topic meanwhile within its lag 
   console.log(`The small topic is compacted after ${seconds()} s`);
   expect(await cluster.cli('doctor')).toContain('is compacting 1 partition: large-0');
 
-  await until(async () => (await metricOf(cluster, 'log_cleaner_behind_seconds')) === 0, undefined, POLL_MS);
+  await until(async () => (await metricTotal(cluster, 'log_cleaner_behind_seconds')) === 0, undefined, POLL_MS);
   console.log(`The large topic is compacted after ${seconds()} s`);
   expect((await readAll(large, 'large')).records).toBe(KEYS);
 }, 3_600_000);

@@ -1,11 +1,13 @@
 /** Consumers replay far more tiered partitions of one broker than its cache has chunks. */
+
 import { expect, test } from 'vitest';
 import { readAll } from '../../support/clients/consume-throughput.ts';
 import { fill } from '../../support/clients/fill.ts';
 import { createTopic, type TopicLeaders } from '../../support/clients/raw-client.ts';
+import { metricTotal } from '../../support/metric-total.ts';
 import type { ProcessCluster } from '../../support/process-cluster.ts';
 import { until } from '../../support/until.ts';
-import { GIGABYTE, largeCluster, metricOf, POLL_MS } from './large-cluster.ts';
+import { GIGABYTE, largeCluster, POLL_MS } from './large-cluster.ts';
 
 const SIZE_BYTES = 2 * GIGABYTE;
 /** These only make the records leave the disk soon. */
@@ -22,19 +24,19 @@ interface TieredTopic extends TopicLeaders {
 async function tieredTopic(cluster: ProcessCluster, topic: string, partitions: number): Promise<TieredTopic> {
   const leaders = await createTopic(cluster.endpoints[0]!, { name: topic, partitions, replicationFactor: 1 });
   const counts = await fill({ ...leaders, topic }, SIZE_BYTES);
-  const before = await metricOf(cluster, 'remote_log_size_bytes');
+  const before = await metricTotal(cluster, 'remote_copy_bytes_total');
   const configs = Object.entries({ ...CONFIGS, 'segment.ms': '1000' }).map(([name, value]) => `${name}=${value}`);
   await cluster.cli('topics', 'alter', topic, ...configs);
   const isTiered = async (): Promise<boolean> =>
-    (await metricOf(cluster, 'remote_log_size_bytes')) - before >= SIZE_BYTES &&
-    (await metricOf(cluster, 'remote_copy_held_bytes')) === 0;
+    (await metricTotal(cluster, 'remote_copy_bytes_total')) - before >= SIZE_BYTES &&
+    (await metricTotal(cluster, 'remote_copy_held_bytes')) === 0;
   await until(isTiered, undefined, POLL_MS);
   return { ...leaders, topic, records: [...counts.values()].reduce((sum, count) => sum + count) };
 }
 
 /** Prints the rate, and checks the bytes that were downloaded. */
 async function replay(cluster: ProcessCluster, { leaders, topic, records }: TieredTopic, consumers: number) {
-  const before = await metricOf(cluster, 'remote_fetch_bytes_total');
+  const before = await metricTotal(cluster, 'remote_fetch_bytes_total');
   const beganMs = performance.now();
   const shareOf = (consumer: number) => new Map([...leaders].filter(([at]) => at % consumers === consumer));
   const reads = await Promise.all(
@@ -42,7 +44,7 @@ async function replay(cluster: ProcessCluster, { leaders, topic, records }: Tier
   );
   const bytes = reads.reduce((sum, read) => sum + read.bytes, 0);
   const rate = bytes / 1000 / (performance.now() - beganMs);
-  const downloaded = ((await metricOf(cluster, 'remote_fetch_bytes_total')) - before) / bytes;
+  const downloaded = ((await metricTotal(cluster, 'remote_fetch_bytes_total')) - before) / bytes;
   console.log(
     `${leaders.size} partitions, ${consumers} consumers: ${rate.toFixed(0)} MB/s, ${downloaded.toFixed(2)}x downloaded`,
   );

@@ -8,7 +8,6 @@
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import { DiskError } from '../../../std/disk.ts';
-import { entryOf } from '../../../std/entry-of.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import type { LongWork } from '../../../std/long-work.ts';
@@ -220,9 +219,11 @@ export class LogCleaner {
     const budgets = budgetsOf(this.#options.environment);
     const isSmall = log.sizeBytes <= budgets.cleanerSmallBytes;
     if (!isSmall) budgets.filled('cleanerSmallBytes');
-    const from = turn.replica.compactionTask()!.doneTo;
-    const totalBytes = log.segments.reduce((sum, segment) => sum + bytesFrom(segment, from), 0);
-    entryOf(this.#backlogs, turn.group, () => ({ sinceMs: this.#nowMs, from, totalBytes, share: 0, restarts: 0 }));
+    if (!this.#backlogs.has(turn.group)) {
+      const from = turn.replica.compactionTask()!.doneTo;
+      const totalBytes = log.segments.reduce((sum, segment) => sum + bytesFrom(segment, from), 0);
+      this.#backlogs.set(turn.group, { sinceMs: this.#nowMs, from, totalBytes, share: 0, restarts: 0 });
+    }
     const lane = isSmall ? this.#lanes.small : this.#lanes.large;
     lane.turns.push(turn);
     lane.drained ??= this.#drain(lane).catch((error: unknown) => {

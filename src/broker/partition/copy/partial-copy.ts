@@ -8,7 +8,7 @@
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { crc32c } from '../../../std/crc32c.ts';
-import { isUnreadable } from '../../../std/disk.ts';
+import { readFile } from '../../../std/read-file.ts';
 import { replaceFile } from '../../../std/replace-file.ts';
 import { LogSegment, type SegmentDescription } from '../log/log-segment.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
@@ -48,7 +48,8 @@ export class PartialCopy {
     log: SegmentedLog,
     endOffset: number,
   ): Promise<PartialCopy | undefined> {
-    const saved = await readSaved(resources, `${log.directory}/${COPY_FILE}`);
+    const bytes = await readFile(resources.disk, `${log.directory}/${COPY_FILE}`);
+    const saved = bytes && decode(bytes);
     if (saved === undefined || (saved.segments[0]?.baseOffset ?? -1) < endOffset) return undefined;
     const segments = saved.segments.map((description) => new LogSegment(log.directory, description));
     for (const { logPath, sizeBytes } of segments)
@@ -122,21 +123,8 @@ function encode({ index, term, totalBytes, segments }: SavedCopy): Uint8Array {
   return bytes;
 }
 
-async function readSaved({ disk }: PartitionResources, path: string): Promise<SavedCopy | undefined> {
-  const sizeBytes = (await disk.sizeOf(path)) ?? 0;
-  if (sizeBytes <= CHECKSUM_BYTES) return undefined;
-  const file = await disk.openFile(path);
-  try {
-    return decode(await file.read(0, sizeBytes));
-  } catch (error) {
-    if (isUnreadable(error)) return undefined;
-    throw error;
-  } finally {
-    await file.close();
-  }
-}
-
 function decode(bytes: Uint8Array): SavedCopy | undefined {
+  if (bytes.length <= CHECKSUM_BYTES) return undefined;
   const reader = new ByteReader(bytes);
   if (reader.uint32() !== crc32c(bytes.subarray(CHECKSUM_BYTES)) || reader.int8() !== VERSION) return undefined;
   const facts = { index: reader.int64(), term: reader.int64(), totalBytes: reader.int64() };

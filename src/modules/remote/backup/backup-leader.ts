@@ -345,7 +345,7 @@ export class BackupLeader {
       backfilledObjects,
       isWanted,
       damaged: this.#damaged.keys,
-      outdated: new Set([...oldPacks(state.last, rules, this.#staleNumber), ...this.#damaged.keys]),
+      outdated: this.#outdated(state.last),
       uploadWaits: this.#uploadWaits,
     };
     const result = await new BackupRound(options).run();
@@ -383,7 +383,7 @@ export class BackupLeader {
     return { ...known, last, ...this.#workIn(last), backfilled: new Map(), backfilledObjects: new Map() };
   }
 
-  /** Objects whose records must be uploaded again. */
+  /** Objects whose records and states must be uploaded again. */
   #outdated(point: Point): ReadonlySet<string> {
     const damaged = [...this.#damaged.keys].filter((key) => !isTiered(key));
     return new Set([...oldPacks(point, this.#options.rules, this.#staleNumber), ...damaged]);

@@ -7,7 +7,7 @@
  */
 import type { CapturedLog } from './backup-requests.ts';
 import type { ExtentRules } from './extent-rules.ts';
-import type { Extent, PointRow } from './point.ts';
+import { type Extent, type PointRow, sizeOfRecords } from './point.ts';
 import { NEVER_COMPACTED, type RowCompaction } from './row-compaction.ts';
 import { hasTiered } from './tiered-extents.ts';
 
@@ -51,8 +51,7 @@ export function withRefresh(row: PointRow, nowMs: number, rules: RefreshRules): 
     return withRefresh({ ...row, compaction: { ...compaction, refresh: undefined } }, nowMs, rules);
   }
   if (staleSinceMs === undefined || !isPossible(to)) return row;
-  const backupBytes = extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  const isLarge = backupBytes > GROWTH_MAX * logBytes + SAVING_SHARE_MIN * rules.singleBytes;
+  const isLarge = sizeOfRecords(row) > GROWTH_MAX * logBytes + SAVING_SHARE_MIN * rules.singleBytes;
   // The clock may have been far ahead.
   if (!isLarge && Math.abs(nowMs - staleSinceMs) < rules.staleMs) return row;
   return { ...row, compaction: { ...compaction, staleSinceMs: undefined, refresh: { from: 0, to, removeTo } } };
