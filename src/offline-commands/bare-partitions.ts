@@ -77,7 +77,7 @@ async function examine({ disk, topic, partition, directory, path, logStarts }: B
   }
   const open = scan.undecided().filter(({ assumed }) => assumed === 'aborted');
   const stableOffset = open.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
-  const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.within(0, endOffset);
+  const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.recentWithin(0, endOffset);
   async function* records(): AsyncGenerator<readonly LogRecord[]> {
     for await (const batch of bareBatches(disk, files)) {
       if (batch.lastOffset < startOffset || batch.isControl || aborted.has(batch.bytes, 0)) continue;

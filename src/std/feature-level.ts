@@ -72,6 +72,8 @@ export const LEVEL = {
   savedCopies: 17,
   /** The backup of a compacted topic is replaced with what compaction has left. */
   refreshedBackup: 17,
+  /** Old aborted transactions move from the state into the log, where markers carry them. */
+  abortBlocks: 17,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -24,6 +24,8 @@ export const WORK_SIZES = {
   cleanerOpenBytes: 16 * MIB,
   /** A replica of up to this size is compacted beside the larger ones. */
   cleanerSmallBytes: 64 * MIB,
+  /** So many aborted transactions move from a partition's state into its log together. */
+  abortsPerBlock: 256,
   /** After this time a recovery point is created with what is uploaded. The rest follows in later rounds. */
   backupUploadMs: 45_000,
   /** A new log of up to so many objects is backed up whole. A larger one would delay the point of all others. */

@@ -210,7 +210,7 @@ export class FakePartition implements PartitionLog {
     return { leaderEpoch: Math.min(epoch, this.leaderEpoch), endOffset: this.highWatermark };
   }
 
-  firstAbortedOffsetAt(): number {
+  async firstAbortedOffsetAt(): Promise<number> {
     return Number.POSITIVE_INFINITY;
   }
 

@@ -39,6 +39,7 @@ export const SINCE = {
   retentionPause: 16,
   deletionsFile: 16,
   delayedJobs: 16,
+  abortBlocks: 17,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -69,6 +70,7 @@ export async function writeLater(
   if (level >= SINCE.eviction) for (let count = 0; count < 20; count++) await sendIdempotent(port, 'kept');
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
+  if (level >= SINCE.abortBlocks) await abortMany(kafka);
   if (level >= SINCE.commitVetoes) await writeVetoedTransaction(port, `vetoed-${part}`);
   if (level >= SINCE.consumerGroups) await writeConsumerGroup(port, part);
   if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
@@ -147,6 +149,22 @@ async function transact(kafka: Kafka, transactionalId: string): Promise<void> {
     if (end !== undefined) await transaction[end]();
   }
   await producer.disconnect();
+}
+
+/** Enough aborted transactions for a marker to carry a block of them. */
+async function abortMany(kafka: Kafka): Promise<void> {
+  const topic = 'aborts';
+  const producer = kafka.producer({ ...PRODUCER, transactionalId: topic });
+  await producer.connect();
+  for (let number = 0; number < 270; number++) {
+    const end = number % 50 === 0 ? 'commit' : 'abort';
+    const transaction = await producer.transaction();
+    await transaction.send({ topic, messages: [{ value: `${end} ${number}` }] });
+    await transaction[end]();
+  }
+  await producer.disconnect();
+  // Readers stop at the last offset, which must not be a marker.
+  await fill(kafka, topic, {});
 }
 
 /** Restarts the producers, which aborts their open transactions. */

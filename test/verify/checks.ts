@@ -282,7 +282,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 30,
     needs: ['git'],
     note: "needs 20 GB of disk and the repository's history",
-    tests: ['wide-replay', 'copies', 'many-keys'].map((name) => `large-data/${name}.verify.ts`),
+    tests: ['wide-replay', 'copies', 'many-keys', 'many-aborts'].map((name) => `large-data/${name}.verify.ts`),
     programs: release('5944f638'),
   },
   'lake-alerts': {

@@ -157,8 +157,8 @@ export interface PartitionLog {
   /** For OffsetForLeaderEpoch. See `EpochTable.endOffset`. */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number };
 
-  /** The first offset of the earliest aborted transaction that was open at `offset`, or Infinity. */
-  firstAbortedOffsetAt(offset: number): number;
+  /** The first offset of the earliest aborted transaction that was open at `offset`, or Infinity. May reject. */
+  firstAbortedOffsetAt(offset: number): Promise<number>;
 
   describeProducers(): readonly ProducerDescription[];
   /** False with `cleanup.policy=compact`. */

@@ -5,28 +5,47 @@ import { ObjectStoreError } from '../../std/object-store.ts';
 import type { PageOwner } from '../../std/page-owner.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
+import { FILE_READ_BYTES } from './log/segment-window.ts';
 import type { LogRead } from './log/segmented-log.ts';
 import type { Isolation, ReadResult } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
-import { type CommittedRange, committedRead } from './transactions/committed-read.ts';
+import { AbortLookup } from './transactions/abort-lookup.ts';
+import { abortedByMarkers } from './transactions/aborted-by-markers.ts';
+import type { AbortedRecords } from './transactions/aborted-records.ts';
+import type { AbortedTransactions } from './transactions/aborted-transactions.ts';
+import { type CommittedRange, committedRead, hasTransactions } from './transactions/committed-read.ts';
 
 export interface PartitionReaderOptions {
   readonly stateMachine: PartitionStateMachine;
   readonly records: TieredLog;
-  readonly resources: Pick<PartitionResources, 'onDamage'>;
+  readonly resources: Pick<PartitionResources, 'onDamage' | 'abortBlocks'>;
   readonly metrics: { reads: number; bytesOut: number };
   readonly isDestroyed: () => boolean;
   /** True if the local log end is authoritative, so no consumer can have seen a later offset. */
   readonly isEndKnown: () => boolean;
 }
 
+/** A read_committed read, with the partition's state at its start. */
+interface CommittedRequest extends CommittedRange, Pick<PartitionStateMachine, 'compaction' | 'compacted'> {
+  readonly from: number;
+  readonly aborted: AbortedTransactions;
+  again(): ReadResult | Promise<ReadResult>;
+}
+
 export class PartitionReader {
   readonly #options: PartitionReaderOptions;
+  readonly #aborts: AbortLookup;
 
   constructor(options: PartitionReaderOptions) {
     this.#options = options;
+    const { stateMachine, resources, records } = options;
+    this.#aborts = new AbortLookup({
+      log: stateMachine.log,
+      cache: resources.abortBlocks,
+      readBatch: (offset) => records.lookUp(offset),
+    });
   }
 
   read(
@@ -53,6 +72,9 @@ export class PartitionReader {
             to,
             aborted: stateMachine.transactions.aborted.view(),
             hasNoGaps: isolation === 'committedWithoutGaps',
+            compaction: stateMachine.compaction,
+            compacted: stateMachine.compacted,
+            again: () => this.read(fetchOffset, maxBytes, atLeastOne, isolation, owner),
           };
     const read = records.read(fetchOffset, maxBytes, atLeastOne, owner);
     return read instanceof Promise ? this.#readFiles(read, committed) : this.#readLog(read, committed);
@@ -78,21 +100,61 @@ export class PartitionReader {
     return this.#reportingDamage(this.#options.records.findMaxTimestamp());
   }
 
-  async #readFiles(read: Promise<LogRead | undefined>, committed: CommittedRange | undefined): Promise<ReadResult> {
+  async firstAbortedOffsetAt(offset: number): Promise<number> {
+    const { aborted } = this.#options.stateMachine.transactions;
+    const found = await this.#reportingDamage(this.#aborts.within(aborted, offset, offset + 1));
+    if (found === undefined) throw new Error('The replica was closed or replaced');
+    return found.firstOffset;
+  }
+
+  async #readFiles(read: Promise<LogRead | undefined>, committed: CommittedRequest | undefined): Promise<ReadResult> {
     try {
       const result = await this.#reportingDamage(read);
       if (result === undefined) return failedRead(ErrorCode.OFFSET_OUT_OF_RANGE);
       return this.#readLog(result, committed);
     } catch (error) {
-      if (error instanceof ObjectStoreError) return failedRead(ErrorCode.REQUEST_TIMED_OUT, error.message);
-      if (error instanceof PartitionDamageError) return failedRead(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-      throw error;
+      return failureOf(error);
     }
   }
 
-  #readLog(read: LogRead, committed: CommittedRange | undefined): ReadResult {
+  #readLog(read: LogRead, committed: CommittedRequest | undefined): ReadResult | Promise<ReadResult> {
     if (committed === undefined) return this.#result(read);
-    return this.#result(committedRead(read, committed), committed.to);
+    const { from, aborted } = committed;
+    const to = Math.min(read.nextOffset, committed.to);
+    if (aborted.hasLinksWithin(from, to) && hasTransactions(read))
+      return this.#filterByBlocks(read, committed, to).catch(failureOf);
+    return this.#result(committedRead(read, aborted.recentWithin(from, to), committed), committed.to);
+  }
+
+  async #filterByBlocks(read: LogRead, committed: CommittedRequest, to: number): Promise<ReadResult> {
+    const aborted = await this.#abortedIn(read, committed, to);
+    const { log, compaction, compacted } = this.#options.stateMachine;
+    // A missing block means that its aborted records are gone, but they may have been read before they went.
+    const isOvertaken =
+      committed.from < log.startOffset ||
+      compaction.removeTo !== committed.compaction.removeTo ||
+      compacted !== committed.compacted;
+    if (aborted === undefined) return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    return isOvertaken ? committed.again() : this.#result(committedRead(read, aborted, committed), committed.to);
+  }
+
+  async #abortedIn(
+    read: LogRead,
+    { aborted, from }: CommittedRequest,
+    to: number,
+  ): Promise<AbortedRecords | undefined> {
+    const { stateMachine, records } = this.#options;
+    const { log } = stateMachine;
+    try {
+      return await this.#reportingDamage(this.#aborts.within(aborted, from, to));
+    } catch (error) {
+      if (!(error instanceof PartitionDamageError) || from < log.gapsTo) throw error;
+      const found = await abortedByMarkers(read, to, (offset) =>
+        offset < log.endOffset ? records.read(offset, FILE_READ_BYTES, true) : undefined,
+      );
+      if (found === undefined || from < log.gapsTo) throw error;
+      return found;
+    }
   }
 
   #result(
@@ -121,6 +183,12 @@ export class PartitionReader {
       throw error;
     }
   }
+}
+
+function failureOf(error: unknown): ReadResult {
+  if (error instanceof ObjectStoreError) return failedRead(ErrorCode.REQUEST_TIMED_OUT, error.message);
+  if (error instanceof PartitionDamageError) return failedRead(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
+  throw error;
 }
 
 function failedRead(errorCode: ErrorCode, problem?: string): ReadResult {

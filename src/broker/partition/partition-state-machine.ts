@@ -695,19 +695,20 @@ export class PartitionStateMachine implements StateMachine {
 
   /** Idempotent: a repeated decision changes nothing. */
   #applyEnds(
-    { ends, stampMs, keepsTerms }: Extract<TransactionCommand, { kind: 'endTransactions' }>,
+    { ends, stampMs, rules }: Extract<TransactionCommand, { kind: 'endTransactions' }>,
     term: Term,
   ): ErrorCode {
     let errorCode: ErrorCode = ErrorCode.NONE;
     for (const end of ends) {
       const at = { index: this.#index, offset: this.log.endOffset, timeMs: this.#timeMs };
-      const { effect, wasOpen } = this.#transactions.end(end, at, keepsTerms);
+      const { effect, wasOpen, block } = this.#transactions.end(end, at, rules);
+      if (block !== undefined) this.#resources.budgets.filled('abortsPerBlock');
       if (effect === 'impossible') errorCode = ErrorCode.INVALID_TXN_STATE;
       else if (effect !== 'repeated' && !end.isCommitted) {
         this.#producers.noteAbort(end.producerId, this.#resources.clock.monotonicMs());
       }
       if (effect === 'marked') {
-        const batch = controlBatch(end, stampMs);
+        const batch = controlBatch(end, stampMs, block);
         this.log.append(batch, 0, batch.length, term, this.#timeMs);
       }
       if (!wasOpen || this.#extension?.endTransaction === undefined) continue;

@@ -233,6 +233,7 @@ export class Partition implements PartitionLog {
       producers: () => this.#stateMachine.producers,
       ask: options.askTransaction,
       vetoCommit: options.vetoCommit,
+      abortsPerBlock: options.resources.budgets.abortsPerBlock,
       topicId: options.topicId,
       partition: options.partition,
       clock,
@@ -601,8 +602,8 @@ export class Partition implements PartitionLog {
     });
   }
 
-  firstAbortedOffsetAt(at: number): number {
-    return this.#stateMachine.transactions.aborted.within(at, at + 1).firstOffset;
+  firstAbortedOffsetAt(at: number): Promise<number> {
+    return this.#reader.firstAbortedOffsetAt(at);
   }
 
   describeProducers(): readonly ProducerDescription[] {

@@ -187,7 +187,7 @@ export function serveTopicSources(
   });
   OWN.serve(raft, (topicId) => {
     const logs = new LocalLogs(cluster, topicId);
-    return logs.led().map((log) => ({ partition: log.partition, offset: logs.ownSince(log) }));
+    return Promise.all(logs.led().map(async (log) => ({ partition: log.partition, offset: await logs.ownSince(log) })));
   });
   KEPT.serve(raft, async ({ topicId, positions }) => {
     const logs = new LocalLogs(cluster, topicId);
@@ -220,13 +220,14 @@ class LocalLogs {
   }
 
   /** Epochs after a restore are higher than those of all restored records. */
-  ownSince(log: PartitionLog): number {
+  async ownSince(log: PartitionLog): Promise<number> {
     const placement = this.#topic!.partitions[log.partition]!;
     const origin = originOf(this.#cluster.image, log.topicId, placement);
     if (origin === undefined) return 0;
     const restoredEnd = log.endOffsetForEpoch(origin.seed.term).endOffset;
     // The lost cluster may have committed and exported a transaction that the restore aborted.
-    return Math.min(restoredEnd, Math.max(log.logStartOffset, log.firstAbortedOffsetAt(restoredEnd - 1)));
+    const abortedFrom = await log.firstAbortedOffsetAt(restoredEnd - 1);
+    return Math.min(restoredEnd, Math.max(log.logStartOffset, abortedFrom));
   }
 
   led(): PartitionLog[] {

@@ -91,7 +91,7 @@ it.each([
   const repaired = await repairPoint({ folder, point: point! }, { environment, isCheck: false, assumesCommitted });
 
   const state = decodePartitionState(await folder.readPlace(repaired.point.rows[0]!.state));
-  const aborted = [...PartitionTransactions.decode(state.transactions, new ProducerStates()).aborted.all()];
+  const aborted = [...PartitionTransactions.decode(state.transactions, new ProducerStates()).aborted.recent()];
   const restoredAs = expected.split(' ').at(-1);
   expect(aborted).toEqual(restoredAs === 'aborted' ? [{ producerId: 7, firstOffset: 0, lastOffset: 0 }] : []);
   expect(repaired.holes[0]!.unknownOutcomes).toEqual(restoredAs === expected ? [] : [{ from: 0, to: 1, restoredAs }]);

@@ -8,10 +8,10 @@ import type { Environment } from '../../std/environment.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
+import { PromiseCache } from '../../std/promise-cache.ts';
 import { budgetsOf } from '../../std/work-budgets.ts';
 import { asDamage, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
-import { ListCache } from '../remote/backup/list-cache.ts';
 import { type Extent, type PointRow, restoredExtents } from '../remote/backup/point.ts';
 import { BucketReader } from '../remote/tier/bucket-reader.ts';
 import { ChunkCache } from '../remote/tier/chunk-cache.ts';
@@ -41,7 +41,7 @@ export class UncopiedRecords {
   readonly #chunks: ChunkCache;
   readonly #reader: ColdReader;
   readonly #stalled: StalledReplicas;
-  readonly #lists = new ListCache<readonly Extent[]>();
+  readonly #lists = new PromiseCache<string, readonly Extent[]>();
 
   constructor({ environment, cacheBytes, pace, stalled }: UncopiedRecordsOptions) {
     this.pace = pace;

@@ -5,6 +5,7 @@
  */
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
+import { AbortLookup } from '../../../src/broker/partition/transactions/abort-lookup.ts';
 import {
   encodeEndTransactions,
   encodeTransactionalHeader,
@@ -14,6 +15,7 @@ import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/reco
 import type { StateCheckpoint } from '../../../src/raft/state-machine.ts';
 import { term } from '../../../src/std/brands.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
+import { PromiseCache } from '../../../src/std/promise-cache.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { batchesCommand, PartitionFixture } from '../../support/partition-fixture.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -82,8 +84,13 @@ class Replica extends PartitionFixture {
   }
 
   async check(committed: readonly Upsert[]): Promise<void> {
-    const { lastStableOffset, transactions } = this.stateMachine;
-    const withdrawn = transactions.aborted.within(0, lastStableOffset);
+    const { lastStableOffset, transactions, log } = this.stateMachine;
+    const aborts = new AbortLookup({
+      log,
+      cache: new PromiseCache(1),
+      readBatch: (offset) => log.read(offset, 1, true),
+    });
+    const withdrawn = (await this.time.settle(aborts.within(transactions.aborted, 0, lastStableOffset)))!;
     const batches = (await this.readAll()).filter(({ bytes }) => !withdrawn.has(bytes, 0));
     const records = batches
       .map(({ bytes }) => RecordBatch.at(bytes)!)
@@ -122,7 +129,7 @@ class History {
     if (this.#open.length > 0 && random.chance(0.5)) {
       const isCommitted = random.chance(0.5);
       const marker = { ...PRODUCER, number: this.#number++, isCommitted, coordinatorTerm: 1 };
-      this.entries.push(encodeEndTransactions(step, step, [marker]));
+      this.entries.push(encodeEndTransactions(step, step, [marker], { blockSize: 1 }));
       if (isCommitted) this.committed.push(...this.#open);
       this.#open = [];
     } else if (random.chance(0.4)) {

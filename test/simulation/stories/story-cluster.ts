@@ -11,6 +11,7 @@ import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { brokerId, type GroupId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { WORK_SIZES } from '../../../src/std/work-budgets.ts';
 import { ClusterOracle } from '../cluster/cluster-oracle.ts';
 import { CopiedBroker } from '../cluster/copied-broker.ts';
 import { isDamageLine } from '../cluster/coverage.ts';
@@ -72,7 +73,7 @@ export class StoryCluster {
   readonly hosts = new Map<number, string>();
   /** broker.rack, likewise. */
   readonly racks = new Map<number, string>();
-  /** Undefined: those of production. They are read at each start. */
+  /** They are read at each start. Even seeds move aborted transactions into the log at once. */
   budgets: BudgetPlan | undefined;
   /** How long a {@link step} may take. */
   stepMs = 120_000;
@@ -96,6 +97,7 @@ export class StoryCluster {
     this.time = time;
     const random = new SeededRandom(seed);
     this.random = random;
+    if (seed % 2 === 0) this.budgets = { sizes: { ...WORK_SIZES, abortsPerBlock: 1 }, raft: {}, overrides: {} };
     this.backups = new SimulatedBucket(time, { seed, name: 'backups' });
     this.network = new SimulatedNetwork(time, random.fork(), { messageBytesMax: SMALL_MESSAGE_BYTES_MAX });
     const clients = new SimulatedClientNetwork(time, random.fork(), (source) => 0.2 + source.next() * 0.6);

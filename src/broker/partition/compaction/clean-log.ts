@@ -4,7 +4,8 @@
  * A task takes one pass for each filling of the key table, and a checkpoint keeps the passes that are finished.
  *
  * Aborted records and transaction markers are removed, and aborted records supersede nothing. Compaction stays below
- * the last stable offset, where every transaction is decided.
+ * the last stable offset, where every transaction is decided. A marker that carries a block of aborted transactions
+ * stays as long as a tombstone would, because other replicas and the backup may still have their records.
  *
  * The result depends only on the log, `to`, `removeTo` and `rules`. A small key table only causes more passes.
  *
@@ -12,9 +13,11 @@
  * remains unfinished.
  */
 
+import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
 import type { Pace } from '../../../std/pace.ts';
+import { PromiseCache } from '../../../std/promise-cache.ts';
 import type { WorkBudgets } from '../../../std/work-budgets.ts';
 import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogSegment } from '../log/log-segment.ts';
@@ -27,6 +30,8 @@ import {
   storedRecordCount,
   storedSizeBytes,
 } from '../log/stored-batch.ts';
+import { blockIn } from '../transactions/abort-block.ts';
+import { AbortLookup } from '../transactions/abort-lookup.ts';
 import type { AbortedRecords } from '../transactions/aborted-records.ts';
 import type { AbortedTransactions } from '../transactions/aborted-transactions.ts';
 import { type CleaningRoom, missingBytes } from './cleaning-room.ts';
@@ -37,6 +42,8 @@ import { isExpired, ReplacementSegments } from './replacement-segments.ts';
 
 /** Records to process before yielding to the event loop. In a new table, each may cost a page fault. */
 const RECORDS_AT_A_TIME = 32;
+/** A pass reads in order, so it needs few blocks of aborted transactions at a time. */
+const ABORT_BLOCKS_MAX = 64;
 
 export interface CleaningTask {
   /** Below this offset, only the last record of each key is kept. */
@@ -46,7 +53,7 @@ export interface CleaningTask {
   readonly rules: CompactionRules;
   /** This replica is already compacted below this offset. */
   readonly doneTo: number;
-  readonly aborted: Pick<AbortedTransactions, 'within'>;
+  readonly aborted: AbortedTransactions;
 }
 
 export interface CleaningCounters {
@@ -119,6 +126,7 @@ class LogCleaning {
   readonly #log: SegmentedLog;
   readonly #task: CleaningTask;
   readonly #tools: CleaningTools;
+  readonly #aborts: AbortLookup;
   #records = 0;
   /** See {@link CleaningTools.onProgress}. */
   #progressAt: (readOffset: number) => number = () => this.#task.doneTo;
@@ -129,6 +137,11 @@ class LogCleaning {
     this.#log = log;
     this.#task = task;
     this.#tools = tools;
+    this.#aborts = new AbortLookup({
+      log,
+      cache: new PromiseCache(ABORT_BLOCKS_MAX),
+      readBatch: (offset) => (log.isClosed || offset < log.localStartOffset ? undefined : log.read(offset, 1, true)),
+    });
   }
 
   /** Fills a key table, starting at `from`, until it is full. Undefined if the log changed. */
@@ -274,10 +287,15 @@ class LogCleaning {
     const onUnreadable = (): void => {
       this.#unreadableOffset = Math.min(this.#unreadableOffset, storedBaseOffset(bytes, at));
     };
-    const isWithdrawn = storedIsControl(bytes, at) ? !this.#holdsEnd(bytes, at) : aborted.has(bytes, at);
+    const isWithdrawn = storedIsControl(bytes, at) ? !this.#keepsMarker(bytes, at) : aborted.has(bytes, at);
     return isWithdrawn && storedNextOffset(bytes, at) <= to
       ? undefined
       : filterBatch(bytes, at, keeps, this.#rest, rules, onUnreadable);
+  }
+
+  #keepsMarker(bytes: Uint8Array, at: number): boolean {
+    if (this.#holdsEnd(bytes, at)) return true;
+    return storedBaseOffset(bytes, at) >= this.#task.removeTo && blockIn(RecordBatch.at(bytes, at)!) !== undefined;
   }
 
   /** Under rules 2, `to` may be the log end. Some batch must end there, or consumers would never reach it. */
@@ -325,7 +343,8 @@ class LogCleaning {
       const { bytes } = read;
       this.#tools.counters.readBytes += bytes.length;
       await this.#tools.pace.take(bytes.length);
-      const aborted = this.#task.aborted.within(offset, read.nextOffset);
+      const aborted = await this.#aborts.within(this.#task.aborted, offset, read.nextOffset);
+      if (aborted === undefined) return isExpired(log, segment);
       for (let at = 0; at < bytes.length; at += storedSizeBytes(bytes, at)) {
         if (!(await visit(bytes, at, aborted))) return true;
       }

@@ -2,8 +2,10 @@
 
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
+import { PromiseCache } from '../../../std/promise-cache.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
 import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
+import type { AbortBlock, BlockLink } from '../transactions/abort-block.ts';
 import { ByteCache } from './byte-cache.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
@@ -19,6 +21,8 @@ const FILES_MAX = 2_048;
  * simultaneous checkpoints would stall them for about 100 ms.
  */
 const SYNCING_BYTES_MAX = 4 * 1024 * 1024;
+/** About 2 kB each. A consumer of year-old records needs four at a time for each partition. */
+export const ABORT_BLOCKS_MAX = 4_096;
 
 export interface PartitionResources {
   readonly disk: Disk;
@@ -32,6 +36,7 @@ export interface PartitionResources {
   readonly files: FilePool;
   readonly syncs: Semaphore;
   readonly indexes: ByteCache;
+  readonly abortBlocks: PromiseCache<BlockLink, AbortBlock | undefined>;
   /** The integer timestamp for commands and appended records. Briefly undefined while the time is uncertain. */
   readonly stampMs: () => number | undefined;
   /** Stops the broker after a failed write or fsync. */
@@ -95,6 +100,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
     syncs: new Semaphore(SYNCING_BYTES_MAX),
+    abortBlocks: new PromiseCache(ABORT_BLOCKS_MAX),
     indexes: new ByteCache(options.indexBytesMax ?? 16 * 1024 * 1024),
   };
 }

@@ -20,6 +20,13 @@ export interface ColdWaiter {
   ready(): void;
 }
 
+export interface ReadLimit {
+  readonly maxBytes: number;
+  readonly atLeastOne: boolean;
+  /** The caller will not read on, so little is downloaded and nothing is kept for it. */
+  readonly isLookup?: boolean;
+}
+
 export interface ColdReader {
   /** Rejects with an ObjectStoreError, or a PartitionDamageError if the list is missing or corrupt. */
   open(log: TieredPartition, list: ExtentList): Promise<readonly TierEntry[]>;
@@ -29,12 +36,7 @@ export interface ColdReader {
    * Reads up to `maxBytes` of one extent (at least one batch if `atLeastOne`), from the batch containing `offset`.
    * Undefined if the object no longer exists. Rejects with an ObjectStoreError, or a PartitionDamageError if corrupt.
    */
-  read(
-    log: ColdLog,
-    extent: TieredExtent,
-    offset: number,
-    limit: { readonly maxBytes: number; readonly atLeastOne: boolean },
-  ): Promise<LogRead | undefined>;
+  read(log: ColdLog, extent: TieredExtent, offset: number, limit: ReadLimit): Promise<LogRead | undefined>;
   /** The extent's first record with offset ≥ `from` and timestamp ≥ `timestampMs`, if any. Fails like {@link read}. */
   findByTimestamp(
     log: ColdLog,

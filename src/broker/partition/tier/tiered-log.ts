@@ -65,6 +65,13 @@ export class TieredLog implements ColdLog {
     return tier.isNone || !(read instanceof Promise) ? read : this.#orCold(read, offset, maxBytes, atLeastOne);
   }
 
+  /** Like {@link read} for one batch, where the caller will not read on. */
+  lookUp(offset: number): LogRead | Promise<LogRead | undefined> {
+    return offset < this.#replica.log.localStartOffset
+      ? this.#readCold(offset, 1, true, 'lookUp')
+      : this.read(offset, 1, true);
+  }
+
   /** Reads from tiered storage even if there is a local copy. Undefined if absent or unreadable. */
   async readTiered(offset: number, maxBytes: number): Promise<Uint8Array | undefined> {
     const extent = this.#replica.tier.extentAt(offset);
@@ -202,7 +209,12 @@ export class TieredLog implements ColdLog {
     return this.#readCold(offset, maxBytes, atLeastOne);
   }
 
-  async #readCold(offset: number, maxBytes: number, atLeastOne: boolean): Promise<LogRead | undefined> {
+  async #readCold(
+    offset: number,
+    maxBytes: number,
+    atLeastOne: boolean,
+    purpose: 'read' | 'lookUp' = 'read',
+  ): Promise<LogRead | undefined> {
     const { log, tier } = this.#replica;
     if (offset < log.startOffset) return undefined;
     if (tier.extentAt(offset) === undefined) await this.#lookIntoBackup();
@@ -211,7 +223,7 @@ export class TieredLog implements ColdLog {
       throw new PartitionDamageError(log.directory, `offset ${offset} is neither on disk nor in the bucket`);
     }
     const { reader, log: neighbors, extent } = await this.#windows.find(place, offset);
-    const read = await reader.read(neighbors, extent, offset, { maxBytes, atLeastOne });
+    const read = await reader.read(neighbors, extent, offset, { maxBytes, atLeastOne, isLookup: purpose === 'lookUp' });
     const isGap = read !== undefined && read.sizeBytes === 0 && read.nextOffset > offset;
     if (isGap && read.nextOffset < log.endOffset) return this.read(read.nextOffset, maxBytes, atLeastOne);
     if (read !== undefined || offset < log.startOffset) return read;

@@ -1,6 +1,6 @@
 /** Which records in one part of the log belong to aborted transactions. */
 import { storedBaseOffset, storedIsTransactional, storedProducerId } from '../log/stored-batch.ts';
-import type { AbortedTransaction } from './packed-transactions.ts';
+import { type AbortedTransaction, overlaps } from './packed-transactions.ts';
 
 export class AbortedRecords {
   /** Each producer's transactions, in offset order. */
@@ -20,6 +20,10 @@ export class AbortedRecords {
     const known = this.#byProducer.get(transaction.producerId);
     if (known === undefined) this.#byProducer.set(transaction.producerId, [transaction]);
     else known.push(transaction);
+  }
+
+  addWithin(transactions: readonly AbortedTransaction[], from: number, to: number): void {
+    for (const each of transactions) if (overlaps(each, from, to)) this.add(each);
   }
 
   /** Whether the batch at `at` is aborted. */

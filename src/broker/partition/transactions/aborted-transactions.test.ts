@@ -36,12 +36,12 @@ it('finds the batches of aborted transactions and no others, after a checkpoint 
     aborted.add(row);
     if (random.chance(0.01)) aborted = AbortedTransactions.decode(new ByteReader(encoded(aborted)));
   }
-  expect([...aborted.all()]).toEqual(rows);
+  expect([...aborted.recent()]).toEqual(rows);
   expect(encoded(aborted).length).toBeLessThan(rows.length * 12);
   const end = rows.at(-1)!.lastOffset;
   const isRight = (from: number): void => {
     const to = from + random.below(5_000);
-    const records = aborted.within(from, to);
+    const records = aborted.recentWithin(from, to);
     for (let i = 0; i < 20; i++) {
       const offset = from + random.below(to - from + 1);
       if (offset === to) continue;
@@ -56,9 +56,22 @@ it('finds the batches of aborted transactions and no others, after a checkpoint 
   const view = aborted.view();
   const middle = rows[1_000]!.lastOffset;
   aborted.forgetBelow(middle);
-  expect([...aborted.all()].length).toBeLessThan(1_300);
+  expect([...aborted.recent()].length).toBeLessThan(1_300);
   for (let i = 0; i < 100; i++) isRight(middle + random.below(end - middle));
-  expect([...view.all()]).toEqual(rows);
+  expect([...view.recent()]).toEqual(rows);
   aborted.forgetBelow(end + 1);
   expect(encoded(aborted)).toEqual(encoded(new AbortedTransactions()));
+});
+
+it('stays below 3 kB through a year with one abort a minute', () => {
+  const aborted = new AbortedTransactions();
+  let largestBytes = 0;
+  for (let minute = 1; minute <= 365 * 24 * 60; minute++) {
+    const lastOffset = minute * 6_000;
+    aborted.add({ producerId: 1_000, firstOffset: lastOffset - 500, lastOffset });
+    aborted.moveToLog(lastOffset, 256);
+    if (minute % 256 === 0) largestBytes = Math.max(largestBytes, encoded(aborted).length);
+  }
+  expect(largestBytes).toBeLessThan(3_000);
+  expect(aborted.links[0]).toMatchObject({ firstOffset: 5_500, height: 2 });
 });

@@ -6,24 +6,36 @@
  */
 import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogRead } from '../log/segmented-log.ts';
-import { storedBaseOffset, storedLeaderEpoch, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
+import {
+  storedBaseOffset,
+  storedIsTransactional,
+  storedLeaderEpoch,
+  storedNextOffset,
+  storedSizeBytes,
+} from '../log/stored-batch.ts';
 import type { AbortedRecords } from './aborted-records.ts';
-import type { AbortedTransactions } from './aborted-transactions.ts';
 
 export interface CommittedRange {
-  /** The fetch offset. */
-  readonly from: number;
   /** The last stable offset when the read began. */
   readonly to: number;
-  readonly aborted: AbortedTransactions;
   /** Fill every omitted range with a control batch. Otherwise only a trailing range gets one, so clients advance. */
   readonly hasNoGaps: boolean;
 }
 
-export function committedRead(read: LogRead, range: CommittedRange): Pick<LogRead, 'pieces' | 'sizeBytes'> {
-  const { from, to } = range;
-  const aborted = range.aborted.within(from, Math.min(read.nextOffset, to));
-  if (aborted.isEmpty && read.nextOffset <= to) return read;
+export function hasTransactions({ pieces }: LogRead): boolean {
+  for (const piece of pieces) {
+    for (let at = 0; at < piece.length; at += storedSizeBytes(piece, at))
+      if (storedIsTransactional(piece, at)) return true;
+  }
+  return false;
+}
+
+export function committedRead(
+  read: LogRead,
+  aborted: AbortedRecords,
+  range: CommittedRange,
+): Pick<LogRead, 'pieces' | 'sizeBytes'> {
+  if (aborted.isEmpty && read.nextOffset <= range.to) return read;
   const filter = new CommittedFilter(aborted, range);
   for (const piece of read.pieces) if (!filter.take(piece)) break;
   return filter.finish();

@@ -26,6 +26,7 @@ export interface LedTransactionsOptions extends Omit<TransactionGateOptions, 'as
   readonly group: Pick<RaftGroup, 'propose' | 'isReady'>;
   readonly clock: Clock;
   readonly featureLevel: () => number;
+  readonly abortsPerBlock: number;
   /** Without it, transactional batches are rejected. */
   readonly ask: TransactionGateOptions['ask'] | undefined;
   readonly vetoCommit: VetoCommit | undefined;
@@ -77,13 +78,15 @@ export class LedTransactions {
 
   /** Idempotent. Calls back after apply. INVALID_TXN_STATE, which is a bug, means that an earlier one is still open. */
   end(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
-    const { group, clock, nextTimeMs, featureLevel } = this.#options;
+    const { group, clock, nextTimeMs, featureLevel, abortsPerBlock } = this.#options;
     if (!group.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const timeMs = nextTimeMs();
-    const keepsTerms = featureLevel() >= LEVEL.consumerGroups;
-    group.propose(
-      [encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends, keepsTerms)],
-      (outcome) => done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
+    const rules = {
+      keepsTerms: featureLevel() >= LEVEL.consumerGroups,
+      blockSize: featureLevel() >= LEVEL.abortBlocks ? abortsPerBlock : undefined,
+    };
+    group.propose([encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends, rules)], (outcome) =>
+      done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
     );
   }
 

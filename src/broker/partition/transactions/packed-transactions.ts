@@ -1,5 +1,5 @@
 /**
- * A compact block of aborted transactions, with the same format in memory and in checkpoints:
+ * A compact block of aborted transactions, with the same format in memory, in checkpoints and in the log:
  *
  *     block = smallest first offset int64 | largest last offset int64 | length int32 | rows
  *     row   = varints: producer id | last offset − previous row's last offset | last offset − first offset
@@ -14,6 +14,11 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** The marker's offset. */
   readonly lastOffset: number;
+}
+
+/** Whether the span has an offset in [from, to). */
+export function overlaps(span: Omit<AbortedTransaction, 'producerId'>, from: number, to: number): boolean {
+  return span.lastOffset >= from && span.firstOffset < to;
 }
 
 /** A safe integer has 53 bits. */

@@ -58,7 +58,7 @@ const state = (): { stable: number; end: number } => ({
 });
 
 const aborted = (): readonly (readonly number[])[] =>
-  [...fixture.stateMachine.transactions.aborted.all()].map(({ producerId, firstOffset, lastOffset }) => [
+  [...fixture.stateMachine.transactions.aborted.recent()].map(({ producerId, firstOffset, lastOffset }) => [
     producerId,
     firstOffset,
     lastOffset,
@@ -290,7 +290,7 @@ describe("the coordinator's term", () => {
     fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 5 }]));
     const { length } = fixture.stateMachine.transactions.encode();
     expect(reopened().producers.transactionsOf(1).coordinatorTerm).toBe(-1);
-    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 6 }], true));
+    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 6 }], { keepsTerms: true }));
     const { producers, transactions } = reopened();
     expect(producers.transactionsOf(1).coordinatorTerm).toBe(9);
     transactions.endOpen(0, new Map());

@@ -6,7 +6,9 @@ import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import type { ProducerStates } from '../producers/producer-states.ts';
 import type { CommittedTransactions, TransactionEnd } from '../transaction.ts';
+import type { AbortBlock } from './abort-block.ts';
 import { AbortedTransactions } from './aborted-transactions.ts';
+import type { EndRules } from './transaction-command.ts';
 
 const NO_BYTES = new Uint8Array(0);
 /** The size of an empty state: three int32 counts of zero. */
@@ -17,7 +19,7 @@ export type EndEffect =
   | 'repeated'
   /** Nothing was open, or no record was written. */
   | 'closed'
-  /** The caller must append a marker. */
+  /** The caller must append a marker, which carries the block if there is one. */
   | 'marked'
   /** An earlier transaction is still open. A correct coordinator never causes this. */
   | 'impossible';
@@ -58,15 +60,15 @@ export class PartitionTransactions {
   end(
     end: TransactionEnd,
     at: { readonly index: number; readonly offset: number; readonly timeMs: number },
-    keepsTerm = false,
-  ): { readonly effect: EndEffect; readonly wasOpen: boolean } {
+    { keepsTerms = false, blockSize }: EndRules = {},
+  ): { readonly effect: EndEffect; readonly wasOpen: boolean; readonly block?: AbortBlock | undefined } {
     const { producerId, number, isCommitted } = end;
     const { openNumber, endedNumber } = this.#producers.transactionsOf(producerId);
     // If a later transaction is open, this end was applied earlier and the producer has expired in between.
     if (number <= endedNumber || number < openNumber) return { effect: 'repeated', wasOpen: false };
     const wasOpen = openNumber === number;
     if (openNumber !== 0 && !wasOpen) return { effect: 'impossible', wasOpen };
-    const coordinatorTerm = keepsTerm ? end.coordinatorTerm : -1;
+    const coordinatorTerm = keepsTerms ? end.coordinatorTerm : -1;
     this.#producers.noteTransaction(end, at, {
       openNumber: 0,
       endedNumber: number,
@@ -78,8 +80,9 @@ export class PartitionTransactions {
     this.#firstOffsets.delete(producerId);
     const [next = Number.POSITIVE_INFINITY] = this.#firstOffsets.values();
     this.#firstOpenOffset = next;
-    if (!isCommitted) this.#aborted.add({ producerId, firstOffset, lastOffset: at.offset });
-    return { effect: 'marked', wasOpen };
+    if (!isCommitted) this.#aborted.add({ producerId, firstOffset, lastOffset: at.offset }, blockSize);
+    const block = blockSize === undefined ? undefined : this.#aborted.moveToLog(at.offset, blockSize);
+    return { effect: 'marked', wasOpen, block };
   }
 
   /** Ends all open transactions for a restore, where no markers will arrive. Returns the producers that committed. */

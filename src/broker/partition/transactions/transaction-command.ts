@@ -8,7 +8,7 @@
  *     identity               = producer id int64 | epoch int16 | number int64
  *
  * From level 13, endTransactions has a second kind with the same body, whose coordinator terms become part of the
- * state.
+ * state. From level 17 it has a third, which ends with the block size int32.
  */
 import { assert } from '../../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';
@@ -22,9 +22,17 @@ const KIND = {
   transactionalExtension: 32,
   forgetProducers: 33,
   endTransactionsKeepingTerms: 34,
+  endTransactionsInBlocks: 35,
 } as const;
 const END_BYTES = 27;
 const IDENTITY_BYTES = 18;
+
+/** What the feature level allows the end of a transaction to do. */
+export interface EndRules {
+  readonly keepsTerms?: boolean;
+  /** So many aborted transactions form a block, which a marker carries. It implies `keepsTerms`. */
+  readonly blockSize?: number | undefined;
+}
 
 export type TransactionCommand =
   | {
@@ -33,7 +41,7 @@ export type TransactionCommand =
       /** The markers' timestamp. */
       readonly stampMs: number;
       readonly ends: readonly TransactionEnd[];
-      readonly keepsTerms: boolean;
+      readonly rules: EndRules;
     }
   | {
       readonly kind: 'transactionalExtension';
@@ -63,10 +71,15 @@ export function encodeEndTransactions(
   timeMs: number,
   stampMs: number,
   ends: readonly TransactionEnd[],
-  keepsTerms = false,
+  { keepsTerms, blockSize }: EndRules = {},
 ): Uint8Array {
   const kind = keepsTerms ? KIND.endTransactionsKeepingTerms : KIND.endTransactions;
-  const bytes = commandHeader(kind, timeMs, 12 + ends.length * END_BYTES);
+  const bodyBytes = 12 + ends.length * END_BYTES;
+  const bytes =
+    blockSize === undefined
+      ? commandHeader(kind, timeMs, bodyBytes)
+      : commandHeader(KIND.endTransactionsInBlocks, timeMs, bodyBytes + 4);
+  if (blockSize !== undefined) writeInt32(bytes, COMMON_BYTES + bodyBytes, blockSize);
   writeInt64(bytes, COMMON_BYTES, stampMs);
   writeInt32(bytes, COMMON_BYTES + 8, ends.length);
   for (const [i, end] of ends.entries()) {
@@ -113,13 +126,18 @@ export function decodeTransactionCommand(payload: Uint8Array): BatchesCommand | 
       return { kind: 'batches', timeMs, count: numbers.length, batches, isResuming: isResuming || undefined, numbers };
     }
     case KIND.endTransactions:
-    case KIND.endTransactionsKeepingTerms: {
+    case KIND.endTransactionsKeepingTerms:
+    case KIND.endTransactionsInBlocks: {
       const count = readInt32(payload, COMMON_BYTES + 8);
-      const isWhole = payload.length === COMMON_BYTES + 12 + count * END_BYTES;
-      assert(isWhole, 'An endTransactions command has the wrong length');
+      const hasBlocks = payload[1] === KIND.endTransactionsInBlocks;
+      const endsTo = COMMON_BYTES + 12 + count * END_BYTES;
+      assert(payload.length === endsTo + (hasBlocks ? 4 : 0), 'An endTransactions command has the wrong length');
       const ends = Array.from({ length: count }, (_, i) => readEnd(payload, COMMON_BYTES + 12 + i * END_BYTES));
-      const keepsTerms = payload[1] === KIND.endTransactionsKeepingTerms;
-      return { kind: 'endTransactions', timeMs, stampMs: readInt64(payload, COMMON_BYTES), ends, keepsTerms };
+      const rules = {
+        keepsTerms: payload[1] !== KIND.endTransactions,
+        blockSize: hasBlocks ? readInt32(payload, endsTo) : undefined,
+      };
+      return { kind: 'endTransactions', timeMs, stampMs: readInt64(payload, COMMON_BYTES), ends, rules };
     }
     case KIND.transactionalExtension: {
       const body = payload.subarray(COMMON_BYTES + IDENTITY_BYTES);

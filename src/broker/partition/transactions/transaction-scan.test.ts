@@ -21,7 +21,7 @@ function abortedIn(...log: readonly (Uint8Array | undefined)[]) {
     writeInt64(bytes, 0, offset);
     scan.add(RecordBatch.at(bytes)!);
   }
-  return [...PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.all()];
+  return [...PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.recent()];
 }
 
 it('finds what was aborted, and what never ended', () => {

@@ -7,8 +7,10 @@ import { isRestoredBetween } from '../../../std/term-era.ts';
 import { EpochTable } from '../log/epoch-table.ts';
 import { decodeProducers, type PartitionState } from '../partition-checkpoint.ts';
 import { ProducerStates } from '../producers/producer-states.ts';
+import { blockIn } from './abort-block.ts';
+import { AbortedRecords } from './aborted-records.ts';
 import { isAbortMarker } from './control-batch.ts';
-import type { AbortedTransaction } from './packed-transactions.ts';
+import { type AbortedTransaction, overlaps, type PackedTransactions } from './packed-transactions.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
 
 /** Batches of a producer that certainly belong to one transaction. The epochs are those of the last batch. */
@@ -26,6 +28,7 @@ export type Outcome = 'committed' | 'aborted';
 export class TransactionScan {
   readonly #beforeGap: Outcome;
   readonly #aborted: AbortedTransaction[] = [];
+  readonly #blocks: PackedTransactions[] = [];
   /** By producer. */
   readonly #open = new Map<number, Run>();
   /** Runs whose transactions have ended without a marker in the log. */
@@ -54,6 +57,8 @@ export class TransactionScan {
       if (isAbortMarker(batch))
         this.#aborted.push({ producerId, firstOffset: run?.firstOffset ?? baseOffset, lastOffset });
       this.#open.delete(producerId);
+      const block = blockIn(batch);
+      if (block !== undefined) this.#blocks.push(block.transactions);
     } else if (batch.isTransactional) {
       if (run !== undefined && run.producerEpoch !== producerEpoch) this.#end([run], 'aborted');
       const firstOffset = this.#open.get(producerId)?.firstOffset ?? baseOffset;
@@ -75,13 +80,18 @@ export class TransactionScan {
   learnFrom(state: PartitionState, age: 'earlier' | 'later'): void {
     const epochs = new EpochTable(state.epochs);
     const transactions = PartitionTransactions.decode(state.transactions, decodeProducers(state.producers));
-    const aborted = transactions.aborted.within(state.logStartOffset, state.logEndOffset);
+    const aborted = transactions.aborted.recentWithin(state.logStartOffset, state.logEndOffset);
+    const inBlocks = new AbortedRecords();
+    for (const each of this.#blocks.flatMap((block) => block.unpack()).sort(byLastOffset)) inBlocks.add(each);
+    const unseen = transactions.aborted.links.filter(({ markerOffset }) => markerOffset >= this.#nextOffset);
     const decide = (run: Run, trustsCommit: boolean): boolean => {
       const { producerId, lastOffset, leaderEpoch } = run;
       const decidedTo = transactions.openOffsetOf(producerId) ?? state.logEndOffset;
       if (lastOffset < state.logStartOffset || lastOffset >= decidedTo) return false;
       if (epochs.epochAt(lastOffset) !== leaderEpoch) return false;
-      if (!aborted.covers(producerId, lastOffset)) return trustsCommit;
+      if (!aborted.covers(producerId, lastOffset) && !inBlocks.covers(producerId, lastOffset)) {
+        return trustsCommit && !unseen.some((link) => overlaps(link, lastOffset, lastOffset + 1));
+      }
       this.#aborted.push(run);
       return true;
     };
@@ -99,8 +109,7 @@ export class TransactionScan {
   finish(): Uint8Array {
     const transactions = new PartitionTransactions(new ProducerStates());
     const aborted = [...this.#aborted, ...this.undecided().filter(({ assumed }) => assumed === 'aborted')];
-    for (const each of aborted.sort((some, other) => some.lastOffset - other.lastOffset))
-      transactions.aborted.add(each);
+    for (const each of aborted.sort(byLastOffset)) transactions.aborted.add(each);
     return transactions.encode();
   }
 
@@ -110,4 +119,8 @@ export class TransactionScan {
       this.#open.delete(run.producerId);
     }
   }
+}
+
+function byLastOffset(some: AbortedTransaction, other: AbortedTransaction): number {
+  return some.lastOffset - other.lastOffset;
 }

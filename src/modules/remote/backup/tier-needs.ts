@@ -24,11 +24,11 @@ import { entryOf } from '../../../std/entry-of.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { rangeAt } from '../../../std/offset-range.ts';
+import { PromiseCache } from '../../../std/promise-cache.ts';
 import { eraOf } from '../../../std/term-era.ts';
 import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId, tieredTopicOf } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
-import { ListCache } from './list-cache.ts';
 import type { Extent, Point, PointRow } from './point.ts';
 import { hasTiered } from './tiered-extents.ts';
 
@@ -64,7 +64,7 @@ interface Look {
   readonly heldRows: ReadonlyMap<string, readonly PointRow[]>;
   /** The results of `#unnamedThrough`, by partition. A leader asks again for the extents of each dropped list. */
   readonly unnamed: Map<string, Promise<number>>;
-  readonly lists: ListCache<readonly Extent[] | BackupDamageError>;
+  readonly lists: PromiseCache<string, readonly Extent[] | BackupDamageError>;
 }
 
 export class TierNeeds {
@@ -112,7 +112,7 @@ export class TierNeeds {
     if (first !== undefined && oldest === undefined)
       throw new ObjectStoreError('unavailable', `Recovery point ${first} has expired`);
     const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row]));
-    return { numbers, oldest, rows, held, heldRows, lists: new ListCache(), unnamed: new Map() };
+    return { numbers, oldest, rows, held, heldRows, lists: new PromiseCache(), unnamed: new Map() };
   }
 
   async #unneeded<T extends DroppedObject>(

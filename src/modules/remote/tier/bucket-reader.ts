@@ -17,7 +17,7 @@ import {
   storedNextOffset,
   storedSizeBytes,
 } from '../../../broker/partition/log/stored-batch.ts';
-import type { ColdLog, ColdReader, ColdWaiter } from '../../../broker/partition/tier/cold-reader.ts';
+import type { ColdLog, ColdReader, ColdWaiter, ReadLimit } from '../../../broker/partition/tier/cold-reader.ts';
 import type { TieredExtent, TieredPartition } from '../../../broker/partition/tier/tiered-extent.ts';
 import type { TimestampAndOffset } from '../../../broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
@@ -38,11 +38,6 @@ export interface BucketReaderOptions extends Pick<ColdReader, 'open'> {
   readonly chunkBudget?: WorkBudget;
   readonly clock: Clock;
   readonly budgets?: WorkBudgets | undefined;
-}
-
-export interface ReadLimit {
-  readonly maxBytes: number;
-  readonly atLeastOne: boolean;
 }
 
 /** Where a read begins. `run` counts the sequential reads before it. */
@@ -104,6 +99,7 @@ export class BucketReader implements ColdReader {
 
   read(log: ColdLog, extent: TieredExtent, offset: number, limit: ReadLimit): Promise<LogRead | undefined> {
     const object = this.#objectOf(log, extent);
+    if (limit.isLookup) return this.#checked(object, () => this.#lookUp(object, log.epochs, offset, limit));
     const [id, limitId] = [`${object.key} ${offset}`, `${limit.maxBytes} ${limit.atLeastOne}`];
     const reads = entryOf(this.#reads, id, () => new Map());
     return entryOf(reads, limitId, () =>
@@ -171,6 +167,27 @@ export class BucketReader implements ColdReader {
     if (read.sizeBytes > 0)
       this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1 });
     return read;
+  }
+
+  async #lookUp(object: TieredObject, epochs: EpochTable, offset: number, limit: ReadLimit): Promise<LogRead> {
+    const { key, extent } = object;
+    const isIndexed = extent.indexBytes > 0;
+    const window = isIndexed ? this.#lookupWindowOf(object) : this.#windowOf(object);
+    const from = isIndexed
+      ? (await this.#indexOf(object, window)).beforeOffset(offset)
+      : this.#knownBefore(object, offset);
+    const start = await window.find(offset, from);
+    if (!isIndexed) this.#remember(`${key} ${offset}`, { ...start, run: 0 });
+    return (await collect(window, epochs, start, { ...limit, bytesMax: limit.maxBytes })).read;
+  }
+
+  /** The extents of a backup have no index, and each lookup would otherwise scan one from its start. */
+  #knownBefore({ key, extent }: TieredObject, offset: number): BatchStart {
+    let best: BatchStart = { position: 0, baseOffset: extent.base };
+    for (const [id, known] of this.#positions) {
+      if (known.baseOffset <= offset && known.position > best.position && id.startsWith(`${key} `)) best = known;
+    }
+    return best;
   }
 
   async #findByTimestamp(

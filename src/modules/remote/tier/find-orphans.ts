@@ -8,7 +8,7 @@ import {
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
 import { rangeAt } from '../../../std/offset-range.ts';
-import { ListCache } from '../backup/list-cache.ts';
+import { PromiseCache } from '../../../std/promise-cache.ts';
 import type { ListReader } from './list-reader.ts';
 
 export interface Orphans {
@@ -34,7 +34,7 @@ export async function findOrphans(
     ...dropped.flatMap(({ whole }) => whole ?? []),
     ...extents.flatMap((each) => (each.isList ? each : [])),
   ];
-  const cache = new ListCache<ReadonlySet<string> | undefined>();
+  const cache = new PromiseCache<string, ReadonlySet<string> | undefined>();
   const noncesIn = async (list: ExtentList): Promise<ReadonlySet<string> | undefined> => {
     const listed = await lists.read(partition, list);
     return listed && new Set(listed.map(({ nonce }) => nonce));

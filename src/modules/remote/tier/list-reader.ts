@@ -10,8 +10,8 @@ import {
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import { messageOf } from '../../../std/message-of.ts';
+import { PromiseCache } from '../../../std/promise-cache.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
-import { ListCache } from '../backup/list-cache.ts';
 import { type LostList, lastRun, type RebuildSource, rebuildList } from './rebuild-list.ts';
 import { decodeTieredList } from './tiered-list.ts';
 
@@ -26,7 +26,7 @@ const PAUSE_MS_MIN = 5_000;
 
 export class ListReader {
   readonly #options: ListReaderOptions;
-  readonly #cache = new ListCache<readonly HeldExtent[]>();
+  readonly #cache = new PromiseCache<string, readonly HeldExtent[]>();
   readonly #turns = new Semaphore(1);
   readonly #rebuilding = new Set<string>();
   /** Failed rebuilds, by key. */

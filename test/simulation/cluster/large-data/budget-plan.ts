@@ -24,6 +24,7 @@ export const SMALL_BUDGETS = {
     cleanerReadBytes: 2 * KIB,
     cleanerOpenBytes: 4 * KIB,
     cleanerSmallBytes: 8 * KIB,
+    abortsPerBlock: 1,
     backupUploadMs: 200,
     backupWholeObjects: 1,
     backfillWaitMs: 50,
