@@ -48,7 +48,7 @@ export class AbortLookup {
     return view.recentWithin(from, to, records);
   }
 
-  async #read({ markerOffset }: BlockLink): Promise<AbortBlock | undefined> {
+  async #read({ markerOffset, lastOffset }: BlockLink): Promise<AbortBlock | undefined> {
     const { log, readBatch } = this.#options;
     const isInLog = markerOffset >= log.startOffset && markerOffset < log.endOffset;
     const read = isInLog ? await readBatch(markerOffset) : undefined;
@@ -56,7 +56,7 @@ export class AbortLookup {
     if (read === undefined || read.nextOffset <= markerOffset) throw new LogChangedError();
     const batch = read.pieces[0] && RecordBatch.at(read.pieces[0]);
     const block = batch?.baseOffset === markerOffset ? blockIn(batch) : undefined;
-    if (block !== undefined || markerOffset < log.gapsTo) return block;
+    if (block === undefined ? markerOffset < log.gapsTo : block.transactions.lastOffset === lastOffset) return block;
     throw new PartitionDamageError(
       log.directory,
       `the marker at offset ${markerOffset} lacks its aborted transactions`,
