@@ -611,9 +611,7 @@ export class ClusterSimulation {
     for (const [at, stopped] of stops.entries())
       await this.#settle(stopped, limitMs, `The requests to ${workloads[at]?.name}`);
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
-    // A cache that is smaller than some batches reads the megabytes of a long run one request at a time.
-    const readMs = CONVERGE_MS * (this.plan.tier && this.plan.budgets.overrides['remote.fetch.cache.bytes'] ? 4 : 1);
-    await this.#settle(Promise.all(readers), readMs, 'Reading to the end with sessions and racks');
+    await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
     if (this.#queues !== undefined) await this.#drain(this.#queues, core);
   }

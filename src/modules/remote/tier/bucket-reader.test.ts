@@ -231,6 +231,21 @@ describe('BucketReader', () => {
     expect(blockedMs).toBeGreaterThan(1_000);
   });
 
+  it('does not make a reader of several partitions wait for its own chunks', async () => {
+    const fixture = new Fixture({ objectBytes: 1_000_000, chunkBytes: 6_000, limitBytes: 18_000 });
+    const { log, time, bucket } = fixture;
+    const sizes = [15_000, 9_000, 2_000, 11_000];
+    for (let count = 0; count < 2; count++)
+      await fixture.fill(Array.from({ length: 40 }, (_, at) => testBatch({ valueBytes: sizes[at % sizes.length]! })));
+    let downloadedBytes = 0;
+    bucket.onRead = (_, sizeBytes) => {
+      downloadedBytes += sizeBytes;
+    };
+    for (let at = 0; at < 40; at++) for (const { base } of log.extents) await fixture.read(base + at);
+    expect(time.now).toBeLessThan(10_000);
+    expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
+  });
+
   it('fetches again after corruption in transit, and never serves corrupt data', async () => {
     const fixture = new Fixture({ objectBytes: 100_000 });
     const { log, bucket } = fixture;

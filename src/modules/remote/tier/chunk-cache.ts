@@ -3,6 +3,8 @@
  * starts at the first byte that it needs, and the chunks that it has are evictable meanwhile. So readers cannot deadlock.
  *
  * Chunks shrink as readers multiply. While a reader waits, no chunk is renewed, so each gets its turn.
+ * The reader of a chunk may never return, or may be the one that waits. So a waiting reader also evicts chunks that are
+ * still kept, as long as their unread bytes are a small share of all that was read.
  */
 
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
@@ -47,8 +49,10 @@ interface Chunk extends Span {
   memory?: Uint8Array | undefined;
   /** `ahead`: no reader has come this far yet. `spent`: its reader has moved on. */
   use: 'ahead' | 'current' | 'spent';
-  /** A chunk that is not spent is not evicted before this time. */
+  /** A chunk that is not spent is evicted before this time only within the waste allowance. */
   keptUntilMs: number;
+  /** The bytes after its reader's position. */
+  unreadBytes: number;
 }
 
 interface WaitingLoad {
@@ -74,6 +78,8 @@ const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 512;
 /** Read-ahead may fill the cache up to this share. */
 const AHEAD_SHARE = 0.75;
+/** Each byte that is read adds this much to the waste allowance. */
+const WASTE_SHARE = 0.2;
 
 export class ChunkCache {
   readonly #options: ChunkCacheOptions;
@@ -86,6 +92,10 @@ export class ChunkCache {
   readonly #free: Uint8Array[] = [];
   readonly #inFlight = { requests: 0, bytes: 0 };
   #usedBytes = 0;
+  /** How many unread bytes of kept chunks may be evicted. */
+  #wasteAllowanceBytes = 0;
+  /** Read-ahead pauses after a reader has lacked room, because it would take that room again. */
+  #crowdedUntilMs = Number.NEGATIVE_INFINITY;
   /** The oldest awaited load that found no room at the last review. */
   #blocked: WaitingLoad | undefined;
   #isReviewDue = false;
@@ -144,7 +154,7 @@ export class ChunkCache {
   readAhead(span: Span, end: number): void {
     const { key } = span;
     const { chunkBytes, limitBytes } = this.#options;
-    if (this.#waiting.size > 0 || chunkBytes > limitBytes) return;
+    if (this.#waiting.size > 0 || chunkBytes > limitBytes || this.#nowMs < this.#crowdedUntilMs) return;
     for (let from = span.from; ; ) {
       from = endOf(this.#chunksFrom({ ...span, from }), { from });
       if (from >= span.to) return;
@@ -156,7 +166,12 @@ export class ChunkCache {
 
   /** Makes the chunks evictable that end within the span. */
   didRead({ key, from, to }: Span): void {
-    for (const chunk of this.#byKey.get(key) ?? []) if (chunk.to > from && chunk.to <= to) chunk.use = 'spent';
+    for (const chunk of this.#byKey.get(key) ?? []) {
+      if (chunk.to <= from || chunk.from >= to) continue;
+      chunk.unreadBytes = Math.max(0, chunk.to - to);
+      if (chunk.unreadBytes === 0) chunk.use = 'spent';
+    }
+    this.#wasteAllowanceBytes = Math.min(this.limitBytes, this.#wasteAllowanceBytes + (to - from) * WASTE_SHARE);
     this.#reviewSoon();
   }
 
@@ -233,8 +248,12 @@ export class ChunkCache {
       if (!this.#hasSlot(to - need.from)) return false;
       if (!this.#makeRoom(to - need.from, this.limitBytes, isAwaited ? 0 : ABANDONED_MS)) {
         budgetsOf(this.#options.environment).filled('remoteCache');
-        if (isAwaited) this.#blocked = load;
-        return false;
+        if (!isAwaited) return false;
+        this.#crowdedUntilMs = this.#nowMs + KEEP_MS;
+        if (!this.#evictKept(to - need.from)) {
+          this.#blocked = load;
+          return false;
+        }
       }
       // The start of the span may still be cached.
       this.#start({ key: need.key, from: endOf(this.#chunksFrom(need), need), to }, 'current');
@@ -269,6 +288,27 @@ export class ChunkCache {
     return true;
   }
 
+  /** Makes room by evicting the chunks that waste the least. Evicts none if the allowance is not enough. */
+  #evictKept(sizeBytes: number): boolean {
+    const nowMs = this.#nowMs;
+    const wasteOf = ({ use, keptUntilMs, unreadBytes }: Chunk): number =>
+      use === 'spent' || keptUntilMs <= nowMs ? 0 : unreadBytes;
+    const arrived = [...this.#chunks].filter(({ bytes }) => bytes !== undefined);
+    let lackingBytes = this.#usedBytes - Math.max(0, this.limitBytes - sizeBytes);
+    let wasteBytes = 0;
+    const victims: Chunk[] = [];
+    for (const chunk of arrived.sort((a, b) => wasteOf(a) - wasteOf(b))) {
+      if (lackingBytes <= 0) break;
+      victims.push(chunk);
+      lackingBytes -= chunk.to - chunk.from;
+      wasteBytes += wasteOf(chunk);
+    }
+    if (lackingBytes > 0 || wasteBytes > this.#wasteAllowanceBytes) return false;
+    this.#wasteAllowanceBytes -= wasteBytes;
+    for (const chunk of victims) this.#drop(chunk);
+    return true;
+  }
+
   #drop(chunk: Chunk): void {
     this.#chunks.delete(chunk);
     const others = this.#byKey.get(chunk.key)!;
@@ -291,7 +331,7 @@ export class ChunkCache {
   }
 
   #start(span: Span, use: Chunk['use']): void {
-    const chunk: Chunk = { ...span, use, keptUntilMs: this.#nowMs + KEEP_MS };
+    const chunk: Chunk = { ...span, use, keptUntilMs: this.#nowMs + KEEP_MS, unreadBytes: span.to - span.from };
     this.#chunks.add(chunk);
     entryOf(this.#byKey, span.key, () => new Set()).add(chunk);
     this.#usedBytes += span.to - span.from;
