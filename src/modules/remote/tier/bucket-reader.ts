@@ -51,7 +51,7 @@ interface Position extends BatchStart {
  * The largest buffer, unless a batch needs more. The C library maps larger allocations each time (see
  * allocator-environment.ts), which would dominate the cost of a read.
  */
-const PIECE_BYTES = 192 * 1024;
+const PIECE_BYTES = 120 * 1024;
 const CHUNKS_AHEAD_MAX = 4;
 /** Limits read-ahead across small extents. */
 const OBJECTS_AHEAD_MAX = 8;

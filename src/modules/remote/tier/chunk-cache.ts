@@ -90,6 +90,7 @@ export class ChunkCache {
   readonly #waiting = new Set<WaitingLoad>();
   /** Buffers of evicted chunks, because mapping new memory costs more than filling it. */
   readonly #free: Uint8Array[] = [];
+  #freeBytes = 0;
   readonly #inFlight = { requests: 0, bytes: 0 };
   #usedBytes = 0;
   /** How many unread bytes of kept chunks may be evicted. */
@@ -319,15 +320,26 @@ export class ChunkCache {
   }
 
   #freeMemory(chunk: Chunk): void {
-    if (chunk.memory !== undefined && this.#free.length < FULL_REQUESTS_MAX) this.#free.push(chunk.memory);
+    if (chunk.memory === undefined) return;
+    this.#free.push(chunk.memory);
+    this.#freeBytes += chunk.memory.length;
     chunk.memory = undefined;
+    const bytesMax = FULL_REQUESTS_MAX * this.#options.chunkBytes;
+    while (this.#freeBytes > bytesMax) this.#freeBytes -= this.#free.shift()!.length;
   }
 
-  /** Only for chunks of about the full size. */
+  /** Sizes are rounded up so that buffers fit again, but a chunk always fills most of its buffer. */
   #memoryFor({ from, to }: Span): Uint8Array | undefined {
     const { chunkBytes } = this.#options;
-    if (to - from > chunkBytes || to - from < chunkBytes * 0.75) return undefined;
-    return this.#free.pop() ?? Buffer.allocUnsafeSlow(chunkBytes);
+    const sizeBytes = to - from;
+    if (sizeBytes > chunkBytes || sizeBytes < (chunkBytes * SHRINK_MAX) / 2) return undefined;
+    const at = this.#free.findLastIndex(({ length }) => sizeBytes <= length && sizeBytes >= length * 0.75);
+    if (at < 0) {
+      const stepBytes = Math.ceil((chunkBytes * SHRINK_MAX) / 8);
+      return Buffer.allocUnsafeSlow(Math.ceil(sizeBytes / stepBytes) * stepBytes);
+    }
+    this.#freeBytes -= this.#free[at]!.length;
+    return this.#free.splice(at, 1)[0];
   }
 
   #start(span: Span, use: Chunk['use']): void {
