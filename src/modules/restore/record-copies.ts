@@ -105,13 +105,19 @@ export class RecordCopies {
       .then(
         (outcome) => {
           this.#problems.delete(groupId);
-          if (outcome === 'copied') this.#looking.trigger();
+          if (outcome === 'copied') this.#copied(groupId);
           else if (outcome === 'blocked') this.#secure(groupId);
           else this.#pause(groupId, CHECKPOINT_MS);
         },
         (error: Error) => this.#failed(replica, error),
       )
       .finally(() => this.#busy.delete(groupId));
+  }
+
+  /** A restart drops the files that no checkpoint lists. The next run need not wait for the checkpoint. */
+  #copied(groupId: GroupId): void {
+    this.#options.checkpointAgain(groupId);
+    this.#looking.trigger();
   }
 
   /** A checkpoint makes the copied records durable, and frees dropped files so that new ones can replace them. */
