@@ -101,6 +101,15 @@ export class SimulatedBucket {
 
   // Direct access for tests.
 
+  /** Adds a listener to {@link onStored}. */
+  watchStored(listener: SimulatedBucket['onStored']): void {
+    const earlier = this.onStored;
+    this.onStored = (key, content) => {
+      earlier(key, content);
+      listener(key, content);
+    };
+  }
+
   keys(): string[] {
     return [...this.#sortedKeys];
   }

@@ -44,9 +44,12 @@ import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
+import { checkExportBacklog } from './large-data/export-backlog.ts';
+import { checkFirstBackup } from './large-data/first-backup.ts';
 import { checkInterruptedCopy } from './large-data/interrupted-copy.ts';
 import { LargeStage } from './large-data/large-stage.ts';
 import { checkLongCompaction } from './large-data/long-compaction.ts';
+import { checkLongRestore } from './large-data/long-restore.ts';
 import { checkWideReplay } from './large-data/wide-replay.ts';
 import { LostMajority } from './lost-majority.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
@@ -682,12 +685,20 @@ export class ClusterSimulation {
     this.#network.breakMutedLinks();
     const random = drawsOf(this.#seed)('largeData.clients');
     const stage = new LargeStage({ ...this.#clientOptions(), user: ADMIN_USER, random }, core);
+    // With large records, the backup may still be busy with a restored topic for a long time.
+    const backup = plan.largeRecordBytes === 0 ? this.#backup?.backup : undefined;
+    // A first backup and a restore together would make a seed too slow.
+    // A reassignment to a spare broker would download the restored records once more.
+    const restores = plan.brokers <= 3 && drawsOf(this.#seed)('largeData.restores').chance(0.6);
     const checks: Record<(typeof LARGE_WORK)[number], (() => Promise<void>) | undefined> = {
       'wide replay': plan.tier && (() => checkWideReplay(stage, this.#backup!.backup.bucket)),
       'long compaction': (plan.compaction ?? plan.combined) ? undefined : () => checkLongCompaction(stage),
       // The backup would upload its megabytes in hundreds of the simulation's tiny objects.
       'interrupted copy':
         plan.brokers < 3 || plan.backup ? undefined : () => checkInterruptedCopy(stage, this.#network),
+      'first backup': backup && !restores ? () => checkFirstBackup(stage, backup) : undefined,
+      'long restore': backup && restores ? () => checkLongRestore(stage, backup) : undefined,
+      'export backlog': plan.lake && (() => checkExportBacklog(stage, this.#lake!.lake, this.#lake!.oracle)),
     };
     for (const [name, check] of Object.entries(checks)) {
       if (check === undefined) continue;

@@ -60,7 +60,14 @@ export const CONFLICT = 'A conflicting suffix is cut';
 /** A producer continues its sequence in a recreated topic. */
 export const RESUMPTION = 'A producer goes on where it was';
 
-export const LARGE_WORK = ['wide replay', 'long compaction', 'interrupted copy'] as const;
+export const LARGE_WORK = [
+  'wide replay',
+  'long compaction',
+  'interrupted copy',
+  'first backup',
+  'long restore',
+  'export backlog',
+] as const;
 
 const recoveryEvents: ReadonlySet<string> = new Set(RECOVERY_EVENTS);
 

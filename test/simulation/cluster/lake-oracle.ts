@@ -84,6 +84,10 @@ export class LakeOracle {
     return [...this.#tables.values()].filter(({ appends }) => appends > 0).map(({ name }) => name);
   }
 
+  rowCountOf(table: string): number {
+    return this.#tables.get(table)?.rows ?? 0;
+  }
+
   /** The topics that have dead letters. */
   rejecting(): string[] {
     return [...this.#lives.keys()].filter((name) => (this.#tables.get(rejectsOf(name))?.rows ?? 0) > 0);

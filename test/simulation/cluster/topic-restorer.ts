@@ -56,7 +56,7 @@ export class TopicRestorer {
   /** This restore must succeed, because the cluster is healthy and fully backed up. */
   async restoreLast(): Promise<void> {
     const topic = this.#pick([TOPIC_NAMES[0]]);
-    const restore = (): Promise<string | undefined> => this.#restore(topic, 'copy-last', () => true);
+    const restore = (): Promise<string | undefined> => startRestore(this.#client, topic, 'copy-last', () => true);
     // Simulated points expire within a second, so the chosen one can be gone before it is held.
     const refusal = (await restore()) && (await restore());
     if (refusal !== undefined) throw new Violation(`A topic cannot be restored: ${refusal}`);
@@ -108,22 +108,27 @@ export class TopicRestorer {
     for (let copy = 1; copy <= COPIES_MAX && this.#isActive; copy++) {
       await this.#client.sleep(random.below(PAUSE_MS_MAX));
       const topic = this.#pick(TOPIC_NAMES);
-      const refusal = await this.#restore(topic, `copy-${copy}`, () => this.#isActive);
+      const refusal = await startRestore(this.#client, topic, `copy-${copy}`, () => this.#isActive);
       log(`restore of ${topic} as copy-${copy}: ${refusal ?? 'begun'}`);
       await confirmRetention(this.#client, () => this.#isActive);
     }
   }
+}
 
-  /** Returns the reason if the restore is rejected. */
-  async #restore(topic: string, as: string, isWanted: () => boolean): Promise<string | undefined> {
-    const options = Buffer.from(JSON.stringify({ topic, as }));
-    while (isWanted()) {
-      const answer = await this.#client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
-      if (answer?.errorCode === ErrorCode.INVALID_REQUEST) return `${answer.errorMessage}`;
-      if (answer?.errorCode !== ErrorCode.NONE) this.#client.switchBroker();
-      else if ((JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone) return undefined;
-      await this.#client.rest(RETRY_MS);
-    }
-    return 'not wanted any more';
+/** Returns the reason if the restore is rejected. */
+export async function startRestore(
+  client: VirtualClient,
+  topic: string,
+  as: string,
+  isWanted: () => boolean,
+): Promise<string | undefined> {
+  const options = Buffer.from(JSON.stringify({ topic, as }));
+  while (isWanted()) {
+    const answer = await client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
+    if (answer?.errorCode === ErrorCode.INVALID_REQUEST) return `${answer.errorMessage}`;
+    if (answer?.errorCode !== ErrorCode.NONE) client.switchBroker();
+    else if ((JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone) return undefined;
+    await client.rest(RETRY_MS);
   }
+  return 'not wanted any more';
 }

@@ -1,5 +1,10 @@
-/** Work that is larger than every budget on its path. Seeds end with the first three too, after their faults. */
+/** Work that is larger than every budget on its path. Seeds end with all but the last too, after their faults. */
+
+import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { LakeOracle } from '../cluster/lake-oracle.ts';
 import { SMALL_BUDGETS } from '../cluster/large-data/budget-plan.ts';
+import { checkExportBacklog } from '../cluster/large-data/export-backlog.ts';
+import { checkFirstBackup } from '../cluster/large-data/first-backup.ts';
 import {
   appendLarge,
   COPIED_TOPIC,
@@ -9,9 +14,11 @@ import {
 } from '../cluster/large-data/interrupted-copy.ts';
 import { LargeStage } from '../cluster/large-data/large-stage.ts';
 import { checkLongCompaction, SLOW_CLEANER } from '../cluster/large-data/long-compaction.ts';
+import { checkLongRestore } from '../cluster/large-data/long-restore.ts';
 import { checkWideReplay } from '../cluster/large-data/wide-replay.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { backedUpStage } from './backed-up-stage.ts';
+import { exportStage } from './export-stage.ts';
 import { expectSame, recoverAll, STEP_MS, valuesIn, write } from './recovery/recovery-stage.ts';
 import { type SharedStage, StoryCluster } from './story-cluster.ts';
 import { deleteRecords } from './tiered-topic.ts';
@@ -42,6 +49,38 @@ async function longCompaction(seed: number): Promise<void> {
   const [cluster, stage] = smallCluster(seed);
   await cluster.form();
   await cluster.step(checkLongCompaction(stage));
+}
+
+async function firstBackup(seed: number): Promise<void> {
+  const shared = backedUpStage(seed, 300);
+  const [cluster, stage] = smallCluster(seed, shared);
+  await cluster.form();
+  await cluster.step(checkFirstBackup(stage, shared.backup));
+}
+
+async function longRestore(seed: number): Promise<void> {
+  const shared = backedUpStage(seed, 300);
+  const [cluster, stage] = smallCluster(seed, shared);
+  await cluster.form();
+  await cluster.step(checkLongRestore(stage, shared.backup));
+}
+
+async function exportBacklog(seed: number): Promise<void> {
+  const shared = exportStage(seed, {
+    random: new SeededRandom(seed),
+    mode: 'raw',
+    changed(table, metadata) {
+      try {
+        oracle.changed(table, metadata);
+      } catch (error) {
+        cluster.fail(error);
+      }
+    },
+  });
+  const oracle = new LakeOracle(shared.lake);
+  const [cluster, stage] = smallCluster(seed, shared);
+  await cluster.form();
+  await cluster.step(checkExportBacklog(stage, shared.lake, oracle));
 }
 
 /**
@@ -77,4 +116,12 @@ async function recoveredDuringCopy(seed: number): Promise<void> {
   expectSame('The records', await valuesIn(cluster, COPIED_TOPIC), [...before.slice(localStartOffset), ...after]);
 }
 
-export const LARGE_DATA_STORIES = { wideReplay, interruptedCopy, longCompaction, recoveredDuringCopy };
+export const LARGE_DATA_STORIES = {
+  wideReplay,
+  interruptedCopy,
+  longCompaction,
+  firstBackup,
+  longRestore,
+  exportBacklog,
+  recoveredDuringCopy,
+};

@@ -18,11 +18,11 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const SETUP_MS = 120_000;
 const POLL_MS = 50;
 
-type Configs = Readonly<Record<string, string>>;
+export type Configs = Readonly<Record<string, string>>;
 
 export interface LargeRecord {
   readonly key?: string;
-  readonly value: string | null;
+  readonly value: string | Uint8Array | null;
 }
 
 export class LargeStage {
@@ -98,7 +98,7 @@ export class LargeStage {
         values.map(({ key, value }) => ({
           timestamp: this.time.wallMs(),
           key: key === undefined ? null : Buffer.from(key),
-          value: value === null ? null : Buffer.from(value),
+          value: typeof value === 'string' ? Buffer.from(value) : value,
         })),
       );
       const topicData = [{ name, partitionData: [{ index, records }] }];
