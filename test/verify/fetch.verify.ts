@@ -9,6 +9,7 @@ import { build } from '../support/build.ts';
 import { openConnection } from '../support/clients/raw-client.ts';
 import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
+import { metricTotal } from '../support/metric-total.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { installedLibraries } from './install-programs.ts';
 import { PATIENTLY } from './killable-cluster.ts';
@@ -52,13 +53,9 @@ afterAll(async () => {
   expect(cluster.output.split('\n').filter((line) => line.includes('"event":"client-dropped"'))).toEqual([]);
 });
 
-async function metric(broker: number, name: string): Promise<number> {
-  return Number(new RegExp(`^flotilla_${name} (\\S+)`, 'm').exec(await cluster.metrics(broker))![1]);
-}
-
 /** How much these metrics grow during `work`. */
 async function growth(metrics: readonly (readonly [number, string])[], work: () => Promise<void>): Promise<number[]> {
-  const read = () => Promise.all(metrics.map(([broker, name]) => metric(broker, name)));
+  const read = () => Promise.all(metrics.map(([broker, name]) => metricTotal(cluster, name, [broker])));
   const before = await read();
   await work();
   return (await read()).map((value, at) => value - before[at]!);
@@ -104,7 +101,7 @@ test.for(LIBRARIES)('%s reads from its rack until the replica there is removed',
       for (let round = 0; round < 5; round++) await expectRead();
     },
   );
-  const inSessions = await metric(3, 'fetch_session_partitions');
+  const inSessions = await metricTotal(cluster, 'fetch_session_partitions', [3]);
   await annotate(`${atFollower} bytes from the follower, ${atLeader} from the leader, ${incremental} incremental`);
   expect([atLeader, atFollower! > 0]).toEqual([0, true]);
   // librdkafka has no sessions.
@@ -121,13 +118,13 @@ test.for(LIBRARIES)('%s reads from its rack until the replica there is removed',
 });
 
 test('all consumers return to the leader when their follower crashes and comes back with a full disk', async () => {
-  await expect.poll(() => metric(3, 'fetch_sessions'), PATIENTLY).toBe(0);
+  await expect.poll(() => metricTotal(cluster, 'fetch_sessions', [3]), PATIENTLY).toBe(0);
   const consumers = [];
   for (const library of LIBRARIES) consumers.push(await consume(library, `${library}-full`));
   await cluster.broker(3).end('SIGKILL');
   // franz-go, the last one, keeps trying a follower that is down.
   for (const { expectRead } of consumers.slice(0, -1)) await expectRead();
   cluster.spawn(3, { 'disk.free.min.bytes': 2 ** 50 });
-  await expect.poll(() => metric(3, 'fetch_sessions').catch(() => -1), PATIENTLY).not.toBe(-1);
+  await expect.poll(() => metricTotal(cluster, 'fetch_sessions', [3]).catch(() => -1), PATIENTLY).not.toBe(-1);
   for (let round = 0; round < 3; round++) for (const { expectRead } of consumers) await expectRead();
 });
