@@ -82,6 +82,37 @@ class Fixture {
   }
 }
 
+/** Reads each extent like a partition in Fetch requests, which prepare all and wait for the first. */
+async function consume(
+  { log, time, reader }: Fixture,
+  extents: readonly TieredExtent[],
+  pauseMs: number,
+  readsMax: number,
+): Promise<void> {
+  const offsets = new Map(extents.map((extent) => [extent, extent.base]));
+  while (offsets.size > 0) {
+    const ready: TieredExtent[] = [];
+    await new Promise<void>((resolve) => {
+      for (const [extent, offset] of offsets) {
+        reader.prepare(withExtents(log, [extent]), extent, offset, {
+          isWaiting: () => ready.length === 0,
+          ready: () => {
+            ready.push(extent);
+            time.soon(resolve);
+          },
+        });
+      }
+    });
+    for (const extent of ready.slice(0, readsMax)) {
+      const limit = { maxBytes: 4_000, atLeastOne: true };
+      const { nextOffset } = (await reader.read(withExtents(log, [extent]), extent, offsets.get(extent)!, limit))!;
+      offsets.delete(extent);
+      if (nextOffset < extent.next) offsets.set(extent, nextOffset);
+    }
+    await new Promise<void>((resolve) => time.after(pauseMs, resolve));
+  }
+}
+
 const BATCHES = fc.array(
   fc.record({
     records: fc.integer({ min: 1, max: 4 }),
@@ -245,6 +276,32 @@ describe('BucketReader', () => {
     expect(time.now).toBeLessThan(10_000);
     expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
   });
+
+  it.each([
+    [1, 5, 50, 1_200],
+    [4, 5, 50, 1_200],
+    [4, 200, 1, 1_200],
+    [4, 1_000, 8, 3_000],
+    [4, 5_000, 50, 3_000],
+  ])(
+    'bounds downloads for %i consumers that pause %i ms after %i reads',
+    async (consumers, pauseMs, readsMax, callsMax) => {
+      const fixture = new Fixture({ objectBytes: 1_000_000, chunkBytes: 16_000, limitBytes: 108_000 });
+      const { log, time, bucket } = fixture;
+      for (let count = 0; count < 100; count++)
+        await fixture.fill(Array.from({ length: 100 }, () => testBatch({ valueBytes: 180 })));
+      let downloadedBytes = 0;
+      bucket.onRead = (_, sizeBytes) => {
+        downloadedBytes += sizeBytes;
+      };
+      const shares = Array.from({ length: consumers }, (_, own) =>
+        log.extents.filter((_, at) => at % consumers === own),
+      );
+      await time.settle(Promise.all(shares.map((share) => consume(fixture, share, pauseMs, readsMax))));
+      expect(bucket.calls).toBeLessThan(callsMax);
+      expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
+    },
+  );
 
   it('fetches again after corruption in transit, and never serves corrupt data', async () => {
     const fixture = new Fixture({ objectBytes: 100_000 });

@@ -45,6 +45,8 @@ interface Position extends BatchStart {
   readonly run: number;
   /** Since when its first batch was being loaded. */
   readonly missedMs?: number;
+  /** The read that ended here. */
+  readonly previous?: { readonly endedMs: number; readonly bytesMax: number };
 }
 
 /**
@@ -57,6 +59,8 @@ const CHUNKS_AHEAD_MAX = 4;
 const OBJECTS_AHEAD_MAX = 8;
 /** Small, because a lookup needs few batches and may not be followed by a read. */
 const LOOKUP_CHUNK_BYTES = 256 * 1024;
+/** A consumer that is back within this time frees a chunk so soon that the chunk may exceed its share of the cache. */
+const PROMPT_MS = 250;
 const POSITIONS_MAX = 10_000;
 
 export class BucketReader implements ColdReader {
@@ -144,7 +148,10 @@ export class BucketReader implements ColdReader {
     if (window.hasBatch(found.position)) return found;
     const start = { missedMs: beganMs, ...found };
     this.#remember(`${object.key} ${offset}`, start);
-    await window.load(start.position, storedSizeBytes(await window.header(start.position, start.baseOffset), 0));
+    const { previous } = found;
+    const wantedBytes = previous !== undefined && beganMs - previous.endedMs < PROMPT_MS ? previous.bytesMax : 0;
+    const header = await window.header(start.position, start.baseOffset);
+    await window.load(start.position, storedSizeBytes(header, 0), wantedBytes);
     return start;
   }
 
@@ -164,8 +171,9 @@ export class BucketReader implements ColdReader {
     this.#readAhead(log, object, { ...start, position });
     if (position < object.extent.sizeBytes && bytesMax < limit.maxBytes) budgets.filled('remoteReadBytes');
     if (position > this.#options.chunkBytes) budgets.filled(this.#options.chunkBudget ?? 'remoteChunk');
+    const previous = { endedMs: this.#options.clock.monotonicMs(), bytesMax };
     if (read.sizeBytes > 0)
-      this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1 });
+      this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1, previous });
     return read;
   }
 

@@ -294,11 +294,13 @@ export class ChunkCache {
     const nowMs = this.#nowMs;
     const wasteOf = ({ use, keptUntilMs, unreadBytes }: Chunk): number =>
       use === 'spent' || keptUntilMs <= nowMs ? 0 : unreadBytes;
-    const arrived = [...this.#chunks].filter(({ bytes }) => bytes !== undefined);
+    // Evicting what another reader has asked for and not yet touched would only swap their places in the queue.
+    const isDue = (chunk: Chunk): boolean => chunk.use === 'current' && wasteOf(chunk) === chunk.to - chunk.from;
+    const candidates = [...this.#chunks].filter((chunk) => chunk.bytes !== undefined && !isDue(chunk));
     let lackingBytes = this.#usedBytes - Math.max(0, this.limitBytes - sizeBytes);
     let wasteBytes = 0;
     const victims: Chunk[] = [];
-    for (const chunk of arrived.sort((a, b) => wasteOf(a) - wasteOf(b))) {
+    for (const chunk of candidates.sort((a, b) => wasteOf(a) - wasteOf(b))) {
       if (lackingBytes <= 0) break;
       victims.push(chunk);
       lackingBytes -= chunk.to - chunk.from;

@@ -70,10 +70,14 @@ export class ExtentWindow {
     return this.has(position, storedSizeBytes(this.#cached(position, BATCH_HEADER_BYTES).bytes, 0));
   }
 
-  /** Rejects with an {@link ObjectGoneError}, a {@link LapsedError} or the cache's errors. */
-  async load(position: number, sizeBytes: number): Promise<void> {
+  /**
+   * Loads up to `wantedBytes` even if the reader's share of the cache is smaller. Rejects with an
+   * {@link ObjectGoneError}, a {@link LapsedError} or the cache's errors.
+   */
+  async load(position: number, sizeBytes: number, wantedBytes = 0): Promise<void> {
     const span = this.#spanOf(position, sizeBytes);
-    const endFor = (shareBytes: number): number => this.#endOfChunk(span, Math.min(shareBytes, this.#chunkBytes));
+    const endFor = (shareBytes: number): number =>
+      this.#endOfChunk(span, Math.min(Math.max(shareBytes, wantedBytes), this.#chunkBytes, this.#chunks.limitBytes));
     while (!this.#chunks.has(span)) {
       const outcome = await this.#chunks.load({ ...span, endFor, isAwaited: this.#isAwaited });
       if (outcome === 'missing') throw new ObjectGoneError(`${span.key} is missing`);
