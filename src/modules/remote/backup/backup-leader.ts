@@ -153,6 +153,10 @@ export class BackupLeader {
     return this.#damaged.keys.size;
   }
 
+  forgetTieredDamage(): void {
+    this.#damaged.forgetTiered();
+  }
+
   /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
   replace(flaws: readonly Pick<Flaw, 'key' | 'lists'>[]): void {
     const state = this.#options.cluster.isBackupLeader() ? this.#state : undefined;

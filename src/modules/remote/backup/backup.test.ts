@@ -6,6 +6,7 @@ import { runTakeOverScenario } from '../../../../test/simulation/backup/take-ove
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { HEALTHY_BUCKET, SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
+import { isTiered } from './backup-keys.ts';
 import { EXTENT_RULES } from './extent-rules.ts';
 import { decodePoint } from './point.ts';
 import { POINTS_KEPT } from './retained-points.ts';
@@ -54,6 +55,24 @@ it('a new backup leader verifies the newest point before its first round', async
   const commands = cluster.backups.get(successor)!.backup.commands();
   const verify = commands.find(({ command }) => command.name === 'verify')!;
   expect(await time.settle(verify.run('{}', ''))).toMatchObject({ kind: 'done', result: { flaws: [] } });
+});
+
+it('a verification ends the warning about a tiered object that was put back', async () => {
+  const scenario = new Scenario(1);
+  const { cluster, time, bucket, folder, logs } = scenario;
+  const log = logs[0]!;
+  cluster.featureLevel = 16;
+  log.append(5, time.wallMs());
+  cluster.copy(log, log.now.end);
+  await time.runFor(10_000);
+  const { backup } = cluster.backups.get(cluster.backupLeaders[0]!)!;
+  const verify = backup.commands().find(({ command }) => command.name === 'verify')!;
+  const key = folder.keyOf([...(await scenario.points()).at(-1)!.objects.keys()].find(isTiered)!);
+  for (const content of [undefined, bucket.contentOf(key)]) {
+    bucket.change(key, content);
+    await time.settle(verify.run('{}', ''));
+    expect(backup.isDamaged).toBe(content === undefined);
+  }
 });
 
 it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {

@@ -291,8 +291,11 @@ export class Backup {
     const isTime = (): boolean => clock.monotonicMs() < endMs;
     const part = next === undefined ? undefined : await verifyContent(this.#folder, point, next, isTime);
     const flaws = part?.flaws ?? (await verifyNames(this.#folder, point));
+    if (number === undefined && part === undefined) {
+      this.#hasTieredDamage = false;
+      this.#leader.forgetTieredDamage();
+    }
     this.#leader.replace(flaws);
-    if (number === undefined && part === undefined) this.#hasTieredDamage = false;
     this.#hasTieredDamage ||= flaws.some(({ key, lists }) => isTiered(key) && (lists.at(-1)?.key ?? key) !== key);
     const named = ({ topicId, lists: _, hasCopy: __, ...flaw }: Flaw) => ({
       topic: this.#options.cluster.topicOf(topicId),

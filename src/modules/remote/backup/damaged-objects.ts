@@ -42,6 +42,11 @@ export class DamagedObjects {
     return true;
   }
 
+  /** Only an operator can bring these back, so a new verification decides about them again. */
+  forgetTiered(): void {
+    this.keys = new Set([...this.keys].filter((key) => !isTiered(key)));
+  }
+
   /** `known` are the {@link keys} with which the round of `newest` began. It has not opened the lists of later ones. */
   forgetReplaced(known: ReadonlySet<string>, newest: Point): void {
     if (this.keys.size === 0) return;
