@@ -157,6 +157,28 @@ describe('BucketReader', () => {
     );
   });
 
+  it.each([true, false])(
+    'looks up single batches and keeps no room for them (with an index: %s)',
+    async (isIndexed) => {
+      const fixture = new Fixture({ objectBytes: 1e6, limitBytes: 3_000 });
+      const { log, reader, time, bucket } = fixture;
+      await fixture.fill(Array.from({ length: 300 }, () => testBatch()));
+      const extent = { ...log.extents[0]!, ...(!isIndexed && { indexBytes: 0 }) };
+      let downloadedBytes = 0;
+      bucket.onRead = (_, sizeBytes) => {
+        downloadedBytes += sizeBytes;
+      };
+      for (let offset = 49; offset < 300; offset += 50) {
+        const read = await time.settle(
+          reader.read(log, extent, offset, { maxBytes: 1, atLeastOne: true, isLookup: true }),
+        );
+        expect(Buffer.concat(read!.pieces).equals(log.batches[offset]!)).toBe(true);
+      }
+      expect(time.now).toBeLessThan(3_000);
+      expect(downloadedBytes).toBeLessThan((isIndexed ? 0.6 : 1.2) * extent.sizeBytes);
+    },
+  );
+
   it('finds the first record at or after a timestamp', async () => {
     await fc.assert(
       fc.asyncProperty(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {

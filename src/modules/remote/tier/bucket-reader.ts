@@ -103,7 +103,8 @@ export class BucketReader implements ColdReader {
 
   read(log: ColdLog, extent: TieredExtent, offset: number, limit: ReadLimit): Promise<LogRead | undefined> {
     const object = this.#objectOf(log, extent);
-    if (limit.isLookup) return this.#checked(object, () => this.#lookUp(object, log.epochs, offset, limit));
+    if (limit.isLookup)
+      return this.#checked(object, () => this.#lookUp({ ...object, isLookup: true }, log.epochs, offset, limit));
     const [id, limitId] = [`${object.key} ${offset}`, `${limit.maxBytes} ${limit.atLeastOne}`];
     const reads = entryOf(this.#reads, id, () => new Map());
     return entryOf(reads, limitId, () =>

@@ -19,6 +19,8 @@ export interface Span {
   readonly from: number;
   /** Exclusive. */
   readonly to: number;
+  /** Its reader will not return. So it renews no chunk, and what it loads is evictable at once. */
+  readonly isLookup?: boolean;
 }
 
 export interface Need extends Span {
@@ -132,7 +134,7 @@ export class ChunkCache {
    */
   piecesOf(span: Span): Uint8Array[] {
     return this.#chunksFrom(span).map((chunk) => {
-      this.#use(chunk);
+      if (!span.isLookup) this.#use(chunk);
       return chunk.bytes!.subarray(Math.max(0, span.from - chunk.from));
     });
   }
@@ -143,8 +145,8 @@ export class ChunkCache {
    */
   load(need: Need): Promise<LoadOutcome> {
     const chunks = this.#chunksFrom(need);
-    if (endOf(chunks, need) >= need.to) return this.#await(chunks);
-    for (const chunk of chunks) chunk.use = 'spent';
+    if (endOf(chunks, need) >= need.to) return this.#await(need, chunks);
+    if (!need.isLookup) for (const chunk of chunks) chunk.use = 'spent';
     return new Promise((settle) => {
       this.#waiting.add({ need, sinceMs: this.#nowMs, awaitedMs: this.#nowMs, settle });
       this.#reviewSoon();
@@ -198,8 +200,8 @@ export class ChunkCache {
     return chunks;
   }
 
-  #await(chunks: readonly Chunk[]): Promise<LoadOutcome> {
-    for (const chunk of chunks) this.#use(chunk);
+  #await({ isLookup }: Need, chunks: readonly Chunk[]): Promise<LoadOutcome> {
+    if (!isLookup) for (const chunk of chunks) this.#use(chunk);
     return (chunks.find(({ bytes }) => bytes === undefined) ?? chunks[0]!).arrival!;
   }
 
@@ -257,9 +259,12 @@ export class ChunkCache {
         }
       }
       // The start of the span may still be cached.
-      this.#start({ key: need.key, from: endOf(this.#chunksFrom(need), need), to }, 'current');
+      this.#start(
+        { key: need.key, from: endOf(this.#chunksFrom(need), need), to },
+        need.isLookup ? 'spent' : 'current',
+      );
     }
-    this.#end(load, this.#await(this.#chunksFrom(need)));
+    this.#end(load, this.#await(need, this.#chunksFrom(need)));
     return true;
   }
 

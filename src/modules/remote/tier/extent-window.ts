@@ -17,6 +17,8 @@ export interface TieredObject {
   readonly extent: TieredExtent;
   /** Compaction may have removed batches below this offset. */
   readonly gapsTo: number;
+  /** See {@link Span.isLookup}. */
+  readonly isLookup?: boolean;
 }
 
 /** Valid until the next await. */
@@ -149,6 +151,6 @@ export class ExtentWindow {
   }
 
   #spanOf(from: number, sizeBytes: number): Span {
-    return { key: this.#object.key, from, to: from + sizeBytes };
+    return { key: this.#object.key, from, to: from + sizeBytes, isLookup: this.#object.isLookup === true };
   }
 }
