@@ -10,6 +10,8 @@ export interface Finding {
   /** What happens if nobody does anything. */
   readonly consequence: string;
   readonly remedy: string;
+  /** The kind of long work, such as `copying` or `compacting`. Its progress is the cause. */
+  readonly activity?: string;
   // Older brokers omit the following fields, except for the broker of `broker-away`.
   /** The broker that the finding is about, if it is about one. */
   readonly broker?: number;

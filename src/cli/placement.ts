@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander';
 import { DOCTOR } from '../admin-api/doctor.ts';
+import type { Finding } from '../admin-api/finding.ts';
 import { type BrokerPlacement, PLACEMENT } from '../admin-api/placement.ts';
 import { alterConfigs } from '../client/configs.ts';
 import { isFinalError, type KafkaClient } from '../client/kafka-client.ts';
@@ -20,7 +21,7 @@ import { brokers, print, printError, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
 const POLL_MS = 500;
-const SPACE_CHECK_MS = 2_000;
+const FINDINGS_MS = 2_000;
 
 export function addPlacementCommands(program: Command, cluster: Command): void {
   for (const parent of [program, cluster]) addBrokerCommands(parent);
@@ -152,19 +153,20 @@ function waitForBrokers(
 /** An obstacle fails the wait only after it has lasted for `--timeout`, because a broker restart looks like one. */
 async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefined>): Promise<void> {
   let unhinderedMs = client.clock.monotonicMs();
-  let spaceCheckedMs = unhinderedMs;
-  let lackOfSpace: string | undefined;
+  let checkedMs = unhinderedMs;
+  let findings: readonly Finding[] = [];
   try {
     for (let pending = await look(); pending !== undefined; pending = await look()) {
       const nowMs = client.clock.monotonicMs();
-      if (nowMs - spaceCheckedMs >= SPACE_CHECK_MS) {
-        lackOfSpace = await findLackOfSpace(client);
-        spaceCheckedMs = nowMs;
+      if (nowMs - checkedMs >= FINDINGS_MS) {
+        findings = await findingsOf(client);
+        checkedMs = nowMs;
       }
-      const obstacle = pending.obstacle ?? lackOfSpace;
+      const obstacle = pending.obstacle ?? lackOfSpace(findings);
       if (obstacle === undefined) unhinderedMs = nowMs;
       else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(obstacle);
-      progress(pending.waitsFor);
+      const copies = findings.filter(({ activity }) => activity === 'copying');
+      progress([pending.waitsFor, ...copies.map(({ cause }) => cause)].join('. '));
       await sleep(nodeTimers, POLL_MS);
     }
   } finally {
@@ -172,7 +174,7 @@ async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefi
   }
 }
 
-async function findLackOfSpace(client: KafkaClient): Promise<string | undefined> {
+async function findingsOf(client: KafkaClient): Promise<Finding[]> {
   const listed = (await client.metadata([])).brokers;
   const problems = await Promise.all(
     listed.map(({ nodeId }) =>
@@ -181,7 +183,11 @@ async function findLackOfSpace(client: KafkaClient): Promise<string | undefined>
         .catch(() => []),
     ),
   );
-  const found = problems.flat().find(({ code }) => code === 'replica-lacks-space');
+  return problems.flat();
+}
+
+function lackOfSpace(findings: readonly Finding[]): string | undefined {
+  const found = findings.find(({ code }) => code === 'replica-lacks-space');
   return found && `${found.problem}. ${found.remedy}`;
 }
 

@@ -23,7 +23,7 @@ export interface WorkKind {
 
 const COPY: WorkKind = {
   doing: 'copying',
-  consequence: 'These replicas are not in sync until their copies are complete',
+  consequence: 'A replica is not in sync until its copy is complete',
   faster: 'Wait, or raise the limit of flotilla cluster throttle if one is set',
   unstick:
     "Check that their leaders are running and reach this broker. A leader's log has the reason of each failed transfer",
@@ -31,7 +31,7 @@ const COPY: WorkKind = {
 
 const COMPACTION: WorkKind = {
   doing: 'compacting',
-  consequence: 'They keep their superseded values meanwhile',
+  consequence: 'Superseded values stay readable meanwhile',
   faster: 'Wait, or raise log.cleaner.io.max.bytes.per.second and log.cleaner.dedupe.buffer.size',
   unstick: "The broker's log has the reason of each failed compaction",
 };
@@ -60,6 +60,7 @@ export function* longWorkFindings(broker: number, kind: WorkKind, work: readonly
     yield {
       code: 'work-stuck',
       severity: 'warning',
+      activity: doing,
       broker,
       ...about(`Broker ${broker} is stuck ${doing}`, stuck),
       cause: `${progressOf(stuck[0]!)}, and ${how}`,
@@ -71,6 +72,7 @@ export function* longWorkFindings(broker: number, kind: WorkKind, work: readonly
   yield {
     code: 'work-running',
     severity: 'notice',
+    activity: doing,
     broker,
     ...about(`Broker ${broker} is ${doing}`, running),
     cause: running.slice(0, 3).map(progressOf).join('. '),
