@@ -12,8 +12,7 @@ import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
 import { AbortLookup } from './transactions/abort-lookup.ts';
-import { abortedByMarkers } from './transactions/aborted-by-markers.ts';
-import type { AbortedRecords } from './transactions/aborted-records.ts';
+import { abortedByMarkers, type DecidedRecords } from './transactions/aborted-by-markers.ts';
 import type { AbortedTransactions } from './transactions/aborted-transactions.ts';
 import { type CommittedRange, committedRead, hasTransactions } from './transactions/committed-read.ts';
 
@@ -127,33 +126,39 @@ export class PartitionReader {
   }
 
   async #filterByBlocks(read: LogRead, committed: CommittedRequest, to: number): Promise<ReadResult> {
-    const aborted = await this.#abortedIn(read, committed, to);
+    const decided = await this.#decide(read, committed, to);
     const { log, compaction, compacted } = this.#options.stateMachine;
     // A missing block means that its aborted records are gone, but they may have been read before they went.
     const isOvertaken =
       committed.from < log.startOffset ||
       compaction.removeTo !== committed.compaction.removeTo ||
       compacted !== committed.compacted;
-    if (aborted === undefined) return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    return isOvertaken ? committed.again() : this.#result(committedRead(read, aborted, committed), committed.to);
+    if (decided === undefined) return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (isOvertaken) return committed.again();
+    return this.#result(committedRead(read, decided.aborted, { ...committed, to: decided.to }), committed.to);
   }
 
-  async #abortedIn(
-    read: LogRead,
-    { aborted, from }: CommittedRequest,
-    to: number,
-  ): Promise<AbortedRecords | undefined> {
-    const { stateMachine, records } = this.#options;
-    const { log } = stateMachine;
+  async #decide(read: LogRead, request: CommittedRequest, to: number): Promise<DecidedRecords | undefined> {
+    const { from } = request;
+    const { log } = this.#options.stateMachine;
     try {
-      return await this.#reportingDamage(this.#aborts.within(aborted, from, to));
+      const aborted = await this.#reportingDamage(this.#aborts.within(request.aborted, from, to));
+      return aborted && { aborted, to };
     } catch (error) {
       if (!(error instanceof PartitionDamageError) || from < log.gapsTo) throw error;
-      const found = await abortedByMarkers(read, to, (offset) =>
-        offset < log.endOffset ? records.read(offset, FILE_READ_BYTES, true) : undefined,
-      );
-      if (found === undefined || from < log.gapsTo) throw error;
-      return found;
+      const decided = await abortedByMarkers(read, to, (offset) => this.#readIntact(offset));
+      if (decided.to <= from || from < log.gapsTo) throw error;
+      return decided;
+    }
+  }
+
+  async #readIntact(offset: number): Promise<LogRead | undefined> {
+    const { stateMachine, records } = this.#options;
+    try {
+      return offset < stateMachine.log.endOffset ? await records.read(offset, FILE_READ_BYTES, true) : undefined;
+    } catch (error) {
+      if (error instanceof PartitionDamageError) return undefined;
+      throw error;
     }
   }
 

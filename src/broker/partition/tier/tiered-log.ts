@@ -227,10 +227,7 @@ export class TieredLog implements ColdLog {
     const isGap = read !== undefined && read.sizeBytes === 0 && read.nextOffset > offset;
     if (isGap && read.nextOffset < log.endOffset) return this.read(read.nextOffset, maxBytes, atLeastOne);
     if (read !== undefined || offset < log.startOffset) return read;
-    throw new PartitionDamageError(
-      tieredKey(this, extent),
-      'the object is missing, but its records are still in the log',
-    );
+    throw new PartitionDamageError(tieredKey(this, extent), 'the object is missing, but its records have not expired');
   }
 
   /** Throws an ObjectStoreError if no reader is available. */

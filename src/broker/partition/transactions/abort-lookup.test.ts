@@ -200,14 +200,16 @@ it('reports a corrupt block, and decides the records before it by their own mark
   expect(replica.damages).not.toEqual([]);
 });
 
-it('trusts no marker beyond a recovery in the place of a corrupt block', async () => {
+it('serves the records before a transaction that neither a corrupt block nor a marker of its era decides', async () => {
   const replica = await Replica.open();
+  replica.end(0, true);
   replica.write(1);
   replica.term = firstTermOf(1);
   replica.end(1, false);
   replica.alternate(2);
   replica.beforeBlock(corrupt);
-  expect((await replica.read(0, 1)).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+  expect(offsetsIn((await replica.read(0, 1e6)).records)).toEqual([0]);
+  expect((await replica.read(2, 1e6)).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
 });
 
 it('finds the start of an aborted transaction in a block', async () => {
