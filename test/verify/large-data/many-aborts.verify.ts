@@ -1,8 +1,9 @@
 /** One partition gets the aborted transactions of a year at one a minute, and is then tiered, backed up and restored. */
 
 import { expect, onTestFinished, test } from 'vitest';
+import { listOffsetsApi } from '../../../src/kafka-protocol/messages/list-offsets.ts';
 import { readCommitted } from '../../support/clients/committed-records.ts';
-import { createTopic } from '../../support/clients/raw-client.ts';
+import { createTopic, openConnection } from '../../support/clients/raw-client.ts';
 import { Router } from '../../support/clients/router.ts';
 import { TransactionalProducer } from '../../support/clients/transactional-producer.ts';
 import { metricTotal } from '../../support/metric-total.ts';
@@ -13,6 +14,7 @@ import { largeCluster, POLL_MS } from './large-cluster.ts';
 const ABORTS = 365 * 24 * 60;
 const PRODUCERS = 100;
 const COMMIT_EVERY = 20;
+const EARLIEST_LOCAL = -4;
 const TOPIC = 'payments';
 
 function routerTo({ endpoints }: ProcessCluster): Router {
@@ -80,9 +82,13 @@ test('a year of aborted transactions adds little to a backup round, and stays hi
 
   await cluster.cli('topics', 'alter', TOPIC, 'remote.storage.enable=true', 'local.retention.ms=1', 'segment.ms=1000');
   const total = (name: string) => metricTotal(cluster, `remote_${name}`);
-  const isTiered = async () => (await total('copy_bytes_total')) > 0 && (await total('copy_held_bytes')) === 0;
+  const admin = await openConnection(cluster.endpoints[0]!);
+  const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: EARLIEST_LOCAL }] }];
+  const isTiered = async () =>
+    (await admin.request(listOffsetsApi, 8, { replicaId: -1, topics })).topics[0]!.partitions[0]!.offset > ABORTS;
   await until(isTiered, undefined, POLL_MS);
   const tieredBytes = await total('copy_bytes_total');
+  admin.close();
   await cluster.broker(1).end('SIGTERM');
   await cluster.start();
   await expectCommitted(TOPIC, 'the bucket');
