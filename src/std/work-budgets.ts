@@ -12,6 +12,8 @@ export const WORK_SIZES = {
   copyWriteBytes: MIB,
   /** A snapshot transfer saves its progress after this many bytes. */
   copySaveBytes: 16 * MIB,
+  /** One read of records for tiered storage or the backup. An object can exceed its size by as much. */
+  uploadReadBytes: MIB,
   /** One read of records from the bucket, as from a local file. Its first batch may be larger. */
   remoteReadBytes: MIB,
   /** The unit in which a restored partition is read from its backup. */

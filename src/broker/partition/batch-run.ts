@@ -1,8 +1,7 @@
 import { ErrorCode, errorName } from '../../kafka-protocol/error-codes.ts';
+import type { WorkBudgets } from '../../std/work-budgets.ts';
 import { storedBaseOffset, storedNextOffset, storedSizeBytes } from './log/stored-batch.ts';
 import type { PartitionLog } from './partition-log.ts';
-
-const READ_BYTES = 2 ** 20;
 
 /** Whole batches back to back. */
 export interface BatchRun {
@@ -24,8 +23,9 @@ export async function readBatchRun(
   log: Pick<PartitionLog, 'read'>,
   from: number,
   to: number,
+  budgets: WorkBudgets,
 ): Promise<BatchRun | undefined> {
-  const { errorCode, problem, records } = await log.read(from, READ_BYTES, true);
+  const { errorCode, problem, records } = await log.read(from, budgets.uploadReadBytes, true);
   if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return undefined;
   if (errorCode !== ErrorCode.NONE || records.length === 0) {
     throw new Error(`Cannot read offset ${from}: ${problem ?? errorName(errorCode)}`);
@@ -40,5 +40,6 @@ export async function readBatchRun(
   }
   // Compaction may have removed what was at `from`, or everything up to `to`.
   if (at === 0) return { base: from, next: to, bytes: new Uint8Array(0) };
+  if (next < to && 2 * at > budgets.uploadReadBytes) budgets.filled('uploadReadBytes');
   return { base: Math.min(from, storedBaseOffset(bytes, 0)), next, bytes: bytes.subarray(0, at) };
 }

@@ -207,6 +207,7 @@ export class Partition implements PartitionLog {
       records: this.#records,
       retention: this.retention,
       timers,
+      budgets: options.resources.budgets,
       settings: options.settings,
       featureLevel: this.#featureLevel,
       // With tiering on, only local copies are deleted. With it off, the records in the bucket are.

@@ -13,7 +13,7 @@ it('BackupReplica skips an unchanged state, and encodes a captured state as of t
   const fixture = new PartitionFixture({ extension: () => extension });
   const stateMachine = await fixture.start();
   const group = { stateMachine, readBarrier: (done: (isConfirmed: boolean) => void) => done(true) };
-  const replica = new BackupReplica({ group } as unknown as PartitionLog);
+  const replica = new BackupReplica({ group } as unknown as PartitionLog, fixture.resources.budgets);
   const init = (transactionalId: string): void => {
     const command = encodeTransactionCommand({
       kind: 'init',

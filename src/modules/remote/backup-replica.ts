@@ -10,6 +10,7 @@ import {
 } from '../../broker/partition/partition-state-machine.ts';
 import { encodeShareCommand } from '../../broker/partition/shares/share-command.ts';
 import { assert } from '../../std/assert.ts';
+import type { WorkBudgets } from '../../std/work-budgets.ts';
 import type { CapturedLog } from './backup/backup-requests.ts';
 import type { TieredRecords } from './backup/partition-source.ts';
 import type { CompactedLog } from './backup/row-compaction.ts';
@@ -28,11 +29,13 @@ const HOLD_MS = 75_000;
 export class BackupReplica {
   readonly #log: PartitionLog;
   readonly #stateMachine: PartitionStateMachine;
+  readonly #budgets: WorkBudgets;
 
-  constructor(log: PartitionLog) {
+  constructor(log: PartitionLog, budgets: WorkBudgets) {
     const { stateMachine } = log.group;
     assert(stateMachine instanceof PartitionStateMachine, 'A partition must have a PartitionStateMachine');
     this.#log = log;
+    this.#budgets = budgets;
     this.#stateMachine = stateMachine;
   }
 
@@ -91,7 +94,7 @@ export class BackupReplica {
   }
 
   read(from: number, to: number): Promise<BatchRun | undefined> {
-    return readBatchRun(this.#log, from, to);
+    return readBatchRun(this.#log, from, to, this.#budgets);
   }
 
   restOf(run: BatchRun, offset: number): BatchRun {

@@ -13,6 +13,7 @@ import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { ObjectStore, OpenStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
+import { budgetsOf } from '../../std/work-budgets.ts';
 import { withoutCommits } from '../transactions/without-commits.ts';
 import { Backup, type BackupOptions } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
@@ -72,7 +73,7 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
     find({ topicId, partition }) {
       const topic = cluster.image.topicById(topicId);
       const replica = topic && cluster.partition(topic.name, partition);
-      return replica?.topicId === topicId ? new BackupReplica(replica) : undefined;
+      return replica?.topicId === topicId ? new BackupReplica(replica, budgetsOf(environment)) : undefined;
     },
   });
   const serve = <Kind extends BackupRequestKind>(kind: Kind): void =>

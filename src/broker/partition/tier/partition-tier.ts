@@ -6,6 +6,7 @@ import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Timers } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import { sleep } from '../../../std/sleep.ts';
+import type { WorkBudgets } from '../../../std/work-budgets.ts';
 import { deletesLocalCopies } from '../../config/remote-storage-rules.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { type BatchRun, readBatchRun } from '../batch-run.ts';
@@ -33,6 +34,7 @@ export interface PartitionTierOptions {
   readonly records: Pick<TieredLog, 'untieredParts' | 'isBackupNeeded'>;
   readonly retention: Pick<PartitionRetention, 'repeat'>;
   readonly timers: Timers;
+  readonly budgets: WorkBudgets;
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
@@ -119,7 +121,7 @@ export class PartitionTier implements TierablePartition {
   }
 
   readBatches(from: number, to: number): Promise<BatchRun | undefined> {
-    return readBatchRun(this.#options.log, from, to);
+    return readBatchRun(this.#options.log, from, to, this.#options.budgets);
   }
 
   addExtent(extent: TieredExtent): Promise<boolean> {

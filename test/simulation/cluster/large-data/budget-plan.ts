@@ -18,6 +18,7 @@ export const SMALL_BUDGETS = {
     copyPieceBytes: 4 * KIB,
     copyWriteBytes: 4 * KIB,
     copySaveBytes: 16 * KIB,
+    uploadReadBytes: 24 * KIB,
     remoteReadBytes: 2 * KIB,
     restoreChunkBytes: 6 * KIB,
     restoreRunBytes: 16 * KIB,
