@@ -45,8 +45,8 @@ interface Position extends BatchStart {
   readonly run: number;
   /** Since when its first batch was being loaded. */
   readonly missedMs?: number;
-  /** The read that ended here. */
-  readonly previous?: { readonly endedMs: number; readonly bytesMax: number };
+  /** The read that ended here, and how much to load if the next one is prompt. */
+  readonly previous?: { readonly endedMs: number; readonly wantedBytes: number };
 }
 
 /**
@@ -61,6 +61,8 @@ const OBJECTS_AHEAD_MAX = 8;
 const LOOKUP_CHUNK_BYTES = 256 * 1024;
 /** A consumer that is back within this time frees a chunk so soon that the chunk may exceed its share of the cache. */
 const PROMPT_MS = 250;
+/** Such a chunk is only for batches up to this share of a read, because the one that it cuts is downloaded twice. */
+const SMALL_BATCH_SHARE = 1 / 8;
 const POSITIONS_MAX = 10_000;
 
 export class BucketReader implements ColdReader {
@@ -150,7 +152,7 @@ export class BucketReader implements ColdReader {
     const start = { missedMs: beganMs, ...found };
     this.#remember(`${object.key} ${offset}`, start);
     const { previous } = found;
-    const wantedBytes = previous !== undefined && beganMs - previous.endedMs < PROMPT_MS ? previous.bytesMax : 0;
+    const wantedBytes = previous !== undefined && beganMs - previous.endedMs < PROMPT_MS ? previous.wantedBytes : 0;
     const header = await window.header(start.position, start.baseOffset);
     await window.load(start.position, storedSizeBytes(header, 0), wantedBytes);
     return start;
@@ -172,7 +174,8 @@ export class BucketReader implements ColdReader {
     this.#readAhead(log, object, { ...start, position });
     if (position < object.extent.sizeBytes && bytesMax < limit.maxBytes) budgets.filled('remoteReadBytes');
     if (position > this.#options.chunkBytes) budgets.filled(this.#options.chunkBudget ?? 'remoteChunk');
-    const previous = { endedMs: this.#options.clock.monotonicMs(), bytesMax };
+    const hasSmallBatches = read.pieces.every((piece) => storedSizeBytes(piece, 0) <= bytesMax * SMALL_BATCH_SHARE);
+    const previous = { endedMs: this.#options.clock.monotonicMs(), wantedBytes: hasSmallBatches ? bytesMax : 0 };
     if (read.sizeBytes > 0)
       this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1, previous });
     return read;
