@@ -299,6 +299,17 @@ describe('BucketReader', () => {
     expect(downloadedBytes / log.extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)).toBeLessThan(1.3);
   });
 
+  it('does not make a large batch wait for a chunk whose Fetch request has ended', async () => {
+    const fixture = new Fixture({ objectBytes: 1, chunkBytes: 20_000, limitBytes: 18_000 });
+    const { log, time, reader } = fixture;
+    for (const valueBytes of [17_000, 2_000, 17_000]) await fixture.fill([testBatch({ valueBytes })]);
+    await fixture.read(0);
+    reader.prepare(log, log.extents[1]!, 1);
+    await time.runFor(200);
+    await fixture.read(2);
+    expect(time.now).toBeLessThan(1_000);
+  });
+
   it.each([
     [1, 5, 50, 1_200],
     [4, 5, 50, 1_200],

@@ -82,6 +82,7 @@ const BYTES_PER_MS = 512;
 const AHEAD_SHARE = 0.75;
 /** Each byte that is read adds this much to the waste allowance. */
 const WASTE_SHARE = 0.2;
+const FEW_CHUNKS = 12;
 
 export class ChunkCache {
   readonly #options: ChunkCacheOptions;
@@ -299,8 +300,10 @@ export class ChunkCache {
     const nowMs = this.#nowMs;
     const wasteOf = ({ use, keptUntilMs, unreadBytes }: Chunk): number =>
       use === 'spent' || keptUntilMs <= nowMs ? 0 : unreadBytes;
-    // Evicting what another reader has asked for and not yet touched would only swap their places in the queue.
-    const isDue = (chunk: Chunk): boolean => chunk.use === 'current' && wasteOf(chunk) === chunk.to - chunk.from;
+    // Among many chunks, one is free soon. Evicting one that a reader has asked for would only repeat its download.
+    const hasMany = this.#chunks.size > FEW_CHUNKS;
+    const isDue = (chunk: Chunk): boolean =>
+      hasMany && chunk.use === 'current' && wasteOf(chunk) === chunk.to - chunk.from;
     const candidates = [...this.#chunks].filter((chunk) => chunk.bytes !== undefined && !isDue(chunk));
     let lackingBytes = this.#usedBytes - Math.max(0, this.limitBytes - sizeBytes);
     let wasteBytes = 0;
