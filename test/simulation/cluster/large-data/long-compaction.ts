@@ -18,6 +18,8 @@ const BATCHES = 80;
 const RECORDS = 10;
 /** The lag, and a few rounds of the cleaner on a slow clock. */
 const SMALL_MS = 6_000;
+/** A leader that is further ahead stamps by the agreed time. */
+const CLOCK_LEAD_MS_MAX = 60_000;
 const FINISH_MS = 600_000;
 const RESTARTS = 3;
 /** Each of the eight passes reads its own keys, and then the whole log up to them. A restart repeats one pass. */
@@ -54,7 +56,14 @@ export async function checkLongCompaction(stage: LargeStage): Promise<void> {
 async function eraseKey(stage: LargeStage, node: SimulatedNode): Promise<void> {
   for (const value of ['secret', null]) await stage.append(SMALL, 0, [{ key: 'key', value }]);
   const isErased = (): boolean => isCompacted(stage, node, SMALL);
-  await stage.until(isErased, SMALL_MS, () => 'Beside a large compaction, a small topic keeps an erased value');
+  const limitMs = SMALL_MS + clockLeadMs(stage, node);
+  await stage.until(isErased, limitMs, () => 'Beside a large compaction, a small topic keeps an erased value');
+}
+
+/** A leader stamps by its own clock, but the lag passes by the agreed time. This is how long that may need to get there. */
+function clockLeadMs({ nodes, time }: LargeStage, leader: SimulatedNode): number {
+  const wallMs = ({ clock }: SimulatedNode): number => clock.rate * time.now + clock.offsetMs;
+  return Math.max(...nodes.map((node) => Math.min(CLOCK_LEAD_MS_MAX, wallMs(leader) - wallMs(node)) / node.clock.rate));
 }
 
 function isCompacted(stage: LargeStage, node: SimulatedNode, topic: string): boolean {
