@@ -179,6 +179,16 @@ describe('BucketReader', () => {
     },
   );
 
+  it('needs no request to look up a batch of a small object that is cached', async () => {
+    const fixture = new Fixture();
+    const { log, reader, time, bucket } = fixture;
+    await fixture.fill(Array.from({ length: 10 }, () => testBatch()));
+    await fixture.read(0);
+    bucket.faults.unavailable = true;
+    const lookup = reader.read(log, log.extents[0]!, 8, { maxBytes: 1, atLeastOne: true, isLookup: true });
+    expect((await time.settle(lookup))?.nextOffset).toBe(9);
+  });
+
   it('finds the first record at or after a timestamp', async () => {
     await fc.assert(
       fc.asyncProperty(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {

@@ -183,7 +183,9 @@ export class BucketReader implements ColdReader {
 
   async #lookUp(object: TieredObject, epochs: EpochTable, offset: number, limit: ReadLimit): Promise<LogRead> {
     const { key, extent } = object;
-    const isIndexed = extent.indexBytes > 0;
+    // A small object takes one request, and may have been read ahead. Its index would take another.
+    const isIndexed =
+      extent.indexBytes > 0 && extent.sizeBytes > Math.min(LOOKUP_CHUNK_BYTES, this.#options.chunkBytes);
     const window = isIndexed ? this.#lookupWindowOf(object) : this.#windowOf(object);
     const from = isIndexed
       ? (await this.#indexOf(object, window)).beforeOffset(offset)
