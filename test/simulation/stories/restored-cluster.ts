@@ -25,6 +25,7 @@ const GROUP = 'group';
 const STEP_MS = 60_000;
 const RETENTION_MS = 30_000;
 const AGE_MS = 2 * RETENTION_MS;
+const CHECKPOINT_DELAY_MS = 5_000;
 const ANSWER_MS = 10_000;
 
 export async function restoredCluster(seed: number): Promise<void> {
@@ -35,6 +36,7 @@ export async function restoredCluster(seed: number): Promise<void> {
   for (const [key, { content }] of store.objects) backups.change(key, content);
   await cluster.form();
   await time.runFor(AGE_MS);
+  for (const node of nodes) delayCheckpoints(cluster, node);
 
   await cluster.retry(() => restore(cluster), STEP_MS, 'The restore does not start');
   const read = readEverything(cluster, decodePartitionState(lost.state));
@@ -65,6 +67,15 @@ export async function restoredCluster(seed: number): Promise<void> {
   for (const node of nodes) await compare(cluster, node, lost);
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, decodePartitionState(lost.state).logEndOffset);
   await cluster.append(TOPIC, Buffer.from('new'), STEP_MS, 'A restored partition accepts no record');
+}
+
+/** Until the broker restarts, its copied records become durable late, as behind the checkpoints of many other replicas. */
+function delayCheckpoints({ time }: StoryCluster, node: SimulatedNode): void {
+  const driver = node.driver!;
+  const checkpoint = driver.checkpointAgain.bind(driver);
+  driver.checkpointAgain = (groupId) => {
+    time.after(CHECKPOINT_DELAY_MS, () => node.driver === driver && checkpoint(groupId));
+  };
 }
 
 /** Returns the topic's contents in the recovery point. */
