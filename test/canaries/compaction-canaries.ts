@@ -21,6 +21,13 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     replace: 'this.log.gapsTo = this.#compaction.to;\nthis.#transactions.aborted.forgetBelow(this.#compaction.to);',
   },
   {
+    name: 'passes-lost-with-snapshot',
+    bug: 'A follower compacts its whole log again after a snapshot transfer (found by this simulation)',
+    ...MACHINE,
+    find: 'return isSameHistory &&',
+    replace: 'return false &&',
+  },
+  {
     name: 'compacted-before-checkpoint',
     bug: 'A replica reports a compaction as done before a checkpoint names the new files',
     ...MACHINE,

@@ -489,10 +489,18 @@ export class PartitionStateMachine implements StateMachine {
     const prepare = (begin: BeginPiece): Promise<void> => this.#prepareForCopy(stream, begin);
     return this.incoming.receive(stream, prepare, (state, segments) => {
       this.#caughtUpIndex = stream.index;
-      this.#adopt({ ...state, segments: [] }, segments, stream.index, stream.term);
+      const compacted = this.#staysCompacted(state, segments, stream.term) ? this.#compacted : state.compacted;
+      this.#adopt({ ...state, compacted, segments: [] }, segments, stream.index, stream.term);
       this.onApplied();
       return this.#checkpoint(this.log.cutNow());
     });
+  }
+
+  /** Whether a snapshot only adds to the files that this replica has compacted, so that those passes need no repeat. */
+  #staysCompacted({ compaction }: CatchUpState, segments: readonly LogSegment[], term: Term): boolean {
+    const { to, removeTo } = this.#compacted;
+    const isSameHistory = eraOf(term) === eraOf(this.#term) && to <= compaction.to && removeTo <= compaction.removeTo;
+    return isSameHistory && this.log.segments.includes(segments[0]!);
   }
 
   /** Frees the expired segments, and makes sure that a restart finds the log end at which the copy starts. */

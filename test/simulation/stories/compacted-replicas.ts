@@ -64,8 +64,10 @@ class Replica extends PartitionFixture {
     async function* pieces() {
       for (let piece = await source.next(); piece !== undefined; piece = await source.next()) yield piece;
     }
+    const { compactedTo } = this.stateMachine;
     await this.makeDurable(this.stateMachine.installCatchUp({ index: source.index, term: source.term, pieces }));
     await this.time.settle(source.close());
+    if (this.stateMachine.compactedTo < compactedTo) throw new Violation('A snapshot makes a compaction start over');
   }
 
   /** No checksum covers the offset of a batch. Where nothing is compacted yet, one that is too high is not a gap. */
