@@ -1,21 +1,5 @@
+/** The offsets from `from` up to, but not including, `to`. */
 export interface OffsetRange {
-  readonly base: number;
-  /** Exclusive. */
-  readonly next: number;
-}
-
-/** The position of the range that contains `offset`, or -1. The ranges must be in order, and must not overlap. */
-export function positionAt(ranges: readonly OffsetRange[], offset: number): number {
-  let low = 0;
-  let high = ranges.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (ranges[middle]!.next <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low < ranges.length && ranges[low]!.base <= offset ? low : -1;
-}
-
-export function rangeAt<Range extends OffsetRange>(ranges: readonly Range[], offset: number): Range | undefined {
-  return ranges[positionAt(ranges, offset)];
+  readonly from: number;
+  readonly to: number;
 }

@@ -5,8 +5,8 @@ import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { iterateBatches, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
 import { openCursor } from '../../kafka-protocol/records.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import type { Isolation, PartitionLog, ReadResult } from './partition-log.ts';
-import type { OffsetSpan } from './shares/offset-ranges.ts';
 
 /** Returns false to end the scan before this offset. There is no `record` if its producer sent an undecodable batch. */
 export type RecordVisitor = (offset: number, record: RecordCursor | undefined, batch: RecordBatch) => boolean;
@@ -21,7 +21,7 @@ export interface Scanned {
 /** Visits what one read returns of the span. If the read fails, nothing is visited, and the result is the reason. */
 export async function scanRecords(
   log: Pick<PartitionLog, 'read'>,
-  span: OffsetSpan,
+  span: OffsetRange,
   { maxBytes, isolation }: { readonly maxBytes: number; readonly isolation: Isolation },
   visit: RecordVisitor,
 ): Promise<Scanned | string> {
@@ -56,7 +56,7 @@ function problemOf(batch: RecordBatch): string | undefined {
   return canDecompress(batch.codec) ? undefined : 'this broker lacks the codec of its batch';
 }
 
-function walk(batch: RecordBatch, { from, to }: OffsetSpan, visit: RecordVisitor): Scanned {
+function walk(batch: RecordBatch, { from, to }: OffsetRange, visit: RecordVisitor): Scanned {
   const { baseOffset, lastOffset } = batch;
   let next = baseOffset;
   let sizeBytes = 0;

@@ -1,4 +1,4 @@
-import type { OffsetRange } from '../../broker/partition/shares/offset-ranges.ts';
+import type { ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import {
   ACKNOWLEDGE_TYPE,
   type AcknowledgementBatch,
@@ -7,7 +7,7 @@ import {
 
 type AcknowledgeType = keyof typeof ACKNOWLEDGE_TYPE;
 
-export interface Acknowledgement extends OffsetRange<AcknowledgeType> {
+export interface Acknowledgement extends ValuedRange<AcknowledgeType> {
   readonly failure: Failure;
 }
 

@@ -1,8 +1,9 @@
 /** The records that wait between two attempts. Finding the due ones costs nothing for those that are not. */
 import type { ShareConfigs } from '../../broker/config/share-configs.ts';
-import { type OffsetRange, OffsetRanges, type OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import type { LastAttempt } from '../../broker/partition/shares/share-state.ts';
 import { DeadlineHeap, DeadlineTimer } from '../../std/deadline-heap.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import { backoffMs, jitterMs } from './retry-rules.ts';
 import type { ShareHost } from './share-host.ts';
 
@@ -13,7 +14,7 @@ type Host = Pick<ShareHost, 'configs' | 'stampMs' | 'skippedMsSince'>;
 
 export class Backoffs {
   readonly #host: Host;
-  readonly #onDue: (range: OffsetRange<LastAttempt>) => void;
+  readonly #onDue: (range: ValuedRange<LastAttempt>) => void;
   #records = new OffsetRanges<LastAttempt>();
   /** One deadline for each record, on the cluster's clock. Those of dropped records stay, and do nothing. */
   #deadlines = new DeadlineHeap();
@@ -21,7 +22,7 @@ export class Backoffs {
   #configs: ShareConfigs | undefined;
   #latestMs = Number.NEGATIVE_INFINITY;
 
-  constructor(host: Host, onDue: (range: OffsetRange<LastAttempt>) => void) {
+  constructor(host: Host, onDue: (range: ValuedRange<LastAttempt>) => void) {
     this.#host = host;
     this.#onDue = onDue;
   }
@@ -35,12 +36,12 @@ export class Backoffs {
     return this.#deadlines.nextMs - this.#host.stampMs();
   }
 
-  overlaps(span: OffsetSpan): boolean {
+  overlaps(span: OffsetRange): boolean {
     return this.#records.overlaps(span);
   }
 
   /** Passes the records on at once if they are due. If the clock was set back, their delay starts again. */
-  set({ from, to }: OffsetSpan, attempt: LastAttempt): void {
+  set({ from, to }: OffsetRange, attempt: LastAttempt): void {
     const { configs, stampMs, skippedMsSince } = this.#host;
     const nowMs = stampMs();
     const sinceMs = Math.min(attempt.atMs, nowMs);
@@ -56,7 +57,7 @@ export class Backoffs {
       this.#schedule(offset, chosenMs >= 0 ? dueMs : dueMs + jitterMs(delayMs, offset));
   }
 
-  drop(span: OffsetSpan): readonly OffsetSpan[] {
+  drop(span: OffsetRange): readonly OffsetRange[] {
     const dropped = this.#records.take(span);
     if (dropped.length > 0 && this.#deadlines.size > 2 * this.size) this.reschedule();
     return dropped;

@@ -1,11 +1,7 @@
-import {
-  type OffsetRange,
-  OffsetRanges,
-  type OffsetSpan,
-  sizeOf,
-} from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import type { BatchSource } from './batch-source.ts';
 import { UNPACKED_BYTES_MAX } from './unpacked-batch.ts';
 
@@ -62,7 +58,7 @@ export class Delivery {
     this.memberId = memberId;
   }
 
-  get ranges(): readonly OffsetRange<number>[] {
+  get ranges(): readonly ValuedRange<number>[] {
     return this.#ranges.all;
   }
 
@@ -75,7 +71,7 @@ export class Delivery {
     return known?.from === baseOffset && known.to > lastOffset;
   }
 
-  add(span: OffsetSpan, deliveries: number, batch: RecordBatch, source: Unpacker): void {
+  add(span: OffsetRange, deliveries: number, batch: RecordBatch, source: Unpacker): void {
     this.#ranges.set(span, deliveries);
     if (!this.has(batch)) this.#batches.set({ from: batch.baseOffset, to: batch.lastOffset + 1 }, { batch, source });
   }

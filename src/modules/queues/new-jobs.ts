@@ -1,6 +1,7 @@
 /** The records that wait for their first attempt. */
 import type { Isolation } from '../../broker/partition/partition-log.ts';
-import type { OffsetRange, OffsetRanges, OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
+import type { OffsetRanges, ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import { BatchSource } from './batch-source.ts';
 import type { ShareHost } from './share-host.ts';
 
@@ -8,8 +9,8 @@ import type { ShareHost } from './share-host.ts';
 export interface Supply {
   readonly offsets: {
     readonly size: number;
-    firstFrom(offset: number): OffsetRange<number> | undefined;
-    take(span: OffsetSpan): unknown;
+    firstFrom(offset: number): ValuedRange<number> | undefined;
+    take(span: OffsetRange): unknown;
   };
   readonly source: BatchSource;
 }
@@ -73,12 +74,12 @@ export class RestOfLog implements NewJobs {
     return Math.max(0, endOffsetOf(this.#host) - this.nextOffset);
   }
 
-  firstFrom(): OffsetRange<number> | undefined {
+  firstFrom(): ValuedRange<number> | undefined {
     const { nextOffset: from, size } = this;
     return size > 0 ? { from, to: from + size, value: 0 } : undefined;
   }
 
-  take({ to }: OffsetSpan): void {
+  take({ to }: OffsetRange): void {
     this.nextOffset = to;
   }
 

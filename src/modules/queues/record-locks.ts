@@ -3,15 +3,11 @@
  * a queue worker is a lease: it is replicated, and outlasts a change of leader or of connection.
  */
 import type { ShareConfigs } from '../../broker/config/share-configs.ts';
-import {
-  type OffsetRange,
-  OffsetRanges,
-  type OffsetSpan,
-  sizeOf,
-} from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
 import { limitedReason } from '../../kafka-protocol/dead-letter-headers.ts';
 import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
 import { isExhausted } from './retry-rules.ts';
 import type { ShareHost } from './share-host.ts';
@@ -48,7 +44,7 @@ export interface Lock extends NewLock {
   readonly reconnectByMs: number;
 }
 
-type Locked = OffsetRange<NewLock>;
+type Locked = ValuedRange<NewLock>;
 
 /** The margin covers the time since the last renewal, so that a worker outlasts any silence shorter than the lock. */
 export function leaseMs(configs: ShareConfigs): number {
@@ -69,7 +65,7 @@ export class RecordLocks {
     return this.#locks.size;
   }
 
-  get all(): readonly OffsetRange<Lock>[] {
+  get all(): readonly ValuedRange<Lock>[] {
     return this.#locks.all;
   }
 
@@ -79,11 +75,11 @@ export class RecordLocks {
     return nextMs - this.#host.clock.monotonicMs();
   }
 
-  overlaps(span: OffsetSpan): boolean {
+  overlaps(span: OffsetRange): boolean {
     return this.#locks.overlaps(span);
   }
 
-  holdsAll(memberId: string, span: OffsetSpan): boolean {
+  holdsAll(memberId: string, span: OffsetRange): boolean {
     return sizeOf(this.#heldBy(memberId, span)) >= span.to - span.from;
   }
 
@@ -92,7 +88,7 @@ export class RecordLocks {
   }
 
   /** Locks the records for a whole duration from now, so no two leaders compare their clocks. */
-  set(span: OffsetSpan, lock: NewLock): void {
+  set(span: OffsetRange, lock: NewLock): void {
     const { clock, configs } = this.#host;
     const durationMs = lock.kind === 'plain' ? configs()['share.record.lock.duration.ms'] : leaseMs(configs());
     this.#locks.set(span, { ...lock, untilMs: clock.monotonicMs() + durationMs, reconnectByMs: Infinity });
@@ -149,11 +145,11 @@ export class RecordLocks {
       );
   }
 
-  #heldBy(memberId: string, span: OffsetSpan): OffsetRange<Lock>[] {
+  #heldBy(memberId: string, span: OffsetRange): ValuedRange<Lock>[] {
     return this.#locks.within(span).filter(({ value }) => value.memberId === memberId);
   }
 
-  #keep(range: OffsetRange<Lock>): void {
+  #keep(range: ValuedRange<Lock>): void {
     const kind = range.value.kind === 'plain' ? 'plain' : 'lease';
     if (this.#host.configs()['share.renew.acknowledge.enable']) this.set(range, { ...range.value, kind });
     else this.#locks.set(range, { ...range.value, kind, reconnectByMs: Infinity });

@@ -2,12 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
-import type { OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
 import { PartitionShares } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { InvariantError } from '../../std/assert.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import { WindowBudget } from './batch-source.ts';
 import { Allowance, type Delivery } from './delivery.ts';
 import type { ShareHost } from './share-host.ts';
@@ -25,7 +25,7 @@ const CONFIGS = {
 const FAILURE = { reason: 'It failed', delayMs: -1, isAttempt: true };
 const TYPES = ['accept', 'release', 'reject', 'renew'] as const;
 
-const offsetsOf = (spans: readonly OffsetSpan[]) =>
+const offsetsOf = (spans: readonly OffsetRange[]) =>
   spans.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
 
 /** A partition whose proposals are applied only on request. It checks each delivery against what was applied before. */

@@ -8,17 +8,13 @@
 
 import { RECORD_LOCKS_MAX, WAITING_RECORDS_MAX } from '../../broker/config/share-configs.ts';
 import { confirmed } from '../../broker/handlers/partition-access.ts';
-import {
-  type OffsetRange,
-  OffsetRanges,
-  type OffsetSpan,
-  sizeOf,
-} from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
 import { awaitsAttempt, type LastAttempt } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
 import { assert, violated } from '../../std/assert.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareProgress } from '../groups/share/share-calls.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
@@ -69,7 +65,7 @@ export class SharePartition {
   readonly #inDelivery = new OffsetRanges<true>();
   readonly #delayed: Backoffs;
   readonly #dead = new OffsetRanges<LastAttempt>();
-  readonly #places: readonly { overlaps(span: OffsetSpan): boolean }[];
+  readonly #places: readonly { overlaps(span: OffsetRange): boolean }[];
   readonly #settler: Settler;
   readonly #sweep: SweepTimer;
   #retriesSinceMs = 0;
@@ -153,7 +149,7 @@ export class SharePartition {
   }
 
   /** The records that wait for their dead letters. */
-  get dead(): readonly OffsetRange<LastAttempt>[] {
+  get dead(): readonly ValuedRange<LastAttempt>[] {
     return this.#dead.all;
   }
 
@@ -270,7 +266,7 @@ export class SharePartition {
   }
 
   /** For records whose dead letters are committed. */
-  archive(spans: readonly OffsetSpan[]): Promise<ErrorCode> {
+  archive(spans: readonly OffsetRange[]): Promise<ErrorCode> {
     return this.#finish(
       spans.flatMap((span) => this.#dead.take(span)),
       'archived',
@@ -305,7 +301,7 @@ export class SharePartition {
     return this.#firstOf(supply) === undefined || supply.source.isUnavailable ? 0 : supply.offsets.size;
   }
 
-  #firstOf({ offsets }: Supply, offsetMin = 0): OffsetRange<number> | undefined {
+  #firstOf({ offsets }: Supply, offsetMin = 0): ValuedRange<number> | undefined {
     const first = offsets.firstFrom(offsetMin);
     return first !== undefined && first.from < endOffsetOf(this.host) ? first : undefined;
   }
@@ -350,19 +346,19 @@ export class SharePartition {
     if (skipped.size > 0) void this.#finish(skipped.all, 'skipped');
   }
 
-  #put<Value>(place: { set(span: OffsetSpan, value: Value): void }, span: OffsetSpan, value: Value): void {
+  #put<Value>(place: { set(span: OffsetRange, value: Value): void }, span: OffsetRange, value: Value): void {
     if (span.to > this.newJobs.nextOffset || this.#places.some((each) => each.overlaps(span))) {
       violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
     }
     place.set(span, value);
   }
 
-  #makeReady(span: OffsetSpan, deliveries: number, isSuspect: boolean): void {
+  #makeReady(span: OffsetRange, deliveries: number, isSuspect: boolean): void {
     if (this.#retryCount === 0) this.#retriesSinceMs = this.host.clock.monotonicMs();
     this.#put((isSuspect ? this.#suspects : this.#ready).offsets, span, deliveries);
   }
 
-  #locksFor({ ranges, memberId, isSuspect }: Delivery, kind: NewLock['kind']): OffsetRange<NewLock>[] {
+  #locksFor({ ranges, memberId, isSuspect }: Delivery, kind: NewLock['kind']): ValuedRange<NewLock>[] {
     const sinceMs = this.host.stampMs();
     return ranges.map(({ from, to, value }) => ({
       from,
@@ -376,7 +372,7 @@ export class SharePartition {
     assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
   }
 
-  #finish(spans: readonly OffsetSpan[], outcome: 'skipped' | 'archived'): Promise<ErrorCode> {
+  #finish(spans: readonly OffsetRange[], outcome: 'skipped' | 'archived'): Promise<ErrorCode> {
     return this.#settler.settle(
       spans.map(({ from, to }) => ({ from, to, outcome, deliveries: 0, details: NO_DETAILS })),
     );
@@ -392,7 +388,7 @@ export class SharePartition {
     this.newJobs.dropDeleted();
   }
 
-  #takeRetries(spans: readonly OffsetSpan[]): OffsetSpan[] {
+  #takeRetries(spans: readonly OffsetRange[]): OffsetRange[] {
     return spans.flatMap((span) => [
       ...this.#ready.offsets.take(span),
       ...this.#suspects.offsets.take(span),
@@ -427,7 +423,7 @@ export class SharePartition {
   }
 
   /** Puts the records where the replicated state says that they belong. */
-  #load(ranges: readonly OffsetRange<LastAttempt>[]): void {
+  #load(ranges: readonly ValuedRange<LastAttempt>[]): void {
     for (const range of ranges) {
       const { outcome, deliveries, details, atMs: sinceMs } = range.value;
       const { memberId, isSuspect } = details;

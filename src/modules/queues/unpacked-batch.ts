@@ -2,11 +2,11 @@
  * Leaves out the records that a member has not acquired, in the form that compaction gives a batch. Otherwise a member
  * that takes ten records at a time would receive a batch of a thousand a hundred times.
  */
-import type { OffsetSpan } from '../../broker/partition/shares/offset-ranges.ts';
 import { Codec, decompress } from '../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { type RecordBatch, withRecords } from '../../kafka-protocol/record-batch.ts';
 import { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 
 /** A batch is decompressed on the event loop. One that expands further is sent whole. */
 export const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
@@ -49,7 +49,7 @@ export class UnpackedBatch {
   }
 
   /** A batch that has at least these records, and is not larger than the whole one. */
-  trimmedTo(acquired: readonly OffsetSpan[]): Uint8Array {
+  trimmedTo(acquired: readonly OffsetRange[]): Uint8Array {
     const pieces: Uint8Array[] = [];
     let count = 0;
     let bytes = 0;

@@ -1,4 +1,4 @@
-import { rangeAt } from '../../std/offset-range.ts';
+import { rangeAt } from '../../std/extent-bounds.ts';
 import { asDamage, BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import { isTiered } from '../remote/backup/backup-keys.ts';
 import type { Extent, ObjectRange } from '../remote/backup/point.ts';

@@ -1,8 +1,4 @@
-/** `to` is exclusive. */
-export interface OffsetRange {
-  readonly from: number;
-  readonly to: number;
-}
+import type { OffsetRange } from '../../std/offset-range.ts';
 
 /** Where a group began to read a partition, and what it has skipped since, as its fetches show. */
 export class ReadPosition {

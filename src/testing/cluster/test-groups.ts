@@ -10,9 +10,9 @@ import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group
 import { shareGroupHeartbeatApi } from '../../kafka-protocol/messages/share-group-heartbeat.ts';
 import type { GroupShard } from '../../modules/groups/group-shard.ts';
 import { counted } from '../../std/counted.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
 import type { FirstFetches } from './first-fetches.ts';
 import { coordinatorOn, groupShards } from './group-shards.ts';
-import type { OffsetRange } from './read-position.ts';
 import { checkStarted, checkUnfinished } from './share-obstacles.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { TopicReader } from './topic-reader.ts';

@@ -63,7 +63,7 @@ export class AppliedBatches {
     const history = this.keyedHistoryOf(groupId);
     const compactedTo = this.isCopy(groupId) ? (this.#compactedTo.get(groupId) ?? 0) : 0;
     if (history !== undefined && history.compactedTo + compactedTo > 0)
-      return history.flawOfBatches({ start: base, end: next }, copy, { compactedTo, end: this.endOf(groupId) });
+      return history.flawOfBatches({ from: base, to: next }, copy, { compactedTo, end: this.endOf(groupId) });
     const batches = this.#batches.get(groupId);
     let offset = base;
     for (let at = 0; at < copy.length; at += storedSizeBytes(copy, at)) {

@@ -244,7 +244,7 @@ export class BackupOracle {
     if (history === undefined || history.compactedTo === 0 || this.#compared.has(id)) return;
     this.#compared.add(id);
     const batches = Buffer.concat(extents.map((extent) => this.#contentAt(extent)));
-    const range = { start: firstOffset(row), end: row.logEndOffset };
+    const range = { from: firstOffset(row), to: row.logEndOffset };
     const flaw = history.flawOfStored(range, batches, this.#applied.isCopy(groupId));
     if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
   }

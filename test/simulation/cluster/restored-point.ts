@@ -19,13 +19,13 @@ import {
 import { topicHold } from '../../../src/modules/restore/hold-names.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
+import type { OffsetRange } from '../../../src/std/offset-range.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from '../stories/story-cluster.ts';
 import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
-import type { OffsetRange } from './combined/keyed-history.ts';
 import { confirmRetention } from './confirm-retention.ts';
 import { damagedBackup } from './damaged-backup.ts';
 import { imageOf } from './node-image.ts';
@@ -94,7 +94,7 @@ export async function checkRestored(
       const { groupId } = topic.partitions[partition]!;
       const { log } = nodes.map(({ driver }) => driver!.get(groupId)).find((group) => group !== undefined)!
         .stateMachine as PartitionStateMachine;
-      return { start: log.startOffset, end: log.endOffset };
+      return { from: log.startOffset, to: log.endOffset };
     };
     await cluster.settle(
       combined.checkCopy(client, COMBINED, rangeOf, holes),

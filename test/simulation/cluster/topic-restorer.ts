@@ -72,8 +72,8 @@ export class TopicRestorer {
       if (restored === undefined) continue;
       if (restored.name === COMBINED) {
         await this.#options.combined!.checkCopy(this.#client, name, (partition) => {
-          const [start, end] = oracle.offsetsOf(restored, partition);
-          return { start, end };
+          const [from, to] = oracle.offsetsOf(restored, partition);
+          return { from, to };
         });
       }
       for (const { partition, groupId } of partitions) {

@@ -8,6 +8,7 @@
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Log } from '../../../std/log.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { rebuildSegment } from '../compaction/rebuild-segment.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
@@ -15,7 +16,7 @@ import type { PartitionResources } from '../log/partition-resources.ts';
 import { type BatchStart, batchFlaw, findBatch } from '../log/segment-reader.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
-import type { OffsetRange, ScrubPeers } from './scrub-peers.ts';
+import type { ScrubPeers } from './scrub-peers.ts';
 import { type SegmentFlaw, SegmentScan } from './segment-scan.ts';
 
 /** Bytes per request to a peer. */

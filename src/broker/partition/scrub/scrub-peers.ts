@@ -4,6 +4,7 @@
  */
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import {
   bool,
   group,
@@ -48,12 +49,6 @@ const READ_TIMEOUT_MS = 10_000;
 /** Long, because the peer reads at its own scrub rate. */
 const DIGEST_TIMEOUT_MS = 120_000;
 
-/** [from, to), on batch boundaries. */
-export interface OffsetRange {
-  readonly from: number;
-  readonly to: number;
-}
-
 export interface CompactedPlace {
   readonly offset: number;
   readonly maxBytes: number;
@@ -85,6 +80,7 @@ export class ScrubPeers {
     return READ_COMPACTED.call(this.#raft, from, { group, ...place }, READ_TIMEOUT_MS).catch(() => undefined);
   }
 
+  /** The range lies on batch boundaries. */
   digest(of: BrokerId, group: GroupId, range: OffsetRange, isFullSpeed: boolean): Promise<RangeDigest | undefined> {
     return DIGEST.call(this.#raft, of, { group, range, isFullSpeed }, DIGEST_TIMEOUT_MS).catch(() => undefined);
   }

@@ -8,9 +8,9 @@ import { type ReplicaId, replicaId } from '../../../std/brands.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { type Disk, ifThereIsSpace } from '../../../std/disk.ts';
 import type { Clock } from '../../../std/environment.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { replaceFile } from '../../../std/replace-file.ts';
 import type { ScrubTarget } from './partition-repair.ts';
-import type { OffsetRange } from './scrub-peers.ts';
 
 export const SCRUB_POSITION_FILE = 'scrub-position';
 const VERSION = 0;

@@ -15,6 +15,7 @@ import { DiskError } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { Log } from '../../../std/log.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { findBatch } from '../log/segment-reader.ts';
@@ -25,7 +26,6 @@ import { ScrubPace } from './scrub-pace.ts';
 import {
   type CompactedPlace,
   DIGEST,
-  type OffsetRange,
   type RangeDigest,
   READ,
   READ_COMPACTED,

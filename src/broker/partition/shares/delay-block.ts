@@ -2,15 +2,16 @@
  * Delayed jobs stay in the log, and a share group stores one block for thousands of them. The group still owes a record
  * within a block exactly if it has a time, and does not come before the block's `first` in the order of time and offset.
  */
+
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { int32, int64, struct } from '../../calls/binary.ts';
-import type { OffsetSpan } from './offset-ranges.ts';
 
 export interface DelayedJob {
   readonly runAtMs: number;
   readonly offset: number;
 }
 
-export interface DelayBlock extends OffsetSpan {
+export interface DelayBlock extends OffsetRange {
   /** The jobs that are still owed. */
   readonly count: number;
   readonly first: DelayedJob;
@@ -23,9 +24,9 @@ export interface Rescheduling {
   /** Each replaces the block that it overlaps. One without jobs only removes it. */
   readonly blocks: readonly DelayBlock[];
   /** The records that enter the blocks. */
-  readonly deferred: readonly OffsetSpan[];
+  readonly deferred: readonly OffsetRange[];
   /** The records that leave them, and are unfinished from now on. */
-  readonly promoted: readonly OffsetSpan[];
+  readonly promoted: readonly OffsetRange[];
   /** How many jobs leave them because their records are deleted. */
   readonly deleted: number;
 }

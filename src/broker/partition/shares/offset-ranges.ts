@@ -1,10 +1,6 @@
-/** The offsets from `from` up to, but not including, `to`. */
-export interface OffsetSpan {
-  readonly from: number;
-  readonly to: number;
-}
+import type { OffsetRange } from '../../../std/offset-range.ts';
 
-export interface OffsetRange<Value> extends OffsetSpan {
+export interface ValuedRange<Value> extends OffsetRange {
   readonly value: Value;
 }
 
@@ -15,7 +11,7 @@ const CHUNK_RANGES_MAX = 512;
 export class OffsetRanges<Value> {
   readonly #isSame: (some: Value, other: Value) => boolean;
   /** In ascending order. None is empty. */
-  #chunks: OffsetRange<Value>[][] = [];
+  #chunks: ValuedRange<Value>[][] = [];
   #size = 0;
 
   constructor(isSame: (some: Value, other: Value) => boolean = Object.is) {
@@ -27,27 +23,27 @@ export class OffsetRanges<Value> {
     return this.#size;
   }
 
-  get first(): OffsetRange<Value> | undefined {
+  get first(): ValuedRange<Value> | undefined {
     return this.#chunks[0]?.[0];
   }
 
   /** In ascending order. Valid until the next change. */
-  get all(): readonly OffsetRange<Value>[] {
+  get all(): readonly ValuedRange<Value>[] {
     return this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
   }
 
   /** The first range without what lies below the offset. */
-  firstFrom(offset: number): OffsetRange<Value> | undefined {
+  firstFrom(offset: number): ValuedRange<Value> | undefined {
     const range = this.#rangeFrom(offset);
     return range === undefined || range.from >= offset ? range : { ...range, from: offset };
   }
 
-  overlaps({ from, to }: OffsetSpan): boolean {
+  overlaps({ from, to }: OffsetRange): boolean {
     return from < to && (this.#rangeFrom(from)?.from ?? to) < to;
   }
 
-  within({ from, to }: OffsetSpan): OffsetRange<Value>[] {
-    const found: OffsetRange<Value>[] = [];
+  within({ from, to }: OffsetRange): ValuedRange<Value>[] {
+    const found: ValuedRange<Value>[] = [];
     for (let next = from; next < to; ) {
       const range = this.#rangeFrom(next);
       if (range === undefined || range.from >= to) break;
@@ -58,11 +54,11 @@ export class OffsetRanges<Value> {
   }
 
   /** Removes and returns what lies within the span. */
-  take(span: OffsetSpan): OffsetRange<Value>[] {
+  take(span: OffsetRange): ValuedRange<Value>[] {
     const taken = this.within(span);
     for (const { from, to, value } of taken) {
       const whole = this.#rangeFrom(from)!;
-      const rest: OffsetRange<Value>[] = [];
+      const rest: ValuedRange<Value>[] = [];
       if (whole.from < from) rest.push({ from: whole.from, to: from, value });
       if (whole.to > to) rest.push({ from: to, to: whole.to, value });
       this.#splice(from, 1, rest);
@@ -71,11 +67,11 @@ export class OffsetRanges<Value> {
     return taken;
   }
 
-  takeWhere(matches: (value: Value) => boolean): OffsetRange<Value>[] {
+  takeWhere(matches: (value: Value) => boolean): ValuedRange<Value>[] {
     return this.all.filter(({ value }) => matches(value)).flatMap((range) => this.take(range));
   }
 
-  set(span: OffsetSpan, value: Value): void {
+  set(span: OffsetRange, value: Value): void {
     let { from, to } = span;
     if (from >= to) return;
     this.take(span);
@@ -94,14 +90,14 @@ export class OffsetRanges<Value> {
   }
 
   /** The first range that contains the offset or lies after it. */
-  #rangeFrom(offset: number): OffsetRange<Value> | undefined {
+  #rangeFrom(offset: number): ValuedRange<Value> | undefined {
     if (this.#chunks.length === 0) return undefined;
     const chunk = this.#chunks[this.#chunkOf(offset)]!;
     return chunk[indexIn(chunk, offset)];
   }
 
   /** Splices at the position of that range. */
-  #splice(offset: number, removed: 0 | 1, added: readonly OffsetRange<Value>[]): void {
+  #splice(offset: number, removed: 0 | 1, added: readonly ValuedRange<Value>[]): void {
     if (this.#chunks.length === 0) this.#chunks = [[]];
     const at = this.#chunkOf(offset);
     const chunk = this.#chunks[at]!;
@@ -122,7 +118,7 @@ export class OffsetRanges<Value> {
   }
 }
 
-function indexIn(spans: readonly OffsetSpan[], offset: number): number {
+function indexIn(spans: readonly OffsetRange[], offset: number): number {
   let low = 0;
   for (let high = spans.length; low < high; ) {
     const middle = (low + high) >>> 1;
@@ -132,16 +128,16 @@ function indexIn(spans: readonly OffsetSpan[], offset: number): number {
   return low;
 }
 
-export function sizeOf(spans: readonly OffsetSpan[]): number {
+export function sizeOf(spans: readonly OffsetRange[]): number {
   return spans.reduce((sum, { from, to }) => sum + to - from, 0);
 }
 
-export function spanOf(offset: number): OffsetSpan {
+export function spanOf(offset: number): OffsetRange {
   return { from: offset, to: offset + 1 };
 }
 
 /** Joins neighbours among records that are in ascending order. */
-export function spansOf(records: readonly { readonly offset: number }[]): OffsetSpan[] {
+export function spansOf(records: readonly { readonly offset: number }[]): OffsetRange[] {
   const spans: { from: number; to: number }[] = [];
   for (const { offset } of records) {
     const last = spans.at(-1);

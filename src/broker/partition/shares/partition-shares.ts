@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { binary, compactString, int64, type Layout, list, repeated, struct } from '../../calls/binary.ts';
 import { delayBlock } from './delay-block.ts';
-import type { OffsetRange } from './offset-ranges.ts';
+import type { ValuedRange } from './offset-ranges.ts';
 import { settlement } from './settlement.ts';
 import type { ShareChange } from './share-command.ts';
 import { awaitsAttempt, type LastAttempt, ShareState } from './share-state.ts';
@@ -12,7 +12,7 @@ export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
 
 const NO_BYTES = new Uint8Array(0);
 /** A settlement, and its time (int64). */
-const UNFINISHED: Layout<OffsetRange<LastAttempt>> = {
+const UNFINISHED: Layout<ValuedRange<LastAttempt>> = {
   write(writer, { from, to, value: { outcome, deliveries, details, atMs } }) {
     settlement.write(writer, { from, to, outcome, deliveries, details });
     writer.int64(atMs);

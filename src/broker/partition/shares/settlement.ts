@@ -6,8 +6,8 @@
  * Details follow only if bit 6 of the outcome is set. They need feature level 16, as `leased` and `returned` do.
  */
 import { assert } from '../../../std/assert.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { bool, compactString, int32, type Layout, struct } from '../../calls/binary.ts';
-import type { OffsetSpan } from './offset-ranges.ts';
 
 /** Stored by position. */
 const OUTCOMES = [
@@ -39,7 +39,7 @@ export interface Details {
   readonly isSuspect: boolean;
 }
 
-export interface Settlement extends OffsetSpan {
+export interface Settlement extends OffsetRange {
   readonly outcome: ShareOutcome;
   /** The attempts that have been made, including that of a lease. */
   readonly deliveries: number;

@@ -3,7 +3,7 @@
  * unfinished for long does not limit how far the group can go on.
  */
 import type { DelayBlock, Rescheduling } from './delay-block.ts';
-import { type OffsetRange, OffsetRanges, sizeOf } from './offset-ranges.ts';
+import { OffsetRanges, sizeOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
 /** The latest settlement of an unfinished record. A delivery without a lease counts only once it has ended. */
@@ -88,7 +88,7 @@ export class ShareState {
     if (count > 0) this.deletedAtMs = atMs;
   }
 
-  #take(from: number, to: number): OffsetRange<LastAttempt>[] {
+  #take(from: number, to: number): ValuedRange<LastAttempt>[] {
     this.unfinished.set({ from: this.nextOffset, to }, NO_ATTEMPT);
     this.nextOffset = Math.max(this.nextOffset, to);
     return this.unfinished.take({ from, to });

@@ -1,5 +1,5 @@
 /** Finds extents, of tiered storage or of a backup, in the lists that stand for them. */
-import { positionAt, rangeAt } from '../../../std/offset-range.ts';
+import { positionAt, rangeAt } from '../../../std/extent-bounds.ts';
 import type { ColdLog, ColdReader } from './cold-reader.ts';
 import type { ExtentList, TierEntry, TieredExtent } from './tiered-extent.ts';
 

@@ -5,7 +5,7 @@
  * Extents are contiguous, and the first contains the log start. Replicas have all records from `releasedOffset` on.
  * Lists take the place of released extents, so that the state does not grow with the bucket. Apply never reads a list.
  */
-import { rangeAt } from '../../../std/offset-range.ts';
+import { rangeAt } from '../../../std/extent-bounds.ts';
 import { decodeTierState, encodeTierState } from './tier-state-codec.ts';
 import type { DroppedExtent, HeldEntry, Relisting, TieredExtent } from './tiered-extent.ts';
 

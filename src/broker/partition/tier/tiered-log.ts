@@ -3,8 +3,8 @@
  * is released during a read or search, the operation falls back to the bucket.
  */
 
+import { rangeAt } from '../../../std/extent-bounds.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
-import { rangeAt } from '../../../std/offset-range.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';

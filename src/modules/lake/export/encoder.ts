@@ -60,12 +60,6 @@ export interface EncodeTask extends RowFormat {
   readonly subject?: SubjectSchemas | undefined;
 }
 
-export interface OffsetRange {
-  readonly from: number;
-  /** Exclusive. */
-  readonly to: number;
-}
-
 export interface EncodedFile extends Omit<DataFile, 'path'> {
   readonly content: readonly Uint8Array[];
 }

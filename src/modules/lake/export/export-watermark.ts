@@ -1,3 +1,5 @@
+import type { OffsetRange } from '../../../std/offset-range.ts';
+
 /**
  * The export's progress, written with each append as properties with the prefix {@link WATERMARK_PREFIX}.
  *
@@ -15,7 +17,6 @@
  *
  * Ranges are PARTITION:FROM-TO,… with TO exclusive. Only the latest ones are kept.
  */
-import type { OffsetRange } from './encoder.ts';
 
 export const WATERMARK_PREFIX = 'flotilla.';
 

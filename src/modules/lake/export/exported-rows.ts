@@ -1,5 +1,6 @@
 /** The offsets that a table and its dead-letter table must contain, according to the watermark. */
-import type { OffsetRange } from './encoder.ts';
+
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ExportWatermark, PartitionRange } from './export-watermark.ts';
 
 type Exported = Pick<ExportWatermark, 'first' | 'next' | 'lost'>;

@@ -1,4 +1,4 @@
-import type { OffsetRange } from './encoder.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { columnPrefix } from './encoding/initial-columns.ts';
 import type { LiveFile } from './live-files.ts';
 import { OffsetCounts } from './offset-counts.ts';

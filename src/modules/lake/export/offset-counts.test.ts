@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { OffsetRange } from './encoder.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { OffsetCounts } from './offset-counts.ts';
 
 const START = 65_536 - 20;

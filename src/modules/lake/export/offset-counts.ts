@@ -1,5 +1,6 @@
+import type { OffsetRange } from '../../../std/offset-range.ts';
+
 /** Counts how often each offset occurs. Needs little memory in any order, since engines may re-sort a table. */
-import type { OffsetRange } from './encoder.ts';
 
 const PAGE_OFFSETS = 65_536;
 

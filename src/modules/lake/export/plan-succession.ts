@@ -1,4 +1,4 @@
-import type { OffsetRange } from './encoder.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ExportWatermark, NextOffset, PartitionRange } from './export-watermark.ts';
 import { ownRows } from './exported-rows.ts';
 import type { PartitionPosition } from './topic-cursor.ts';

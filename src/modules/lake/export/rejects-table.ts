@@ -4,7 +4,8 @@
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest, ExportTable } from '../../../iceberg/export-table.ts';
-import type { OffsetRange, RecordSlice } from './encoder.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
+import type { RecordSlice } from './encoder.ts';
 import { checkTopicExists } from './export-error.ts';
 import type { ExportCounters } from './export-status.ts';
 import { decodeWatermark, type ExportWatermark, encodeWatermark, type NextOffset } from './export-watermark.ts';

@@ -1,7 +1,8 @@
 /** Tracks each partition's next offset and lost ranges, and reads the following records as slices for the encoder. */
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
-import type { OffsetRange, RecordSlice } from './encoder.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
+import type { RecordSlice } from './encoder.ts';
 import type { ExportWatermark, NextOffset, PartitionRange } from './export-watermark.ts';
 import { lengthOf, without } from './exported-rows.ts';
 import { offsetsWithoutRecords } from './offsets-without-records.ts';

@@ -1,6 +1,6 @@
 import type { PartitionLog } from '../../../broker/partition/partition-log.ts';
 import { batchesOf } from '../../../broker/partition/scan-records.ts';
-import type { OffsetRange } from '../../../broker/partition/shares/offset-ranges.ts';
+import type { ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
 import type { LastAttempt } from '../../../broker/partition/shares/share-state.ts';
 import { DEAD_LETTER_HEADER, DEAD_LETTER_PREFIX } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
@@ -20,7 +20,7 @@ export type DeadLetter = LogRecord;
 /** Yields the letters in batches. Ends with a reason if a record cannot be read. */
 export async function* composeLetters(
   { log, groupId, configs, stampMs }: ShareHost,
-  dead: readonly OffsetRange<LastAttempt>[],
+  dead: readonly ValuedRange<LastAttempt>[],
 ): AsyncGenerator<DeadLetter[] | string> {
   const reader = configs()['errors.deadletterqueue.copy.record.enable'] ? new RecordReader(log) : undefined;
   let letters: DeadLetter[] = [];

@@ -1,5 +1,6 @@
+import type { OffsetRange } from '../../../std/offset-range.ts';
+
 /** When the undelivered records arrived. Their timestamps cannot tell, because producers choose them. */
-import type { OffsetSpan } from '../../../broker/partition/shares/offset-ranges.ts';
 
 /** The offsets from the previous mark up to `to` arrived between these two times. */
 interface Mark {
@@ -24,7 +25,7 @@ export class BacklogAge {
     return this.#marks.length;
   }
 
-  note({ from, to }: OffsetSpan, nowMs: number): void {
+  note({ from, to }: OffsetRange, nowMs: number): void {
     while (this.#marks.length > 0 && Math.min(this.#marks[0]!.to, to) <= from) this.#marks.shift();
     const last = this.#marks.at(-1);
     if (to <= (last?.to ?? from)) return;

@@ -1,4 +1,4 @@
-import type { OffsetRange } from '../../../broker/partition/shares/offset-ranges.ts';
+import type { ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
 import type { Lock } from '../record-locks.ts';
 import type { SharePartition } from '../share-partition.ts';
 
@@ -14,7 +14,7 @@ export function runningMs(share: SharePartition): number {
   return oldest === undefined ? 0 : Math.max(0, share.host.stampMs() - oldest.value.sinceMs);
 }
 
-export function oldestLock({ locks: { all } }: SharePartition): OffsetRange<Lock> | undefined {
+export function oldestLock({ locks: { all } }: SharePartition): ValuedRange<Lock> | undefined {
   if (all.length === 0) return undefined;
   return all.reduce((oldest, each) => (each.value.sinceMs < oldest.value.sinceMs ? each : oldest));
 }

@@ -1,8 +1,8 @@
 /** What a leader has seen of one share group's failures and waits, for doctor, the metrics and the console. */
 
-import type { OffsetSpan } from '../../../broker/partition/shares/offset-ranges.ts';
 import type { Settlement } from '../../../broker/partition/shares/settlement.ts';
 import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BacklogAge } from './backlog-age.ts';
 import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
@@ -52,7 +52,7 @@ export class ShareHealth {
   }
 
   /** Gets the offsets that have never been delivered, whenever the log has changed. */
-  noteBacklog(backlog: OffsetSpan): void {
+  noteBacklog(backlog: OffsetRange): void {
     const { clock, state, stampMs } = this.#host;
     this.#backlog.note(backlog, clock.monotonicMs());
     // The state has the partition's time, which can be unknown or outdated.

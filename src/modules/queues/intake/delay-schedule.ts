@@ -10,9 +10,10 @@ import {
   type DelayedJob,
   type Rescheduling,
 } from '../../../broker/partition/shares/delay-block.ts';
-import { type OffsetSpan, spanOf, spansOf } from '../../../broker/partition/shares/offset-ranges.ts';
+import { spanOf, spansOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { Settler } from '../settler.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BlockIndex } from './block-index.ts';
@@ -124,7 +125,7 @@ export class DelaySchedule {
   }
 
   /** Takes the next jobs out of their blocks. They count as the schedule's until {@link didHandOver}. */
-  promote(): Promise<readonly OffsetSpan[]> {
+  promote(): Promise<readonly OffsetRange[]> {
     return this.#inTurn(async () => {
       const { jobs, taken } = this.#nextJobs(this.#host.reachedMs() + AHEAD_MS);
       if (jobs.length === 0) return [];
@@ -299,7 +300,7 @@ export function isDelayed(job: Job): job is Job & DelayedJob {
 }
 
 /** The index must be complete. */
-function blockOf({ from, to }: OffsetSpan, index: BlockIndex): DelayBlock {
+function blockOf({ from, to }: OffsetRange, index: BlockIndex): DelayBlock {
   return { from, to, count: index.length, first: index.at(0), lastMs: index.at(index.length - 1).runAtMs };
 }
 

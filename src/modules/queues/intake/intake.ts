@@ -9,14 +9,9 @@
 
 import TinyQueue from 'tinyqueue';
 import type { DelayedJob } from '../../../broker/partition/shares/delay-block.ts';
-import {
-  type OffsetRange,
-  OffsetRanges,
-  type OffsetSpan,
-  spanOf,
-  spansOf,
-} from '../../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, spanOf, spansOf, type ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
 import { awaitsAttempt, type LastAttempt } from '../../../broker/partition/shares/share-state.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { BatchSource } from '../batch-source.ts';
 import { endOffsetOf, isolationOf, type ListedSupply, type NewJobs, type Supply } from '../new-jobs.ts';
@@ -43,9 +38,9 @@ export interface IntakeOwner {
   /** How many more records the group may hold in memory. */
   room(): number;
   /** Finishes offsets that have no job. */
-  skip(spans: readonly OffsetSpan[]): void;
+  skip(spans: readonly OffsetRange[]): void;
   /** Finishes those of these offsets that wait for another attempt. */
-  skipRetries(spans: readonly OffsetSpan[]): void;
+  skipRetries(spans: readonly OffsetRange[]): void;
   /** Calls {@link Intake.review}, and then wakes the fetches. */
   review(): void;
 }
@@ -66,7 +61,7 @@ export class Intake implements NewJobs {
   readonly #timer: SweepTimer;
   /** The conditions that the background work waits for. */
   readonly #waits = new Map<() => boolean, () => void>();
-  #inherited: { readonly started: OffsetSpan[]; readonly unstarted: OffsetSpan[] } = { started: [], unstarted: [] };
+  #inherited: { readonly started: OffsetRange[]; readonly unstarted: OffsetRange[] } = { started: [], unstarted: [] };
   /** On the monotonic clock. Undefined once the wait is over. */
   #sortingUntilMs: number | undefined;
   #deletedTo: number;
@@ -148,13 +143,13 @@ export class Intake implements NewJobs {
     return this.#owner.room() <= 0 && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
   }
 
-  overlaps(span: OffsetSpan): boolean {
+  overlaps(span: OffsetRange): boolean {
     return this.#lines.parked.overlaps(span) || this.#supplies.some(({ offsets }) => offsets.overlaps(span));
   }
 
   /** Takes the unfinished records that no leader has delivered, and returns the others. */
-  inherit(unfinished: readonly OffsetRange<LastAttempt>[]): readonly OffsetRange<LastAttempt>[] {
-    const isUnstarted = ({ value }: OffsetRange<LastAttempt>): boolean =>
+  inherit(unfinished: readonly ValuedRange<LastAttempt>[]): readonly ValuedRange<LastAttempt>[] {
+    const isUnstarted = ({ value }: ValuedRange<LastAttempt>): boolean =>
       value.outcome === 'released' && value.deliveries === 0;
     const started = unfinished.filter((range) => !isUnstarted(range));
     this.#inherited = { started: this.mode.isOrdered ? [...started] : [], unstarted: unfinished.filter(isUnstarted) };
@@ -177,7 +172,7 @@ export class Intake implements NewJobs {
   }
 
   /** To be called with the settlements that are applied. */
-  didSettle(spans: readonly OffsetSpan[]): void {
+  didSettle(spans: readonly OffsetRange[]): void {
     if (this.mode.isOrdered) for (const span of spans) this.#lines.free(span);
   }
 
@@ -242,7 +237,7 @@ export class Intake implements NewJobs {
   }
 
   /** A job whose record was compacted or deleted could have any key, and another replica may still have that record. */
-  async #endRemoved(gaps: readonly OffsetSpan[]): Promise<void> {
+  async #endRemoved(gaps: readonly OffsetRange[]): Promise<void> {
     const { state, timers, isCurrent } = this.#host;
     while (gaps.some((gap) => state.unfinished.within(gap).some(({ from }) => this.#mayRunAgain(from)))) {
       if (!isCurrent()) throw new IntakeEndedError();
@@ -319,7 +314,7 @@ export class Intake implements NewJobs {
     return offsets.size === 0 || (offsets.size < lookahead && source.hasRoomForSingles);
   }
 
-  #admit(jobs: readonly Job[], gaps: readonly OffsetSpan[]): void {
+  #admit(jobs: readonly Job[], gaps: readonly OffsetRange[]): void {
     if (!this.#host.isCurrent() || this.isOutdated) throw new IntakeEndedError();
     this.dropDeleted();
     for (const job of jobs) if (isDelayed(job)) this.#nearlyDue.push(job);
@@ -356,7 +351,7 @@ export class Intake implements NewJobs {
     for (const span of spansOf(keyless)) offsets.set(span, 0);
   }
 
-  #oldestWith(parked: OffsetSpan | undefined): number {
+  #oldestWith(parked: OffsetRange | undefined): number {
     return Math.min(this.#immediate.offsets.first?.from ?? this.nextOffset, parked?.from ?? this.nextOffset);
   }
 
@@ -372,7 +367,7 @@ export class Intake implements NewJobs {
 }
 
 /** The offsets of markers, aborted records, and records that compaction has removed. */
-function gapsIn(spans: readonly OffsetSpan[], jobs: readonly Job[]): readonly OffsetSpan[] {
+function gapsIn(spans: readonly OffsetRange[], jobs: readonly Job[]): readonly OffsetRange[] {
   const gaps = new OffsetRanges<true>();
   for (const span of spans) gaps.set(span, true);
   for (const span of spansOf(jobs)) gaps.take(span);

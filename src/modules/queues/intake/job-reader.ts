@@ -2,11 +2,12 @@
 import pMap from 'p-map';
 import type { Isolation } from '../../../broker/partition/partition-log.ts';
 import { type RecordVisitor, type Scanned, scanRecords } from '../../../broker/partition/scan-records.ts';
-import { type OffsetSpan, sizeOf } from '../../../broker/partition/shares/offset-ranges.ts';
+import { sizeOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import type { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
 import { encodeRecordBatch, recordAt } from '../../../kafka-protocol/records.ts';
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { sleep } from '../../../std/sleep.ts';
 import type { BatchSource } from '../batch-source.ts';
 import type { ShareHost } from '../share-host.ts';
@@ -44,7 +45,7 @@ export interface ReadStall {
 export class JobReader {
   readonly #host: ShareHost;
   readonly #mode: IntakeMode;
-  readonly #stalls = new Map<OffsetSpan, ReadStall>();
+  readonly #stalls = new Map<OffsetRange, ReadStall>();
 
   constructor(host: ShareHost, mode: IntakeMode) {
     this.#host = host;
@@ -58,7 +59,7 @@ export class JobReader {
   }
 
   /** The first jobs of the span. They are all from between the same two skips of a test's time. */
-  async readFirst(span: OffsetSpan, jobsMax: number): Promise<Scanned & { readonly jobs: readonly Job[] }> {
+  async readFirst(span: OffsetRange, jobsMax: number): Promise<Scanned & { readonly jobs: readonly Job[] }> {
     const { skippedMsAt } = this.#host;
     const jobs: Job[] = [];
     const scanned = await this.#scan(span, READ_BYTES.max, (offset, record) => {
@@ -70,8 +71,8 @@ export class JobReader {
   }
 
   /** The jobs in these clusters, in ascending order. `source` gets copies of delayed ones that have few neighbours. */
-  async readClusters(clusters: readonly (readonly OffsetSpan[])[], source?: BatchSource): Promise<Job[]> {
-    const read = async (spans: readonly OffsetSpan[]): Promise<Job[]> => {
+  async readClusters(clusters: readonly (readonly OffsetRange[])[], source?: BatchSource): Promise<Job[]> {
+    const read = async (spans: readonly OffsetRange[]): Promise<Job[]> => {
       const isSparse = sizeOf(spans) < CLUSTER.denseJobs;
       const jobs: Job[] = [];
       let at = 0;
@@ -89,7 +90,7 @@ export class JobReader {
     return (await pMap(clusters, read, { concurrency: READS_AT_ONCE })).flat();
   }
 
-  async scanAll({ from, to }: OffsetSpan, visit: RecordVisitor): Promise<void> {
+  async scanAll({ from, to }: OffsetRange, visit: RecordVisitor): Promise<void> {
     for (let next = from; next < to; ) {
       const maxBytes = Math.min((to - next) * READ_BYTES.perOffset, READ_BYTES.max);
       next = (await this.#scan({ from: next, to }, maxBytes, visit)).to;
@@ -97,7 +98,7 @@ export class JobReader {
   }
 
   /** Passes over deleted records. */
-  async #scan(span: OffsetSpan, maxBytes: number, visit: RecordVisitor): Promise<Scanned> {
+  async #scan(span: OffsetRange, maxBytes: number, visit: RecordVisitor): Promise<Scanned> {
     const { log, clock, timers, isCurrent } = this.#host;
     const sinceMs = clock.monotonicMs();
     try {
@@ -127,8 +128,8 @@ export class JobReader {
 }
 
 /** Groups ascending spans into those that are read together. */
-export function clustersOf(spans: readonly OffsetSpan[]): OffsetSpan[][] {
-  const clusters: OffsetSpan[][] = [];
+export function clustersOf(spans: readonly OffsetRange[]): OffsetRange[][] {
+  const clusters: OffsetRange[][] = [];
   for (const span of spans) {
     for (let from = span.from; from < span.to; from += CLUSTER.offsetsMax) {
       const to = Math.min(span.to, from + CLUSTER.offsetsMax);

@@ -3,8 +3,9 @@
  * jobs are parked, and the one with the lowest offset follows.
  */
 import TinyQueue from 'tinyqueue';
-import { OffsetRanges, type OffsetSpan, spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { crc32c } from '../../../std/crc32c.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 
 /** The rest of a longer key is hashed. Keys that collide only wait for each other. */
 const KEY_BYTES_MAX = 128;
@@ -72,7 +73,7 @@ export class KeyLines {
   }
 
   /** Passes on the keys of the jobs in the span that have ended. */
-  free(span: OffsetSpan): void {
+  free(span: OffsetRange): void {
     for (const { from, to, value: line } of this.#holders.within(span)) {
       for (let offset = from; offset < to; offset++) {
         if (this.#mayRunAgain(offset)) continue;

@@ -21,9 +21,9 @@
  */
 
 import { entryOf } from '../../../std/entry-of.ts';
+import { rangeAt } from '../../../std/extent-bounds.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
-import { rangeAt } from '../../../std/offset-range.ts';
 import { PromiseCache } from '../../../std/promise-cache.ts';
 import { eraOf } from '../../../std/term-era.ts';
 import { asDamage, BackupDamageError, type BackupFolder } from './backup-folder.ts';

@@ -23,8 +23,8 @@ import type { TimestampAndOffset } from '../../../broker/partition/timestamp-loo
 import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
 import { entryOf } from '../../../std/entry-of.ts';
 import type { Clock } from '../../../std/environment.ts';
+import { positionAt } from '../../../std/extent-bounds.ts';
 import { Histogram } from '../../../std/histogram.ts';
-import { positionAt } from '../../../std/offset-range.ts';
 import { budgetsOf, type WorkBudget, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { ChunkCache } from './chunk-cache.ts';
 import { ExtentIndex } from './extent-index.ts';

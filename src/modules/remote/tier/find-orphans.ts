@@ -5,9 +5,9 @@ import {
   type TieredName,
   tieredFolder,
 } from '../../../broker/partition/tier/tiered-extent.ts';
+import { rangeAt } from '../../../std/extent-bounds.ts';
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
-import { rangeAt } from '../../../std/offset-range.ts';
 import { PromiseCache } from '../../../std/promise-cache.ts';
 import type { ListReader } from './list-reader.ts';
 

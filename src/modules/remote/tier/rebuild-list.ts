@@ -21,10 +21,10 @@ import {
 } from '../../../broker/partition/tier/tiered-extent.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { entryOf } from '../../../std/entry-of.ts';
+import type { ExtentBounds } from '../../../std/extent-bounds.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { listPages } from '../../../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../../../std/object-store.ts';
-import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import { encodeTieredList, NOT_NOTED } from './tiered-list.ts';
 
@@ -86,7 +86,7 @@ export async function rebuildList(source: RebuildSource, lost: LostList, isDryRu
 }
 
 /** The extents that reach `to` without a hole. */
-export function lastRun<Range extends OffsetRange>(extents: readonly Range[], to: number): readonly Range[] {
+export function lastRun<Range extends ExtentBounds>(extents: readonly Range[], to: number): readonly Range[] {
   return extents.slice(extents.findLastIndex(({ next }, at) => next !== (extents[at + 1]?.base ?? to)) + 1);
 }
 

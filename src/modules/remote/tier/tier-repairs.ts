@@ -15,9 +15,9 @@ import {
 } from '../../../broker/partition/tier/tiered-extent.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import type { Environment } from '../../../std/environment.ts';
+import { rangeAt } from '../../../std/extent-bounds.ts';
 import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
-import { rangeAt } from '../../../std/offset-range.ts';
 import type { Pace } from '../../../std/pace.ts';
 import type { BucketProblems } from './bucket-problems.ts';
 import { findAbsent } from './find-absent.ts';

@@ -6,6 +6,7 @@ import type { NamedHole } from '../../../../src/admin-api/restore.ts';
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
+import type { OffsetRange } from '../../../../src/std/offset-range.ts';
 import { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
@@ -14,7 +15,7 @@ import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
 import type { Workload } from '../workload.ts';
 import { COMBINED, type CombinedPlan } from './combined-plan.ts';
 import { FeatureSwitch } from './feature-switch.ts';
-import { KeyedHistory, type OffsetRange } from './keyed-history.ts';
+import { KeyedHistory } from './keyed-history.ts';
 import { KeyedProducers } from './keyed-producers.ts';
 import { readCommitted } from './read-committed.ts';
 
@@ -82,8 +83,8 @@ export class CombinedTopic implements Workload {
     const client = this.#newClient();
     for (const [partition, history] of this.#histories.entries()) {
       const view = await readCommitted(client, COMBINED, partition);
-      const isCut = view.start > 0 && !this.features.mayHaveLeftBucket;
-      const flaw = isCut ? `begins at offset ${view.start}` : history.flawOfView(view, view.records);
+      const isCut = view.from > 0 && !this.features.mayHaveLeftBucket;
+      const flaw = isCut ? `begins at offset ${view.from}` : history.flawOfView(view, view.records);
       if (flaw !== undefined) throw new Violation(`${COMBINED}-${partition} ${flaw}`);
     }
     client.close();

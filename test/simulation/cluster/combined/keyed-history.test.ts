@@ -14,7 +14,7 @@ it('KeyedHistory finds a key that is lost, stale or no longer deleted', () => {
   const all = recordsIn(batch);
   const flawOf = (...offsets: number[]): string | undefined =>
     history.flawOfView(
-      { start: 0, end: 4 },
+      { from: 0, to: 4 },
       offsets.map((offset) => all[offset]!),
     );
   expect([flawOf(0, 1, 2, 3), flawOf(1, 3), flawOf(1)]).toEqual([undefined, undefined, undefined]);
@@ -32,7 +32,7 @@ it('KeyedHistory lets only a restored topic compact past a transaction that was 
     }),
   );
   for (const [offset, batch] of batches.entries()) history.add(offset, batch);
-  const range = { start: 0, end: 3 };
+  const range = { from: 0, to: 3 };
   expect(history.flawOfStored(range, batches[2]!, true)).toBeUndefined();
   expect(history.flawOfStored(range, batches[0]!, true)).toMatch('has the value of offset 0 for key a');
   expect(history.flawOfStored(range, batches[2]!, false)).toMatch('has no value for key a');

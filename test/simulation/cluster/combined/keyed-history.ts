@@ -4,6 +4,7 @@ import { isAbortMarker } from '../../../../src/broker/partition/transactions/con
 import { iterateBatches, RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/records.ts';
 import { crc32c } from '../../../../src/std/crc32c.ts';
+import type { OffsetRange } from '../../../../src/std/offset-range.ts';
 
 interface Transaction {
   /** The offset of its marker. */
@@ -16,11 +17,6 @@ interface Written {
   /** Undefined: a tombstone. */
   readonly checksum: number | undefined;
   readonly transaction: Transaction | undefined;
-}
-
-export interface OffsetRange {
-  readonly start: number;
-  readonly end: number;
 }
 
 export class KeyedHistory {
@@ -68,14 +64,14 @@ export class KeyedHistory {
    * compacts by itself, up to `restored.compactedTo`, and that removes the transactions that the restore aborted.
    */
   flawOfBatches(
-    { start, end }: OffsetRange,
+    { from, to }: OffsetRange,
     batches: Uint8Array,
-    restored = { compactedTo: 0, end },
+    restored = { compactedTo: 0, end: to },
   ): string | undefined {
     const records = recordsIn(batches);
     const found = new Set(records.map(({ offset }) => offset));
     for (const [offset, written] of this.#written) {
-      if (offset < start || offset >= end || found.has(offset)) continue;
+      if (offset < from || offset >= to || found.has(offset)) continue;
       if (offset < restored.compactedTo && isOpenAt(written, restored.end)) continue;
       if (!this.mayBeGone(offset, Math.max(this.compactedTo, restored.compactedTo))) return `lacks offset ${offset}`;
     }
@@ -86,20 +82,20 @@ export class KeyedHistory {
    * Like {@link flawOfView}, for batches as they are stored: with aborted records, and with open transactions. A
    * restored topic has aborted those, so it is read and compacted up to its end.
    */
-  flawOfStored({ start, end }: OffsetRange, batches: Uint8Array, isRestored: boolean): string | undefined {
-    const open = [...this.#written].find(([offset, written]) => offset < end && isOpenAt(written, end));
-    const stable = isRestored || open === undefined ? end : open[0];
-    const counts = (written: Written): boolean => isCommitted(written) && !isOpenAt(written, end);
+  flawOfStored({ from, to }: OffsetRange, batches: Uint8Array, isRestored: boolean): string | undefined {
+    const open = [...this.#written].find(([offset, written]) => offset < to && isOpenAt(written, to));
+    const stable = isRestored || open === undefined ? to : open[0];
+    const counts = (written: Written): boolean => isCommitted(written) && !isOpenAt(written, to);
     const records = recordsIn(batches).filter(({ offset }) => {
       const written = this.#written.get(offset);
-      return offset >= start && offset < stable && (written === undefined || counts(written));
+      return offset >= from && offset < stable && (written === undefined || counts(written));
     });
-    return this.flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, counts);
+    return this.flawOfRecords(records) ?? this.#flawOfKeys({ from, to: stable }, records, counts);
   }
 
   /**
    * Checks a read_committed consumer's view of a range. Each key must end with its last value, and a deleted key must
-   * stay deleted. A transaction that was committed after `end` must be complete or absent. A key's last record may
+   * stay deleted. A transaction that was committed after the range must be complete or absent. A key's last record may
    * be absent if a restore has reported its transaction as `unknown`.
    */
   flawOfView(
@@ -114,7 +110,7 @@ export class KeyedHistory {
     if (aborted !== -1) return `has offset ${records[aborted]!.offset}, which was not committed`;
     const seen = new Set(read.map(({ transaction }) => transaction));
     const counts = (written: Written): boolean =>
-      isCommitted(written) && (!isOpenAt(written, range.end) || seen.has(written.transaction));
+      isCommitted(written) && (!isOpenAt(written, range.to) || seen.has(written.transaction));
     return this.#flawOfKeys(range, records, counts, unknown);
   }
 
@@ -133,7 +129,7 @@ export class KeyedHistory {
   }
 
   #flawOfKeys(
-    { start, end }: OffsetRange,
+    { from, to }: OffsetRange,
     records: readonly LogRecord[],
     counts: (written: Written) => boolean,
     unknown: readonly UnknownOutcome[] = [],
@@ -141,7 +137,7 @@ export class KeyedHistory {
     const expected = new Map<string, number | undefined>();
     const isExcused = new Map<string, boolean>();
     for (const [offset, written] of this.#written) {
-      if (offset < start || offset >= end || !counts(written)) continue;
+      if (offset < from || offset >= to || !counts(written)) continue;
       expected.set(written.key, written.checksum === undefined ? undefined : offset);
       const isReported = unknown.some(({ from, to }) => from <= offset && offset < to);
       isExcused.set(written.key, isReported && written.transaction !== undefined);
@@ -154,7 +150,7 @@ export class KeyedHistory {
         values.get(key) === undefined ? 'no value' : `the value of offset ${values.get(key)}`,
       );
       if (has !== needs && !isExcused.get(key))
-        return `has ${has} for key ${key} instead of ${needs} (offsets ${start} to ${end})`;
+        return `has ${has} for key ${key} instead of ${needs} (offsets ${from} to ${to})`;
     }
     return undefined;
   }

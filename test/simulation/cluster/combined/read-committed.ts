@@ -3,8 +3,9 @@ import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { listOffsetsApi } from '../../../../src/kafka-protocol/messages/list-offsets.ts';
 import { iterateBatches } from '../../../../src/kafka-protocol/record-batch.ts';
 import type { LogRecord } from '../../../../src/kafka-protocol/records.ts';
+import type { OffsetRange } from '../../../../src/std/offset-range.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
-import { type OffsetRange, recordsIn } from './keyed-history.ts';
+import { recordsIn } from './keyed-history.ts';
 
 const [LATEST, EARLIEST] = [-1, -2];
 const FETCH_BYTES = 50_000;
@@ -64,5 +65,5 @@ export async function readCommitted(client: VirtualClient, topic: string, partit
     if (position >= end) end = await offsetAt(LATEST);
   }
   leader.close();
-  return { start, end: position, records: records.filter(({ offset }) => offset >= start) };
+  return { from: start, to: position, records: records.filter(({ offset }) => offset >= start) };
 }

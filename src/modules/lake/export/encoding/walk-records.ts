@@ -9,8 +9,9 @@ import { canDecompress, decompress } from '../../../../kafka-protocol/compressio
 import { ProtocolError } from '../../../../kafka-protocol/protocol-error.ts';
 import { boundedTime, RECORD_BATCH_HEADER_BYTES, RecordBatch } from '../../../../kafka-protocol/record-batch.ts';
 import { RecordCursor } from '../../../../kafka-protocol/record-cursor.ts';
+import type { OffsetRange } from '../../../../std/offset-range.ts';
 import { BATCH_BYTES_MAX } from '../../../../std/size-limits.ts';
-import type { EncodeTask, OffsetRange, RecordSlice, Reject, UnreadableBatch } from '../encoder.ts';
+import type { EncodeTask, RecordSlice, Reject, UnreadableBatch } from '../encoder.ts';
 import { rejectFingerprint } from '../reject-fingerprint.ts';
 import { boundedTableTime } from './time-unit.ts';
 
