@@ -79,7 +79,7 @@ export interface TransportHandlers {
    */
   linkDown(peer: BrokerId, reason: LinkDownReason): void;
   /**
-   * One message (driver/peer-codec.ts). The receiver owns `bytes`. If `checksum` is set, the receiver must verify that
+   * One message (driver/links/peer-codec.ts). The receiver owns `bytes`. If `checksum` is set, the receiver must verify that
    * CRC-32C before using them. Entries need their own checksums anyway, so this way they are read only once.
    */
   message(peer: BrokerId, channel: Channel, bytes: Uint8Array, checksum?: number): void;
@@ -88,7 +88,7 @@ export interface TransportHandlers {
 export interface Transport {
   /** Set once before start. */
   handlers: TransportHandlers;
-  /** Defaults to {@link MESSAGE_BYTES_MAX}. Larger messages are split (driver/message-parts.ts). */
+  /** Defaults to {@link MESSAGE_BYTES_MAX}. Larger messages are split (driver/links/message-parts.ts). */
   readonly messageBytesMax?: number;
   start(): Promise<void>;
   /** Peers to have links with; dials new ones, closes links to removed ones. */

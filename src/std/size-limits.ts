@@ -1,7 +1,7 @@
 /**
  * Size limits across layers. A batch becomes a command, then an entry, then a WAL frame and a peer message. Each limit
  * derives from the previous one, so any accepted batch can be stored and replicated. Large entries are sent in parts
- * (raft/driver/message-parts.ts) and get a WAL segment of their own size, so no broker property affects the limits.
+ * (raft/driver/links/message-parts.ts) and get a WAL segment of their own size, so no broker property affects the limits.
  */
 
 const MIB = 2 ** 20;

@@ -1,7 +1,7 @@
 /** Snapshot transfers repeat while they reduce the lag, and voters do not wait for learners. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Member } from '../../src/raft/core/types.ts';
-import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
+import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';

@@ -1,7 +1,7 @@
 /** Checks Raft's invariants across replicas and restarts, from only what replicas apply, acknowledge and send. */
 
-import { isPart } from '../../src/raft/driver/message-parts.ts';
-import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
+import { isPart } from '../../src/raft/driver/links/message-parts.ts';
+import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import type { Channel } from '../../src/raft/transport.ts';
 import type { ListItem } from './list-state-machine.ts';
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { decodeCatchUpPiece, encodeCatchUpPiece } from '../../src/broker/partition/copy/catch-up-codec.ts';
-import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
+import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';

@@ -1,7 +1,7 @@
 /** On one unbroken link, a leader sends an entry again only after a rejection or a snapshot transfer. */
 import type { AppendEntries } from '../../src/raft/core/types.ts';
-import { isPart, PartialMessage } from '../../src/raft/driver/message-parts.ts';
-import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
+import { isPart, PartialMessage } from '../../src/raft/driver/links/message-parts.ts';
+import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import { Violation } from './raft-oracle.ts';
 import type { LinkWatcher } from './simulated-network.ts';
 

@@ -7,7 +7,7 @@
  * resumes.
  */
 
-import { isPart, sizeOf } from '../../src/raft/driver/message-parts.ts';
+import { isPart, sizeOf } from '../../src/raft/driver/links/message-parts.ts';
 import {
   CHANNEL,
   type Channel,

@@ -8,8 +8,8 @@ import type { WorkBudgets } from '../../std/work-budgets.ts';
 import type { ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { DegradedBy } from '../raft-group.ts';
 import type { Channel, Transport } from '../transport.ts';
-import type { Peer } from './peer.ts';
-import type { PeerItem } from './peer-codec.ts';
+import type { Peer } from './links/peer.ts';
+import type { PeerItem } from './links/peer-codec.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';
 import type { RaftDriverMetrics } from './raft-driver-metrics.ts';
 

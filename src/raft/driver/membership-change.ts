@@ -8,7 +8,7 @@ import { DeadlineTimer } from '../../std/deadline-heap.ts';
 import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
 import type { DriverServices } from './driver-services.ts';
-import { activeReplicas } from './in-sync.ts';
+import { activeReplicas } from './liveness/in-sync.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** The interval for retrying a rejected step and checking the new members' progress. */

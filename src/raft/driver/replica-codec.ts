@@ -3,8 +3,8 @@ import { assert } from '../../std/assert.ts';
 import { type GroupId, logIndex, term } from '../../std/brands.ts';
 import type { Membership } from '../core/types.ts';
 import type { InitialState } from '../raft-group.ts';
+import { WireReader, WireWriter } from './links/wire.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
-import { WireReader, WireWriter } from './wire.ts';
 
 const DESCRIPTOR_VERSION = 1;
 /** Only restored groups have an initial state, which needs feature level 4. */

@@ -7,8 +7,8 @@
  */
 import { type BrokerId, type LogIndex, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { DriverServices } from './driver-services.ts';
-import { hasQuorumWithSpace, inSyncBrokers } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
+import { hasQuorumWithSpace, inSyncBrokers } from './liveness/in-sync.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 interface Withheld {
