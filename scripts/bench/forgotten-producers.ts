@@ -7,7 +7,7 @@ import { type ChildProcess, fork, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Producer } from 'kafkajs';
-import type { Diagnosis } from '../../src/client/diagnose-cluster.ts';
+import type { Diagnosis } from '../../src/client/operations/diagnose-cluster.ts';
 import { builtFile } from '../../test/support/build.ts';
 import { createTopic } from '../../test/support/clients/raw-client.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { deleteGroup } from '../../src/client/groups.ts';
+import { deleteGroup } from '../../src/client/admin/groups.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { createTopic } from '../../src/client/topics.ts';

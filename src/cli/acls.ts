@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Acl, findAcls, namedAcl } from '../client/acls.ts';
+import { type Acl, findAcls, namedAcl } from '../client/admin/acls.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone } from '../client/request-error.ts';
 import { ANY, PATTERN_TYPE } from '../kafka-protocol/acl-codes.ts';

@@ -1,7 +1,7 @@
 import type { Left, NamedHole } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';

@@ -1,6 +1,6 @@
 /** The operand of the commands that act on one broker, or on all brokers of a host. */
 import type { Command } from 'commander';
-import { brokerHosts } from '../client/broker-hosts.ts';
+import { brokerHosts } from '../client/admin/broker-hosts.ts';
 import { readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shellWords } from '../std/command-text.ts';

@@ -4,9 +4,9 @@
  */
 
 import type { Finding } from '../admin-api/finding.ts';
-import { hostsAmong } from '../client/broker-hosts.ts';
+import { hostsAmong } from '../client/admin/broker-hosts.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { type Visit, visitBrokers } from '../client/visit-brokers.ts';
+import { type Visit, visitBrokers } from '../client/operations/visit-brokers.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
 import { VERSION } from '../std/version.ts';
 

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { PLACEMENT } from '../admin-api/placement.ts';
-import { brokerHosts } from '../client/broker-hosts.ts';
+import { brokerHosts } from '../client/admin/broker-hosts.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { counted } from '../std/counted.ts';
 import { LEVEL } from '../std/feature-level.ts';

@@ -1,8 +1,8 @@
 /** Completions for the last word of a command line, from the command definitions or from the cluster. */
 
 import { type Argument, Command, type Option } from 'commander';
+import { listGroups } from '../client/admin/groups.ts';
 import { describeConfigs } from '../client/configs.ts';
-import { listGroups } from '../client/groups.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { ProfileStore } from '../node/profile-store.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';

@@ -1,8 +1,8 @@
 /** `flotilla topics confirm-retention`: ends the pause that follows a restore or a recovery. */
 import type { Command } from 'commander';
 import { type PausedTopic, RECOVERY } from '../admin-api/recovery.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { counted } from '../std/counted.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';

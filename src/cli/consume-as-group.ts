@@ -1,10 +1,10 @@
 /** `flotilla consume --group`. An offset is committed only after standard output has taken the records before it. */
 
 import { once } from 'node:events';
-import type { ReadRange } from '../client/fetched-pieces.ts';
+import type { ReadRange } from '../client/consumer/fetched-pieces.ts';
+import { type Assignment, runGroupMember } from '../client/consumer/run-group-member.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { requireOffsets } from '../client/list-offsets.ts';
-import { type Assignment, runGroupMember } from '../client/run-group-member.ts';
 import { nameOf } from '../client/topic-partition.ts';
 import { counted } from '../std/counted.ts';
 import { consumeRanges, type RangeOptions } from './consume-ranges.ts';

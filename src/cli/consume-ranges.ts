@@ -1,4 +1,4 @@
-import type { ReadRange } from '../client/fetched-pieces.ts';
+import type { ReadRange } from '../client/consumer/fetched-pieces.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { type Isolation, type OffsetSpec, requireOffsets } from '../client/list-offsets.ts';
 import type { TopicPartition } from '../client/topic-partition.ts';

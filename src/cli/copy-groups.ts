@@ -3,9 +3,9 @@
 import pMap from 'p-map';
 import type { GroupPositions, GroupPositionsPart } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
-import { commitOffsets, committedOffsets, GroupHasMembersError } from '../client/group-positions.ts';
+import { commitOffsets, committedOffsets, GroupHasMembersError } from '../client/admin/group-positions.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { nameOf } from '../client/topic-partition.ts';
 
 export interface CopiedGroups {

@@ -1,8 +1,8 @@
 /** `flotilla doctor`: collects the findings of all brokers and prints each once. */
 import type { Command } from 'commander';
 import type { Finding } from '../admin-api/finding.ts';
-import { diagnoseCluster } from '../client/diagnose-cluster.ts';
-import { mergeAlike } from '../client/merge-findings.ts';
+import { diagnoseCluster } from '../client/operations/diagnose-cluster.ts';
+import { mergeAlike } from '../client/operations/merge-findings.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { print, printable, style } from './terminal.ts';

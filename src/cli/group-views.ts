@@ -1,18 +1,18 @@
 /** The output of `flotilla groups list` and `groups describe`. */
 
-import { type CommittedOffset, committedOffsets } from '../client/group-positions.ts';
-import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } from '../client/groups.ts';
-import type { KafkaClient } from '../client/kafka-client.ts';
-import { measureLag, type Position } from '../client/measure-lag.ts';
-import { unlessRejected } from '../client/request-error.ts';
+import { type CommittedOffset, committedOffsets } from '../client/admin/group-positions.ts';
+import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } from '../client/admin/groups.ts';
 import {
   type GroupFailure,
   type SharePosition,
   scheduledIn,
   sharePositions,
   shareReport,
-} from '../client/share-offsets.ts';
-import { shareSettings } from '../client/share-settings.ts';
+} from '../client/admin/share-offsets.ts';
+import { shareSettings } from '../client/admin/share-settings.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { measureLag, type Position } from '../client/operations/measure-lag.ts';
+import { unlessRejected } from '../client/request-error.ts';
 import { byName, nameOf, type TopicPartition } from '../client/topic-partition.ts';
 import { flotillaCommand } from '../std/command-text.ts';
 import { localTime } from './record-line.ts';

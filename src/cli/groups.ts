@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander';
-import { committedOffsets } from '../client/group-positions.ts';
-import { type DescribedGroup, deleteGroup, describeGroup, listGroups } from '../client/groups.ts';
+import { committedOffsets } from '../client/admin/group-positions.ts';
+import { type DescribedGroup, deleteGroup, describeGroup, listGroups } from '../client/admin/groups.ts';
+import { scheduledIn, sharePositions } from '../client/admin/share-offsets.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { measureLag } from '../client/measure-lag.ts';
+import { measureLag } from '../client/operations/measure-lag.ts';
+import { applyReset, planReset, type ResetTarget } from '../client/operations/reset-plan.ts';
 import { RequestError, unlessRejected } from '../client/request-error.ts';
-import { applyReset, planReset, type ResetTarget } from '../client/reset-plan.ts';
-import { scheduledIn, sharePositions } from '../client/share-offsets.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { counted } from '../std/counted.ts';

@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Export, ExportCommit, RejectReason, RewindTarget } from '../admin-api/lake.ts';
 import { describeSplit, LAKE } from '../admin-api/lake.ts';
+import { exportsOf } from '../client/admin/lake.ts';
+import { notExported, runCommand } from '../client/admin/run-command.ts';
 import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { exportsOf } from '../client/lake.ts';
 import { requireOffsets } from '../client/list-offsets.ts';
-import { notExported, runCommand } from '../client/run-command.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { flotillaCommand } from '../std/command-text.ts';

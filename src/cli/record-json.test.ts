@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { recordToJson } from '../client/record-to-json.ts';
+import { recordToJson } from '../client/consumer/record-to-json.ts';
 import { recordFromJson } from './record-json.ts';
 
 it('round-trips any record through one line of JSON', () => {

@@ -1,10 +1,10 @@
 /** Reads ranges of partitions, and writes the records that match to standard output. */
 
 import { bufferOf } from '../client/bytes-as-text.ts';
-import type { ReadRange } from '../client/fetched-pieces.ts';
+import type { ReadRange } from '../client/consumer/fetched-pieces.ts';
+import { recordToJson } from '../client/consumer/record-to-json.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import type { Isolation } from '../client/list-offsets.ts';
-import { recordToJson } from '../client/record-to-json.ts';
 import { orNamesSchema } from '../client/schemas/or-names-schema.ts';
 import { type DecodedPiece, type DecodedRecord, RecordDecoder } from '../client/schemas/record-decoder.ts';
 import type { MessageFlags } from '../client/schemas/topic-schema-configs.ts';
@@ -104,7 +104,7 @@ export class RecordPrinter {
     signal?: AbortSignal,
   ): AsyncGenerator<DecodedPiece & { readonly from: number }> {
     // Imported lazily, so that other commands do not load the codecs.
-    const { readPartitions } = await import('../client/read-partitions.ts');
+    const { readPartitions } = await import('../client/consumer/read-partitions.ts');
     const { isolation, key, contains, topics } = this.#options;
     const sought = key ?? contains;
     const includes = sought && ((records: Buffer) => records.includes(sought));

@@ -1,9 +1,9 @@
 /** `flotilla recover --from-files`: the last resort, which produces the records of bare partition files again. */
 
-import { appendMissing } from '../client/append-missing.ts';
 import type { ConfigChange } from '../client/configs.ts';
 import { expectDelays } from '../client/expect-delays.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { appendMissing } from '../client/operations/append-missing.ts';
 import { byName, nameOf, partitionsOf } from '../client/topic-partition.ts';
 import { createTopic } from '../client/topics.ts';
 import { nodeClock } from '../node/node-time.ts';

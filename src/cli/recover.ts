@@ -1,9 +1,9 @@
 /** `flotilla recover`: shows what each partition may lose, and puts the surviving replicas back into service. */
 import { type Command, Option } from 'commander';
 import { RECOVERY, type RecoveryPlan } from '../admin-api/recovery.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { groupsToRewind, type RecoveryOutcome, recoverCluster } from '../client/recover-cluster.ts';
-import { runCommand } from '../client/run-command.ts';
+import { groupsToRewind, type RecoveryOutcome, recoverCluster } from '../client/operations/recover-cluster.ts';
 import type { WithoutWalOptions } from '../offline-commands/without-wal.ts';
 import { counted } from '../std/counted.ts';
 import { wholeHost } from './broker-or-host.ts';

@@ -1,7 +1,7 @@
 /** The text that `flotilla recover` prints. */
 import type { GroupRecovery, PartitionRecovery } from '../admin-api/recovery.ts';
-import type { RewoundGroup } from '../client/group-rewind.ts';
-import { isLossy, isRecovery, type RecoveryOutcome } from '../client/recover-cluster.ts';
+import type { RewoundGroup } from '../client/operations/group-rewind.ts';
+import { isLossy, isRecovery, type RecoveryOutcome } from '../client/operations/recover-cluster.ts';
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { capital } from '../std/capital.ts';

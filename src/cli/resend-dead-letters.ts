@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
-import type { Resent } from '../client/dead-letters/resend.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import type { Resent } from '../client/operations/dead-letters/resend.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { onInterrupt } from './on-interrupt.ts';
@@ -26,7 +26,7 @@ export function addResendCommand(groups: Command): void {
 
 async function resend(client: KafkaClient, group: string, { execute = false, json }: ResendOptions): Promise<void> {
   // Imported lazily, so that other commands do not load the codecs.
-  const { resendDeadLetters } = await import('../client/dead-letters/resend.ts');
+  const { resendDeadLetters } = await import('../client/operations/dead-letters/resend.ts');
   const interrupt = new AbortController();
   const { signal } = interrupt;
   if (execute) onInterrupt(() => interrupt.abort());

@@ -7,7 +7,7 @@ import {
   planReset,
   type ResetPlan,
   type ResetTarget,
-} from '../client/reset-plan.ts';
+} from '../client/operations/reset-plan.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';

@@ -2,8 +2,8 @@
 
 import type { FoundTopic, RestoredSchemas, TopicRestoreRequest } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';

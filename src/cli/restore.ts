@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import type { FoundCluster } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';

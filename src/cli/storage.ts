@@ -1,7 +1,7 @@
 /** `flotilla storage` changes the files of stopped brokers. Its code is loaded late, as it includes the broker's. */
 import type { Command } from 'commander';
-import { confirmCanDoWithout } from '../client/can-do-without.ts';
 import { isFinalError, type KafkaClient } from '../client/kafka-client.ts';
+import { confirmCanDoWithout } from '../client/operations/can-do-without.ts';
 import type { ClusterCheck } from '../offline-commands/set-aside.ts';
 import type { withStoppedBrokers } from '../offline-commands/stopped-brokers.ts';
 import { messageOf } from '../std/message-of.ts';

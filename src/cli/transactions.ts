@@ -1,6 +1,4 @@
 import type { Command } from 'commander';
-import type { KafkaClient } from '../client/kafka-client.ts';
-import { nameOf, partitionsOf } from '../client/topic-partition.ts';
 import {
   describeProducers,
   describeTransaction,
@@ -8,7 +6,9 @@ import {
   type KnownProducer,
   listTransactions,
   type Transaction,
-} from '../client/transactions.ts';
+} from '../client/admin/transactions.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { nameOf, partitionsOf } from '../client/topic-partition.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from 'commander';
-import { findUsers, type User } from '../client/find-users.ts';
+import { findUsers, type User } from '../client/admin/find-users.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';

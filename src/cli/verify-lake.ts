@@ -1,8 +1,8 @@
 /** `flotilla lake verify`. */
 import type { DuplicateRow, Duplicates, VerifiedPartition } from '../admin-api/lake.ts';
 import { LAKE } from '../admin-api/lake.ts';
+import { runCommand } from '../client/admin/run-command.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { runCommand } from '../client/run-command.ts';
 import { counted } from '../std/counted.ts';
 import { type Column, print, printable, progress, table } from './terminal.ts';
 

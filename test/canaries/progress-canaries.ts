@@ -15,7 +15,7 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     bug: 'Doctor reports a cut link while a restarted broker is still connecting',
     harness: 'story',
     story: 'lateLink',
-    file: 'src/client/diagnose-cluster.ts',
+    file: 'src/client/operations/diagnose-cluster.ts',
     find: 'if (brokenLinks(visits).length === 0) return visits;',
     replace: 'return visits;',
   },

@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { recordFromJson } from '../../src/cli/record-json.ts';
-import { commitOffsets, committedOffsets } from '../../src/client/group-positions.ts';
+import { commitOffsets, committedOffsets } from '../../src/client/admin/group-positions.ts';
+import { readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../src/client/kafka-client.ts';
 import { requireOffsets } from '../../src/client/list-offsets.ts';
 import type { OutgoingRecord } from '../../src/client/outgoing-record.ts';
 import { Producer } from '../../src/client/producer.ts';
-import { readPartitions } from '../../src/client/read-partitions.ts';
 import { RequestError } from '../../src/client/request-error.ts';
 import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ACTIONS } from '../../src/console/actions/actions.ts';

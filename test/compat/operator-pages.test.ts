@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
-import { commitOffsets } from '../../src/client/group-positions.ts';
+import { commitOffsets } from '../../src/client/admin/group-positions.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';
@@ -88,7 +88,7 @@ test('each command in the pages for operators does what they say', async () => {
 
 test('doctor.md lists every finding code', () => {
   const findings = readdirSync(join(DOCS, '../src/broker/findings')).filter((name) => name.endsWith('-findings.ts'));
-  const files = ['client/diagnose-cluster.ts', ...findings.map((name) => `broker/findings/${name}`)];
+  const files = ['client/operations/diagnose-cluster.ts', ...findings.map((name) => `broker/findings/${name}`)];
   const sources = files.map((file) => readFileSync(join(DOCS, '../src', file), 'utf8')).join('\n');
   const codes = sources.match(/(?<=^ +code: .*')[a-z-]+(?=')/gm)!;
   const page = readFileSync(join(DOCS, 'doctor.md'), 'utf8');

@@ -12,7 +12,7 @@ import { CHANGE } from '../../src/broker/cluster/controller/change-client.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { decodePartitionState, decodeProducers } from '../../src/broker/partition/partition-checkpoint.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
-import { runCommand } from '../../src/client/run-command.ts';
+import { runCommand } from '../../src/client/admin/run-command.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
 import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
 import { encodePoint } from '../../src/modules/remote/backup/point.ts';

@@ -1,7 +1,7 @@
 /** The rules of KIP-932 on the wire. The simulation has the faults. */
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { shareReport } from '../../src/client/share-offsets.ts';
+import { shareReport } from '../../src/client/admin/share-offsets.ts';
 import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
-import { commitOffsets } from '../../src/client/group-positions.ts';
+import { commitOffsets } from '../../src/client/admin/group-positions.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';

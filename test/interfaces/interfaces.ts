@@ -16,7 +16,7 @@ import { createClusterSh } from '../../src/bin/local.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
 import { createProgram } from '../../src/cli/program.ts';
-import { recordToJson } from '../../src/client/record-to-json.ts';
+import { recordToJson } from '../../src/client/consumer/record-to-json.ts';
 import { commandsOf, wordsOf } from './command-line.ts';
 import { JsonKeys } from './json-keys.ts';
 import { matchesIn, valuesOfField } from './source-files.ts';

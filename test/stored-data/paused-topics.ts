@@ -1,6 +1,6 @@
 import { RECOVERY } from '../../src/admin-api/recovery.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { runCommand } from '../../src/client/run-command.ts';
+import { runCommand } from '../../src/client/admin/run-command.ts';
 
 export async function readPausedTopics(port: number): Promise<string[]> {
   const options = { bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 };

@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Deletions, readDeletions } from '../../src/broker/salvage/deletions-file.ts';
 import { salvageDirectory } from '../../src/broker/salvage/salvage-directory.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { brokerHosts } from '../../src/client/broker-hosts.ts';
+import { brokerHosts } from '../../src/client/admin/broker-hosts.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';

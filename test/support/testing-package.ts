@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import kafkajs from 'kafkajs';
 import { onTestFinished } from 'vitest';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { commitOffsets } from '../../src/client/group-positions.ts';
+import { commitOffsets } from '../../src/client/admin/group-positions.ts';
 import type * as Testing from '../../src/testing/testing.d.cts';
 import { build, builtFile } from './build.ts';
 

@@ -2,8 +2,8 @@
 import { parse } from 'dot-properties';
 import { httpRegistry } from '../../admin-api/http-registry.ts';
 import { RegistryClient, type SourceContent } from '../../admin-api/registry-client.ts';
+import { readPartitions } from '../../client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { readPartitions } from '../../client/read-partitions.ts';
 import { readRegistry } from '../../client/schemas/read-registry.ts';
 import { readSchemasTopic } from '../../client/schemas/read-schemas-topic.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';

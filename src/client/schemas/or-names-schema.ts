@@ -1,5 +1,5 @@
 import { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
-import type { BatchFilter } from '../fetched-pieces.ts';
+import type { BatchFilter } from '../consumer/fetched-pieces.ts';
 
 /** Widens a filter for stored bytes to the batches that have a record to decode, whose text the filter cannot see. */
 export function orNamesSchema(filter: BatchFilter | undefined): BatchFilter | undefined {

@@ -13,7 +13,7 @@ import {
 import type { Clock } from '../../std/environment.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { SchemaType } from '../../std/schema-source.ts';
-import type { Piece, ReadRecord } from '../fetched-pieces.ts';
+import type { Piece, ReadRecord } from '../consumer/fetched-pieces.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { isRegistryOff, registryOf } from './registry-of.ts';
 import { type MessageFlags, TopicSchemaConfigs } from './topic-schema-configs.ts';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { PLACEMENT } from '../../admin-api/placement.ts';
-import { runCommand } from '../../client/run-command.ts';
+import { runCommand } from '../../client/admin/run-command.ts';
 import { change, INDEX } from './action.ts';
 
 export const BROKER_ACTIONS = {

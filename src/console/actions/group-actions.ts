@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { PartialResendError, resendDeadLetters } from '../../client/dead-letters/resend.ts';
-import { deleteGroup } from '../../client/groups.ts';
-import { applyReset, planReset } from '../../client/reset-plan.ts';
+import { deleteGroup } from '../../client/admin/groups.ts';
+import { PartialResendError, resendDeadLetters } from '../../client/operations/dead-letters/resend.ts';
+import { applyReset, planReset } from '../../client/operations/reset-plan.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { counted, listed, MINUTE_MS, whole } from '../format.ts';
 import { countMoves } from '../records/count-moves.ts';

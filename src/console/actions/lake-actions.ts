@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { LAKE } from '../../admin-api/lake.ts';
+import { runCommand } from '../../client/admin/run-command.ts';
 import { alterConfigs } from '../../client/configs.ts';
-import { runCommand } from '../../client/run-command.ts';
 import { counted, whole } from '../format.ts';
 import { LakeWatch } from '../watch/lake-watch.ts';
 import { change, NAME } from './action.ts';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { transactionOutcomes } from '../../client/transaction-outcomes.ts';
-import { describeProducers, describeTransaction, fenceProducer } from '../../client/transactions.ts';
+import { describeProducers, describeTransaction, fenceProducer } from '../../client/admin/transactions.ts';
+import { transactionOutcomes } from '../../client/consumer/transaction-outcomes.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 

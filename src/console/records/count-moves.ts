@@ -1,4 +1,4 @@
-import { distanceOf, type Move } from '../../client/reset-plan.ts';
+import { distanceOf, type Move } from '../../client/operations/reset-plan.ts';
 import type { Context } from '../context.ts';
 import { sum } from '../sum.ts';
 import { countRecords } from './count-records.ts';

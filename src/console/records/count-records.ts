@@ -1,4 +1,4 @@
-import { readPartitions } from '../../client/read-partitions.ts';
+import { readPartitions } from '../../client/consumer/read-partitions.ts';
 import { RequestError } from '../../client/request-error.ts';
 import type { Context } from '../context.ts';
 import { sum } from '../sum.ts';

@@ -1,8 +1,8 @@
 /** Streams matches as JSON lines, in offset order within each partition. It throws rather than skip an offset. */
-import type { Piece, ReadRecord } from '../../client/fetched-pieces.ts';
-import { recordToJson } from '../../client/record-to-json.ts';
+import type { Piece, ReadRecord } from '../../client/consumer/fetched-pieces.ts';
+import { recordToJson } from '../../client/consumer/record-to-json.ts';
+import { transactionOutcomes } from '../../client/consumer/transaction-outcomes.ts';
 import { nameOf } from '../../client/topic-partition.ts';
-import { transactionOutcomes } from '../../client/transaction-outcomes.ts';
 import type { Context } from '../context.ts';
 import { sum } from '../sum.ts';
 import { readDecoded } from './read-decoded.ts';

@@ -1,5 +1,5 @@
 /** Streams new records. If more arrive than a page can show, it sends the newest and only counts the rest. */
-import type { Piece, ReadRange } from '../../client/read-partitions.ts';
+import type { Piece, ReadRange } from '../../client/consumer/read-partitions.ts';
 import type { Context } from '../context.ts';
 import { Wakeup } from '../wakeup.ts';
 import type { RecordFilter } from './record-filter.ts';

@@ -1,5 +1,5 @@
+import { type ReadOptions, type ReadRange, readPartitions } from '../../client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { type ReadOptions, type ReadRange, readPartitions } from '../../client/read-partitions.ts';
 import { orNamesSchema } from '../../client/schemas/or-names-schema.ts';
 import { type DecodedPiece, RecordDecoder } from '../../client/schemas/record-decoder.ts';
 import { entryOf } from '../../std/entry-of.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fetchedPieces } from '../../client/fetched-pieces.ts';
+import { fetchedPieces } from '../../client/consumer/fetched-pieces.ts';
 import { encodeRecordBatch, type NewRecord } from '../../kafka-protocol/records.ts';
 import { indentJson } from './indent-json.ts';
 import { RecordFilter } from './record-filter.ts';

@@ -1,5 +1,5 @@
 import { bufferOf } from '../../client/bytes-as-text.ts';
-import type { BatchFilter } from '../../client/fetched-pieces.ts';
+import type { BatchFilter } from '../../client/consumer/fetched-pieces.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import { fieldFilter } from './field-filter.ts';

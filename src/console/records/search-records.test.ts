@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { Piece } from '../../client/read-partitions.ts';
+import type { Piece } from '../../client/consumer/read-partitions.ts';
 import { RecordFilter } from './record-filter.ts';
 import type { RecordRow } from './record-row.ts';
 import { type SearchReport, type Span, searchRecords } from './search-records.ts';

@@ -2,7 +2,7 @@
  * Searches partitions window by window, forwards or backwards, and merges the matches by time. Every report lists the
  * remaining ranges, so a paused search resumes without skipping or repeating a record.
  */
-import type { Piece } from '../../client/read-partitions.ts';
+import type { Piece } from '../../client/consumer/read-partitions.ts';
 import { sum } from '../sum.ts';
 import type { RecordFilter } from './record-filter.ts';
 import { type RecordRow, recordRow } from './record-row.ts';

@@ -1,6 +1,6 @@
-import { findAcls } from '../../client/acls.ts';
+import { findAcls } from '../../client/admin/acls.ts';
+import { findUsers } from '../../client/admin/find-users.ts';
 import { describeConfigs } from '../../client/configs.ts';
-import { findUsers } from '../../client/find-users.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';

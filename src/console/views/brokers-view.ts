@@ -1,6 +1,6 @@
 import { PLACEMENT } from '../../admin-api/placement.ts';
-import { hostsAmong } from '../../client/broker-hosts.ts';
-import { runCommand } from '../../client/run-command.ts';
+import { hostsAmong } from '../../client/admin/broker-hosts.ts';
+import { runCommand } from '../../client/admin/run-command.ts';
 import { DISK_WARNING_MS } from '../watch/broker-problems.ts';
 import type { BrokerTrack } from '../watch/broker-track.ts';
 import type { ClusterSnapshot } from '../watch/cluster-watch.ts';

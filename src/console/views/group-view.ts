@@ -1,7 +1,7 @@
-import { describeGroup } from '../../client/groups.ts';
+import { describeGroup } from '../../client/admin/groups.ts';
+import { type GroupFailure, shareReport } from '../../client/admin/share-offsets.ts';
+import { shareSettings } from '../../client/admin/share-settings.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { type GroupFailure, shareReport } from '../../client/share-offsets.ts';
-import { shareSettings } from '../../client/share-settings.ts';
 import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Position } from '../watch/group-track.ts';
 import { groupRow } from './groups-view.ts';

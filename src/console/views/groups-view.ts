@@ -1,4 +1,4 @@
-import { scheduledIn } from '../../client/share-offsets.ts';
+import { scheduledIn } from '../../client/admin/share-offsets.ts';
 import { sum } from '../sum.ts';
 import { LOSS_WARNING_MS } from '../watch/group-problems.ts';
 import { behindOf, type GroupTrack, type Outlook } from '../watch/group-track.ts';

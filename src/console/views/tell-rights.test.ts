@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Acl } from '../../client/acls.ts';
+import type { Acl } from '../../client/admin/acls.ts';
 import { tellRights } from './tell-rights.ts';
 
 const READ = {

@@ -1,5 +1,5 @@
 /** Describes ACLs in sentences, one for all operations that a principal is allowed or denied on a resource. */
-import type { Acl } from '../../client/acls.ts';
+import type { Acl } from '../../client/admin/acls.ts';
 import { entryOf } from '../../std/entry-of.ts';
 
 /** Names are kept separate from the surrounding words, because they may contain anything. */

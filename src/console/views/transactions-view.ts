@@ -1,5 +1,5 @@
+import { listTransactions, type Transaction } from '../../client/admin/transactions.ts';
 import { nameOf } from '../../client/topic-partition.ts';
-import { listTransactions, type Transaction } from '../../client/transactions.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';

@@ -2,7 +2,7 @@
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { hasTrait } from '../../admin-api/finding.ts';
-import { mergeAlike } from '../../client/merge-findings.ts';
+import { mergeAlike } from '../../client/operations/merge-findings.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { counted, DAY_MS, duration, listed } from '../format.ts';

@@ -1,5 +1,5 @@
+import { type ReadRange, readPartitions } from '../../client/consumer/read-partitions.ts';
 import { isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
-import { type ReadRange, readPartitions } from '../../client/read-partitions.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { sum } from '../sum.ts';
 import { brokerProblems } from './broker-problems.ts';

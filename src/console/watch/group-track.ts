@@ -1,4 +1,4 @@
-import type { SharePosition } from '../../client/share-offsets.ts';
+import type { SharePosition } from '../../client/admin/share-offsets.ts';
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
 import { sum } from '../sum.ts';
 import { hourSeries } from './hour-series.ts';

@@ -1,7 +1,7 @@
-import type { CommittedOffset } from '../../client/group-positions.ts';
-import type { ListedGroup } from '../../client/groups.ts';
+import type { CommittedOffset } from '../../client/admin/group-positions.ts';
+import type { ListedGroup } from '../../client/admin/groups.ts';
+import { type SharePosition, sharePositionsIn, startOffsetsIn } from '../../client/admin/share-offsets.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { type SharePosition, sharePositionsIn, startOffsetsIn } from '../../client/share-offsets.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { shareGroupDescribeApi } from '../../kafka-protocol/messages/share-group-describe.ts';
 import { describeShareGroupOffsetsApi } from '../../kafka-protocol/messages/share-group-offsets.ts';

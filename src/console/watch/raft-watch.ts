@@ -5,8 +5,8 @@
 
 import type { CatchUp, ClusterEvent, RaftReport } from '../../admin-api/cluster-event.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
+import { runCommand } from '../../client/admin/run-command.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
-import { runCommand } from '../../client/run-command.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { Context } from '../context.ts';
 import { LatestAnswer } from './latest-answer.ts';

@@ -1,6 +1,6 @@
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';
 import { isKafkajsFetch } from '../../broker/network/known-clients.ts';
-import { assignedPartitions } from '../../client/groups.ts';
+import { assignedPartitions } from '../../client/admin/groups.ts';
 import type { DecodedResponseOf, RequestOf } from '../../kafka-protocol/api.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';

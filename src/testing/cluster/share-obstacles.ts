@@ -1,5 +1,5 @@
 /** Why a wait for a share group goes on. */
-import type { SharePosition } from '../../client/share-offsets.ts';
+import type { SharePosition } from '../../client/admin/share-offsets.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { counted } from '../../std/counted.ts';
 import type { Obstacle } from './wait-until.ts';

@@ -1,8 +1,8 @@
-import { committedOffsets } from '../../client/group-positions.ts';
-import { type DescribedGroup, describeGroup } from '../../client/groups.ts';
+import { committedOffsets } from '../../client/admin/group-positions.ts';
+import { type DescribedGroup, describeGroup } from '../../client/admin/groups.ts';
+import { type SharePosition, sharePositions } from '../../client/admin/share-offsets.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone } from '../../client/request-error.ts';
-import { type SharePosition, sharePositions } from '../../client/share-offsets.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { leaveGroupApi } from '../../kafka-protocol/messages/leave-group.ts';

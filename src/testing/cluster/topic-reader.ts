@@ -1,6 +1,6 @@
+import { readPartitions } from '../../client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { type Isolation, requireOffsets } from '../../client/list-offsets.ts';
-import { readPartitions } from '../../client/read-partitions.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import type { PartitionRecord } from '../messages.ts';
 

@@ -1,6 +1,6 @@
 /** Faults around a gateway: the broker that Metadata names to a kafkajs client as the leader of every partition. */
 import { withClient } from '../../../src/cli/connection-options.ts';
-import { movePartitions } from '../../../src/client/move-partitions.ts';
+import { movePartitions } from '../../../src/client/admin/move-partitions.ts';
 import { electLeadersApi } from '../../../src/kafka-protocol/messages/elect-leaders.ts';
 import { TOPIC } from '../workload/workload.ts';
 import type { NemesisContext } from './nemesis.ts';

@@ -1,6 +1,7 @@
 /** Careless programs use up three limits. Bystanders wait at most 5 s, and doctor connects and names each program. */
-import { diagnoseCluster } from '../../../src/client/diagnose-cluster.ts';
+
 import { KafkaClient } from '../../../src/client/kafka-client.ts';
+import { diagnoseCluster } from '../../../src/client/operations/diagnose-cluster.ts';
 import { TOOL_CLIENT_ID } from '../../../src/kafka-protocol/tool-client-id.ts';
 import { CarelessCheck } from '../cluster/careless/careless-check.ts';
 import { CARELESS_PROPERTIES } from '../cluster/careless/careless-plan.ts';

@@ -1,6 +1,6 @@
 import type { Finding } from '../../../src/admin-api/finding.ts';
-import { diagnoseCluster } from '../../../src/client/diagnose-cluster.ts';
 import { KafkaClient } from '../../../src/client/kafka-client.ts';
+import { diagnoseCluster } from '../../../src/client/operations/diagnose-cluster.ts';
 import { TOOL_CLIENT_ID } from '../../../src/kafka-protocol/tool-client-id.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { StoryCluster } from './story-cluster.ts';

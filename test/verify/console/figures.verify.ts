@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { commitOffsets } from '../../../src/client/group-positions.ts';
+import { commitOffsets } from '../../../src/client/admin/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { sum } from '../../../src/console/sum.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
-import { commitOffsets } from '../../../src/client/group-positions.ts';
+import { commitOffsets } from '../../../src/client/admin/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { beginTransaction } from '../../support/begin-transaction.ts';

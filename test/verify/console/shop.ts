@@ -1,6 +1,6 @@
 /** A sample workload: a shop produces orders, and its billing consumer fails on one of them. */
 import kafkajs from 'kafkajs';
-import { commitOffsets } from '../../../src/client/group-positions.ts';
+import { commitOffsets } from '../../../src/client/admin/group-positions.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';

@@ -1,6 +1,6 @@
 /** Every page in every state. The states are those of a real cluster; nothing in the browser is mocked. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { commitOffsets } from '../../../src/client/group-positions.ts';
+import { commitOffsets } from '../../../src/client/admin/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { registryOf } from '../../../src/client/schemas/registry-of.ts';
 import { createTopic } from '../../../src/client/topics.ts';

@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { Kafka } from 'kafkajs';
 import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
+import { commitOffsets, committedOffsets } from '../../../src/client/admin/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { HOUR_MS } from '../../../src/console/format.ts';

@@ -4,7 +4,7 @@
  * still end up at the first new record.
  */
 
-import { commitOffsets, committedOffsets } from '../../../../src/client/group-positions.ts';
+import { commitOffsets, committedOffsets } from '../../../../src/client/admin/group-positions.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../../src/kafka-protocol/internal-topics.ts';
 import { alterPartitionReassignmentsApi } from '../../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import { Violation } from '../../raft-oracle.ts';

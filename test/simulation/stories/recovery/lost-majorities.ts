@@ -1,7 +1,7 @@
 /** What still runs while `flotilla recover` does, and what its plan says. */
-import { commitOffsets, committedOffsets } from '../../../../src/client/group-positions.ts';
-import { groupsToRewind } from '../../../../src/client/recover-cluster.ts';
-import { type Assignment, runGroupMember } from '../../../../src/client/run-group-member.ts';
+import { commitOffsets, committedOffsets } from '../../../../src/client/admin/group-positions.ts';
+import { type Assignment, runGroupMember } from '../../../../src/client/consumer/run-group-member.ts';
+import { groupsToRewind } from '../../../../src/client/operations/recover-cluster.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';

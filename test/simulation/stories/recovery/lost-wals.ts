@@ -1,6 +1,6 @@
 /** Partition files go back into service without their WAL. */
 import { RUNNING_SALVAGE_FILE } from '../../../../src/broker/salvage/checkpoint-copy.ts';
-import { commitOffsets, committedOffsets } from '../../../../src/client/group-positions.ts';
+import { commitOffsets, committedOffsets } from '../../../../src/client/admin/group-positions.ts';
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { loseWal } from '../../cluster/recovery-operator.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';

@@ -1,9 +1,9 @@
 /** The command line's part in the stories about recoveries. */
 
 import { RECOVERY, type RecoveryPlan } from '../../../../src/admin-api/recovery.ts';
+import { runCommand } from '../../../../src/client/admin/run-command.ts';
 import { KafkaClient } from '../../../../src/client/kafka-client.ts';
-import { type RecoveryOutcome, recoverCluster } from '../../../../src/client/recover-cluster.ts';
-import { runCommand } from '../../../../src/client/run-command.ts';
+import { type RecoveryOutcome, recoverCluster } from '../../../../src/client/operations/recover-cluster.ts';
 import { readCommitted } from '../../cluster/combined/read-committed.ts';
 import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { Violation } from '../../raft-oracle.ts';

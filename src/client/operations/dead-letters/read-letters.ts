@@ -1,0 +1,77 @@
+/** Reads dead letters, and the records that they stand for. */
+import { createHash } from 'node:crypto';
+import { DEAD_LETTER_HEADER, DEAD_LETTER_PREFIX } from '../../../kafka-protocol/dead-letter-headers.ts';
+import type { LogRecord } from '../../../kafka-protocol/records.ts';
+import { textOf } from '../../bytes-as-text.ts';
+import { type Piece, type ReadRange, readPartitions } from '../../consumer/read-partitions.ts';
+import type { KafkaClient } from '../../kafka-client.ts';
+import { requireOffsets } from '../../list-offsets.ts';
+import { nameOf, type TopicPartition } from '../../topic-partition.ts';
+
+export interface Letter extends LogRecord {
+  readonly origin: TopicPartition & { readonly offset: number };
+  /** Duplicates share it. It covers the content, because a topic that is created again reuses its offsets. */
+  readonly identity: string;
+}
+
+const READ_AHEAD = 1000;
+const CLOCK_SKEW_MS = 60_000;
+
+/** The letter without the broker's headers. Undefined for any record that is not a dead letter of this group. */
+export function letterOf(record: LogRecord, group: string): Letter | undefined {
+  const header = (name: keyof typeof DEAD_LETTER_HEADER): string => {
+    const value = record.headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value;
+    return (value && textOf(value)) ?? '';
+  };
+  const topic = header('topic');
+  const partition = header('partition');
+  const offset = header('offset');
+  const place = `${topic} ${partition} ${offset} `;
+  if (header('group') !== group || !/^[\w.-]{1,249} \d{1,9} \d{1,15} $/.test(place)) return undefined;
+  const hash = createHash('sha256');
+  for (const part of [place, record.key, record.value]) hash.update(part ?? '');
+  const origin = { topic, partition: Number(partition), offset: Number(offset) };
+  return { ...withOwnHeaders(record), origin, identity: hash.digest('base64') };
+}
+
+/** Passes over deleted records, but throws for those that cannot be read now. */
+export async function* readWhole(client: KafkaClient, range: ReadRange): AsyncGenerator<Piece> {
+  let position = range.from;
+  for await (const piece of readPartitions(client, [range])) {
+    if (piece.problem === undefined) yield piece;
+    else if (piece.next === position || piece.next > (await requireOffsets(client, [range], 'earliest'))[0]!)
+      throw new Error(piece.problem);
+    position = piece.next;
+  }
+}
+
+export class Payloads {
+  readonly #client: KafkaClient;
+  #piece: Piece | undefined;
+
+  constructor(client: KafkaClient) {
+    this.#client = client;
+  }
+
+  /** The letter's copy of its record, or else the original. Undefined if there is neither. */
+  async of(letter: Letter): Promise<LogRecord | undefined> {
+    const { key, value, headers, origin, timestamp } = letter;
+    if (key !== null || value !== null || headers.length > 0) return letter;
+    if (this.#find(origin) === undefined) {
+      const range = { ...origin, from: origin.offset, to: origin.offset + READ_AHEAD };
+      for await (this.#piece of readWhole(this.#client, range)) break;
+    }
+    const record = this.#find(origin);
+    // A record that is younger than the letter has only taken over the offset.
+    return record && record.timestamp <= timestamp + CLOCK_SKEW_MS ? withOwnHeaders(record) : undefined;
+  }
+
+  #find(origin: Letter['origin']): LogRecord | undefined {
+    if (this.#piece === undefined || nameOf(this.#piece) !== nameOf(origin)) return undefined;
+    return this.#piece.records.find(({ offset }) => offset === origin.offset);
+  }
+}
+
+function withOwnHeaders(record: LogRecord): LogRecord {
+  return { ...record, headers: record.headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_PREFIX)) };
+}
