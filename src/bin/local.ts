@@ -1,6 +1,6 @@
 /** The bundle behind `flotilla local` and cluster.sh. */
 import { Command } from 'commander';
-import { addLocalSubcommands } from '../cli/local.ts';
+import { addLocalSubcommands } from '../cli/run/local.ts';
 import { LOCAL_ACTIONS } from '../local/local-actions.ts';
 import { runProgram } from './run-program.ts';
 

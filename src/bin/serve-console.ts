@@ -3,8 +3,8 @@
 import { fileURLToPath } from 'node:url';
 import { readListenerSecurity } from '../cli/client-properties.ts';
 import { createClient } from '../cli/connection-options.ts';
-import type { ConsoleOptions, RunningConsole } from '../cli/console.ts';
 import { print } from '../cli/terminal.ts';
+import type { ConsoleOptions, RunningConsole } from '../cli/watch/console.ts';
 import { createApp } from '../console/server/create-app.ts';
 import { Sessions } from '../console/server/sessions.ts';
 import { readSite, serveSite } from '../node/http/serve-site.ts';

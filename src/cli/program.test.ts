@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { completeWords } from './complete-words.ts';
 import { EXAMPLES, FIRST_EXAMPLES } from './examples.ts';
 import { createProgram } from './program.ts';
+import { completeWords } from './setup/complete-words.ts';
 
 const below = (command: Command): Command[] => [command, ...command.commands.flatMap(below)];
 const pathOf = (command: Command): string => `${command.parent ? `${pathOf(command.parent)} ` : ''}${command.name()}`;

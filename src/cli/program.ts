@@ -2,31 +2,31 @@
 
 import { Command, Help, type HelpConfiguration, type ParseOptionsResult } from 'commander';
 import { COMMIT, VERSION } from '../std/version.ts';
-import { addAclCommands } from './acls.ts';
-import { addBackupCommands } from './backup.ts';
-import { addClusterCommands } from './cluster.ts';
+import { addAclCommands } from './access/acls.ts';
+import { addUserCommands } from './access/users.ts';
+import { addUpgradeCommand } from './change/upgrade.ts';
 import { COMMAND_GROUPS } from './command-groups.ts';
-import { addCompletionCommands } from './completion.ts';
-import { addConfigCommands } from './configs.ts';
 import { addConnectionOptions, CONNECTION_HEADING } from './connection-options.ts';
-import { addConsoleCommand } from './console.ts';
-import { addConsumeCommand } from './consume.ts';
-import { addDoctorCommand } from './doctor.ts';
+import { addConfigCommands } from './data/configs.ts';
+import { addConsumeCommand } from './data/consume.ts';
+import { addGroupCommands } from './data/groups.ts';
+import { addLakeCommands } from './data/lake.ts';
+import { addProduceCommand } from './data/produce.ts';
+import { addSchemaCommands } from './data/schemas/schemas.ts';
+import { addTopicCommands } from './data/topics.ts';
+import { addTransactionCommands } from './data/transactions.ts';
 import { EXAMPLES, FIRST_EXAMPLES } from './examples.ts';
-import { addGroupCommands } from './groups.ts';
-import { addLakeCommands } from './lake.ts';
-import { addLocalCommand } from './local.ts';
-import { addProduceCommand } from './produce.ts';
-import { addProfileCommands } from './profiles.ts';
-import { addRecoverCommand } from './recover.ts';
-import { addRestoreCommand } from './restore.ts';
-import { addSchemaCommands } from './schemas/schemas.ts';
-import { addStorageCommands } from './storage.ts';
+import { addBackupCommands } from './repair/backup.ts';
+import { addRecoverCommand } from './repair/recover.ts';
+import { addRestoreCommand } from './repair/restore.ts';
+import { addStorageCommands } from './repair/storage.ts';
+import { addLocalCommand } from './run/local.ts';
+import { addCompletionCommands } from './setup/completion.ts';
+import { addProfileCommands } from './setup/profiles.ts';
 import { printError } from './terminal.ts';
-import { addTopicCommands } from './topics.ts';
-import { addTransactionCommands } from './transactions.ts';
-import { addUpgradeCommand } from './upgrade.ts';
-import { addUserCommands } from './users.ts';
+import { addClusterCommands } from './watch/cluster.ts';
+import { addConsoleCommand } from './watch/console.ts';
+import { addDoctorCommand } from './watch/doctor.ts';
 
 /** `runBroker` gets the arguments of flotilla-broker. */
 export function createProgram(runBroker: (...args: readonly string[]) => void): Command {

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { ConsoleBundle, ConsoleOptions } from '../cli/console.ts';
+import type { ConsoleBundle, ConsoleOptions } from '../cli/watch/console.ts';
 
 const CHECK_MS = 5000;
 

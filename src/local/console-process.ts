@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../cli/console.ts';
+import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../cli/watch/console.ts';
 import { builtProgram } from '../node/built-program.ts';
 import type { ClusterFiles } from './cluster-files.ts';
 import { findProcess, inspectProcess, presenceFile } from './process-identity.ts';

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { LocalActions } from '../cli/local.ts';
+import type { LocalActions } from '../cli/run/local.ts';
 import { builtProgram } from '../node/built-program.ts';
 import { makeCerts } from './certs.ts';
 import { parseId, parseNodes, parseProperties } from './cluster-files.ts';

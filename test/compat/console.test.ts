@@ -1,7 +1,7 @@
 /** The console's server on a real broker. Its pages are tested in a browser by `npm run verify -- console`. */
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
-import { recordFromJson } from '../../src/cli/record-json.ts';
+import { recordFromJson } from '../../src/cli/data/record-json.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/admin/group-positions.ts';
 import { readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../src/client/kafka-client.ts';

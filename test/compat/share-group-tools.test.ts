@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PartitionRecovery } from '../../src/admin-api/recovery.ts';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
-import { copyGroups } from '../../src/cli/copy-groups.ts';
+import { copyGroups } from '../../src/cli/repair/copy-groups.ts';
 import { deleteGroup, describeGroup } from '../../src/client/admin/groups.ts';
 import { compressorOf } from '../../src/client/compressor.ts';
 import { alterConfigs } from '../../src/client/configs.ts';

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { ConsoleBundle, RunningConsole } from '../../cli/console.ts';
+import type { ConsoleBundle, RunningConsole } from '../../cli/watch/console.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { advanceTime } from '../cluster/advance-time.ts';

@@ -1,0 +1,77 @@
+import type { Command } from 'commander';
+import { raiseFeatureLevel, readFeatureLevel } from '../../client/feature-level.ts';
+import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
+import { nodeClock, nodeTimers } from '../../node/node-time.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { sleep } from '../../std/sleep.ts';
+import { COMMIT, VERSION } from '../../std/version.ts';
+import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
+import { positiveNumber } from '../option-values.ts';
+import { print } from '../terminal.ts';
+import { viewBrokers } from './broker-views.ts';
+import { localRestartCommand, restartBroker } from './restart-command.ts';
+import { upgradeBrokers } from './rolling-upgrade.ts';
+
+interface UpgradeOptions extends ConnectionOptions {
+  readonly restartCommand?: string;
+  readonly all: boolean;
+  readonly raise: boolean;
+  readonly wait: number;
+}
+
+const POLL_MS = 500;
+/** Short, because restarting brokers do not respond. */
+const POLL_TIMEOUT_S = 5;
+
+export function addUpgradeCommand(program: Command): void {
+  addConnectionOptions(
+    program.command('upgrade').description('restart brokers one at a time until all run the version of this command'),
+  )
+    .option(
+      '--restart-command <COMMAND>',
+      'shell command that restarts a broker, with {host} and {id} placeholders; not needed for a local cluster',
+    )
+    .option('--all', 'restart all brokers, and accept any version afterwards', false)
+    .option('--raise', 'raise the feature level afterwards, which prevents a rollback', false)
+    .option('--wait <SECONDS>', 'how long to wait for each broker to become ready', positiveNumber, 300)
+    .action(upgrade);
+}
+
+async function upgrade(options: UpgradeOptions): Promise<void> {
+  const { brokers, level } = await withClient(options, async (client) => ({
+    brokers: (await client.ask({ api: metadataApi, body: { topics: [] } })).brokers,
+    level: (await readFeatureLevel(client)).before,
+  }));
+  if (!options.all && level > HIGHEST_FEATURE_LEVEL) {
+    throw new Error(
+      `The cluster is at feature level ${level}, but version ${VERSION} supports only up to ${HIGHEST_FEATURE_LEVEL} and cannot read its data`,
+    );
+  }
+  const command = options.restartCommand ?? (await localRestartCommand(brokers.map(({ port }) => port)));
+  // Bootstrap from all brokers, since any of them may be restarting.
+  const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, POLL_TIMEOUT_S) };
+  await withClient(everywhere, async (client) => {
+    const restarted = await upgradeBrokers({
+      version: options.all ? undefined : VERSION,
+      commit: COMMIT,
+      look: () => viewBrokers(client),
+      restart: (broker) => restartBroker(command, broker),
+      say: print,
+      nowMs: () => nodeClock.monotonicMs(),
+      pause: () => sleep(nodeTimers, POLL_MS),
+      waitMs: options.wait * 1000,
+    });
+    if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them anyway, pass --all`);
+    const { before, highest } = await readFeatureLevel(client);
+    if (before >= highest) return;
+    if (!options.raise) {
+      print(
+        `The feature level stays at ${before}, so you can still roll back. To raise it later: flotilla cluster raise`,
+      );
+      return;
+    }
+    const { now, refusal } = await raiseFeatureLevel(client);
+    if (refusal !== undefined) throw new Error(`The feature level stays at ${now}: ${refusal}`);
+    print(`The feature level was raised from ${before} to ${now}: older versions can no longer open this data`);
+  });
+}
