@@ -76,6 +76,14 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   http: ['cluster', 'config', 'limits', 'security'],
   bandwidth: ['calls', 'findings', 'metrics'],
 };
+/** The same for src/client, where `.` is the protocol client. */
+const CLIENT_MAY_IMPORT: Record<string, readonly string[]> = {
+  '.': [],
+  admin: ['.'],
+  consumer: ['.', 'admin'],
+  schemas: ['.', 'consumer'],
+  operations: ['.', 'admin', 'consumer'],
+};
 /** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */
 const TOUCHES_THE_MACHINE = [
   /^src\/node\//,
@@ -165,6 +173,17 @@ describe('source tree', () => {
     expect(brokenRules(files, 'src/broker/', BROKER_MAY_IMPORT)).toEqual([]);
   });
 
+  it('keeps the protocol client independent of what is built on it', () => {
+    expect(brokenRules(files, 'src/client/', CLIENT_MAY_IMPORT)).toEqual([]);
+  });
+
+  it("keeps the operators' operations out of the libraries that run in applications", () => {
+    const targets = files
+      .filter((file) => /^src\/(queue|kafkajs)\//.test(file.path) && !isTest(file))
+      .flatMap(importsOf);
+    expect(targets.filter((target) => target.startsWith('src/client/operations/'))).toEqual([]);
+  });
+
   it('keeps the modules apart', () => {
     expect(brokenRules(files, 'src/modules/', MODULE_MAY_IMPORT)).toEqual([]);
   });
@@ -186,7 +205,7 @@ describe('source tree', () => {
   });
 
   it('allows no import cycle between folders', () => {
-    expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
+    expect([MAY_IMPORT, BROKER_MAY_IMPORT, CLIENT_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
   });
 
   it('gives test brokers all that the broker imports from their lazy libraries', () => {
