@@ -73,10 +73,22 @@ export class JobRunner {
     }
   }
 
+  /** To be called when locks may have been renewed or lost. */
+  review(): void {
+    this.#startSoon();
+  }
+
+  /** The index of the first job that need not wait for a renewal, or -1. */
+  get #nextIndex(): number {
+    if (this.#running.size === this.#concurrency) return -1;
+    const nowMs = this.#machine.clock.monotonicMs();
+    return this.#unstarted.findIndex(([{ isLost, times }]) => isLost || nowMs < times.startByMs);
+  }
+
   /** Each job starts in a callback of its own, which lasts until its handler really waits for something. */
   #startSoon(): void {
     const { clock, timers } = this.#machine;
-    if (this.#isStarting || this.#unstarted.length === 0 || this.#running.size === this.#concurrency) return;
+    if (this.#isStarting || this.#nextIndex < 0) return;
     this.#isStarting = true;
     const finish = (): void => {
       this.#isStarting = false;
@@ -102,10 +114,11 @@ export class JobRunner {
 
   #startNext(): void {
     const { inContext = (_, attempt) => attempt() } = this.#machine;
-    const next = this.#running.size < this.#concurrency ? this.#unstarted.shift() : undefined;
-    if (next === undefined) return;
-    const [lock, record] = next;
+    const index = this.#nextIndex;
+    if (index < 0) return;
+    const [lock, record] = this.#unstarted.splice(index, 1)[0]!;
     if (lock.isLost) return this.#host.wake();
+    lock.hasStarted = true;
     const job = jobOf(this.#options, lock, record);
     const vacate = (): void => {
       this.#running.delete(lock);

@@ -17,6 +17,7 @@ import type { LogRecord } from '../kafka-protocol/records.ts';
 import type { Clock } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import { LeaderLink, type NewClient } from './leader-link.ts';
+import { RENEWAL_MS_MAX, renewalIntervalMs } from './lock-times.ts';
 import type { Membership } from './membership.ts';
 import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
@@ -24,7 +25,6 @@ import type { Routes, Target } from './routes.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;
 const REJECTED_PAUSE_MS = 1000;
-const RENEWAL = { share: 1 / 6, maxMs: 5000 };
 const FETCH_BYTES = 8 * 2 ** 20;
 const INT32_MAX = 2 ** 31 - 1;
 const DEPOSED: readonly number[] = [
@@ -144,7 +144,7 @@ export class LeaderSession {
     const isRenewal = busy.some((locks) =>
       locks.has(({ outcome, times }) => outcome === undefined && times.renewAtMs <= nowMs),
     );
-    const renewUpToMs = isRenewal ? nowMs + this.#renewalMs / 2 : Number.NEGATIVE_INFINITY;
+    const renewUpToMs = isRenewal ? nowMs + renewalIntervalMs(this.#lockMs) / 2 : Number.NEGATIVE_INFINITY;
     const parts = busy
       .map((locks) => ({ locks, batches: locks.nextAcknowledgements(renewUpToMs) }))
       .filter(({ batches }) => batches.length > 0);
@@ -180,20 +180,19 @@ export class LeaderSession {
     return this.targets.map(this.#host.locksOf).filter(({ owner }) => owner !== this);
   }
 
-  get #renewalMs(): number {
-    return this.#host.rules.mayRenew ? Math.min(RENEWAL.share * this.#lockMs, RENEWAL.maxMs) : Infinity;
-  }
-
   /** It leaves time to claim the leases on another connection. */
   get #timeoutMs(): number {
-    return Math.max(REQUEST_TIMEOUT_MS, this.#lockMs - 2 * RENEWAL.maxMs);
+    return Math.max(REQUEST_TIMEOUT_MS, this.#lockMs - 2 * RENEWAL_MS_MAX);
   }
 
-  /** The broker has started the locks at some time between the request and its response. */
   get #terms(): LockTerms {
-    const renewAtMs = this.#sentMs! + this.#renewalMs;
-    const expiresMs = this.#nowMs + this.#lockMs;
-    return { renewAtMs, expiresMs, isLease: this.givesLeases, deliveryLimit: this.#deliveryLimit };
+    return {
+      sentMs: this.#sentMs!,
+      durationMs: this.#lockMs,
+      mayRenew: this.#host.rules.mayRenew,
+      isLease: this.givesLeases,
+      deliveryLimit: this.#deliveryLimit,
+    };
   }
 
   async #request(exchange: () => Promise<unknown>): Promise<void> {
@@ -206,6 +205,7 @@ export class LeaderSession {
   async #open(): Promise<void> {
     await this.#link.connect();
     if (this.isClosed) return;
+    this.#sentMs = this.#nowMs;
     await this.#claim();
     if (!this.givesLeases) {
       // Only closing the session frees the locks of an earlier connection whose end this broker has missed.
@@ -240,7 +240,9 @@ export class LeaderSession {
   }
 
   async #sendFetch(parts: readonly Part[], fetch: Fetch): Promise<Map<PartitionLocks, Fetched>> {
-    const { slots, waitMs, takesSuspect } = fetch;
+    const { slots, takesSuspect } = fetch;
+    // The wait counts against the locks that the fetch brings.
+    const waitMs = Math.min(fetch.waitMs, slots > 0 ? Math.floor(renewalIntervalMs(this.#lockMs)) : Infinity);
     const known = this.#epoch === SHARE_SESSION_EPOCH.open ? new Set<PartitionLocks>() : this.#subscribed;
     const named = new Set(parts.map(({ locks }) => locks));
     const wanted = new Set([...this.#owned, ...named]);
@@ -297,6 +299,7 @@ export class LeaderSession {
           partitionIndex: locks.target.partition,
           acknowledgementBatches: batches,
           claimedRecords: claimed,
+          claimEpoch: (claimed && this.#host.routes.of(locks.target.partition)?.leaderEpoch) ?? -1,
         })),
       }),
     );

@@ -10,7 +10,7 @@ const batch = (baseOffset: number, length: number) =>
     { baseOffset },
   );
 
-const TERMS = { renewAtMs: 0, expiresMs: 1, isLease: false, deliveryLimit: 5 };
+const TERMS = { sentMs: 0, durationMs: 30_000, mayRenew: true, isLease: false, deliveryLimit: 5 };
 
 function acquire(records: Uint8Array, lastOffset: number) {
   const errors: string[] = [];

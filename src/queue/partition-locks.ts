@@ -7,6 +7,7 @@ import { iterateBatches, type RecordBatch } from '../kafka-protocol/record-batch
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
 import { counted } from '../std/counted.ts';
 import { messageOf } from '../std/message-of.ts';
+import { deliveredTimes, type Grant, type LockTimes, renewedTimes } from './lock-times.ts';
 import type { Member } from './membership.ts';
 import type { Target } from './routes.ts';
 
@@ -18,14 +19,8 @@ const NOT_AN_ATTEMPT: Failure = { reason: '', delayMs: 0, isAttempt: false };
 const NO_ZSTD =
   'The worker takes no more jobs, because they are compressed with zstd. Use Node.js 22.15 or later, or install @toondepauw/node-zstd beside the bundle';
 
-/** Both are on the monotonic clock. */
-export interface LockTimes {
-  readonly renewAtMs: number;
-  readonly expiresMs: number;
-}
-
 /** What the leader gives its locks. */
-export interface LockTerms extends LockTimes {
+export interface LockTerms extends Grant {
   readonly isLease: boolean;
   readonly deliveryLimit: number;
 }
@@ -41,7 +36,8 @@ export interface Lock {
   readonly isSuspect: boolean;
   /** It fires the job's signal. */
   readonly controller: AbortController;
-  /** Undefined while the job runs. */
+  hasStarted: boolean;
+  /** Undefined until the job has ended. */
   outcome: Exclude<keyof typeof ACKNOWLEDGE_TYPE, 'renew'> | undefined;
   failure: Failure | undefined;
   isOutcomeSent: boolean;
@@ -102,6 +98,7 @@ export class PartitionLocks {
   /** Returns the jobs. An offset without a record is a gap. */
   acquire({ records, acquiredRecords }: Fetched, terms: LockTerms): [Lock, LogRecord][] {
     const acquired = new Map<number, Lock>();
+    const times = deliveredTimes(terms);
     for (const { firstOffset, lastOffset, deliveryCount: attempt, isSuspect } of acquiredRecords) {
       for (let offset = firstOffset; offset <= lastOffset; offset++)
         acquired.set(offset, {
@@ -112,11 +109,12 @@ export class PartitionLocks {
           isLease: terms.isLease,
           isSuspect,
           controller: new AbortController(),
+          hasStarted: false,
           outcome: 'gap',
           failure: undefined,
           isOutcomeSent: false,
           isLost: false,
-          times: terms,
+          times,
           lotSize: Infinity,
         });
     }
@@ -153,11 +151,11 @@ export class PartitionLocks {
       .map(({ offset, attempt }) => ({ firstOffset: offset, lastOffset: offset, deliveryCount: attempt }));
   }
 
-  confirmClaim(kept: readonly LockedRange[], times: LockTimes, nowMs: number): void {
+  confirmClaim(kept: readonly LockedRange[], grant: Grant, nowMs: number): void {
     const offsets = new Set(kept.map(({ firstOffset }) => firstOffset));
     this.#isClaiming = false;
     for (const lock of this.#locks.values()) {
-      if (offsets.has(lock.offset)) lock.times = times;
+      if (offsets.has(lock.offset)) lock.times = renewedTimes(lock.times, grant);
       // The acknowledgement was stored, and only its response was lost.
       else if (lock.isOutcomeSent && nowMs < lock.times.expiresMs) this.#locks.delete(lock.offset);
     }
@@ -196,13 +194,13 @@ export class PartitionLocks {
   }
 
   /** One lost lock fails all acknowledgements of its partition, so they are sent again in halves. */
-  confirm(code: number, message: string | null, times: LockTimes): void {
+  confirm(code: number, message: string | null, grant: Grant): void {
     const sent = this.#sent.splice(0);
     if (code === ErrorCode.NONE) {
       for (const [lock, outcome] of sent) {
         if (outcome !== undefined) this.#locks.delete(lock.offset);
         else {
-          lock.times = times;
+          lock.times = renewedTimes(lock.times, grant);
           lock.lotSize = Infinity;
         }
       }
@@ -215,10 +213,7 @@ export class PartitionLocks {
   }
 
   expire(nowMs: number): void {
-    this.lose(
-      'It was not renewed in time',
-      ({ outcome, times }) => nowMs >= times.expiresMs + (outcome === undefined ? 0 : OUTCOME_KEPT_MS),
-    );
+    this.lose('It was not renewed in time', (lock) => nowMs >= lock.times.expiresMs + keptMs(lock));
   }
 
   lose(reason: string, matches: (lock: Lock) => boolean = () => true): void {
@@ -259,6 +254,12 @@ export class PartitionLocks {
     if (lacksCodec) this.#holder.giveUp(new Error(NO_ZSTD));
     else this.#holder.report(new Error(reason));
   }
+}
+
+/** How long a lock is kept after its time. While no handler runs, it is safe to wait for the leader's verdict. */
+function keptMs({ outcome, hasStarted, times }: Lock): number {
+  if (outcome !== undefined) return OUTCOME_KEPT_MS;
+  return hasStarted ? 0 : times.durationMs;
 }
 
 function isSame(some: Failure | undefined, other: Failure | undefined): boolean {

@@ -210,6 +210,7 @@ export class QueueWorker {
     this.#isAwake = true;
     this.#machine.timers.soon(() => {
       this.#isAwake = false;
+      this.#runner.review();
       this.#reviewSessions();
       divideSlots([...this.#sessions.values()], {
         vacant: this.#phase === 'running' ? this.#runner.vacant : 0,

@@ -14,6 +14,7 @@ import { HOST_CANARIES } from './host-canaries.ts';
 import { INTAKE_CANARIES } from './intake-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
+import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
@@ -1832,6 +1833,7 @@ export const CANARIES: readonly Canary[] = [
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
+  ...LEASE_CANARIES,
   ...INTAKE_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,

@@ -133,8 +133,8 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'realHandlers',
     file: `${FOLDER}/share-partition.ts`,
-    find: "else this.#put(this.locks, range, { memberId, deliveries, kind: 'inherited', isSuspect, sinceMs });",
-    replace: 'else this.#makeReady(range, deliveries - 1, false);',
+    find: 'else this.#put(this.locks, range, inherited(range.value));',
+    replace: 'else this.#makeReady(range, range.value.deliveries - 1, false);',
   },
   {
     name: 'lease-without-margin',
@@ -151,8 +151,8 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'realHandlers',
     file: `${FOLDER}/record-locks.ts`,
-    find: "lock.kind === 'plain' || cause === 'closed'",
-    replace: 'true',
+    find: 'if (endsNow)',
+    replace: 'if (true)',
   },
   {
     name: 'silent-session-closed',
@@ -178,8 +178,8 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'jobEndsInOutage',
     file: 'src/queue/partition-locks.ts',
-    find: 'outcome === undefined ? 0 : OUTCOME_KEPT_MS',
-    replace: '0',
+    find: 'return OUTCOME_KEPT_MS',
+    replace: 'return 0',
   },
   {
     name: 'timeout-before-reading',

@@ -36,6 +36,8 @@ const topics = array('0+', {
     }),
     /** All leases that the member knows of. It gives up any others. Only a fetch can claim them. */
     claimedRecords: array('0+', lockedRange, { ...OWN, nullable: '0+', default: null }),
+    /** The leader epoch that the member knew when it made the claim. */
+    claimEpoch: int32('0+', { tag: OWN.tag + 1, default: -1 }),
   }),
 });
 const error = { errorCode: int16('0+'), errorMessage: text('0+', { nullable: '0+', default: null }) };

@@ -1,10 +1,13 @@
 /**
  * The locked records of one share group on one partition. Each way in which a lock ends gives a settlement. The lock of
  * a queue worker is a lease: it is replicated, and outlasts a change of leader or of connection.
+ *
+ * A lock that holds a key never ends before the time that its member was promised, unless the member gives it up.
  */
 import type { ShareConfigs } from '../../broker/config/share-configs.ts';
 import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
+import type { LastAttempt } from '../../broker/partition/shares/share-state.ts';
 import { limitedReason } from '../../kafka-protocol/dead-letter-headers.ts';
 import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
@@ -12,11 +15,13 @@ import type { Acknowledgement } from './acknowledgements.ts';
 import { isExhausted } from './retry-rules.ts';
 import type { ShareHost } from './share-host.ts';
 
-/** How long a worker has to claim its leases on a new connection. The jobs of a crashed one wait this long. */
+/** How long a worker has to claim its leases on a new connection. The unordered jobs of a crashed one wait this long. */
 const RECONNECT_MS = 3000;
 /** Each lease is stored with its member's id. Other clients never claim theirs, so their ids can be cut. */
 export const WORKER_ID_LENGTH_MAX = 64;
 const LEASE_MARGIN_MAX_MS = 10_000;
+/** A lease that holds a key ends this much later than promised, because the worker's timer or clock may be slow. */
+const KEY_GRACE = { fixedMs: 1000, share: 0.02 };
 const INT32_MAX = 2 ** 31 - 1;
 const REASONS = {
   expired: 'The lock expired, because the worker was blocked or unreachable',
@@ -24,7 +29,7 @@ const REASONS = {
   closed: 'The worker closed its session without finishing the job',
 };
 
-/** How a member's session has ended. */
+/** Whether the member has closed its session, or has lost it with its connection or to a limit of the broker. */
 export type Departure = 'closed' | 'disconnected';
 
 export interface NewLock {
@@ -36,6 +41,10 @@ export interface NewLock {
   readonly isSuspect: boolean;
   /** The time of the delivery, on the cluster's clock. */
   readonly sinceMs: number;
+  /** The longest duration that the member may count on. The group's configs may give a shorter one by now. */
+  readonly durationMs?: number;
+  /** The group was ordered by key at some time during the lock. */
+  readonly holdsKey?: boolean;
 }
 
 export interface Lock extends NewLock {
@@ -87,11 +96,29 @@ export class RecordLocks {
     return this.all.some(({ value }) => value.isSuspect && value.memberId === memberId);
   }
 
+  /** Whether the member has leases in the span that it has not claimed from this leader. */
+  hasUnclaimed(memberId: string, span: OffsetRange): boolean {
+    return this.#heldBy(memberId, span).some(({ value }) => value.kind === 'inherited');
+  }
+
   /** Locks the records for a whole duration from now, so no two leaders compare their clocks. */
   set(span: OffsetRange, lock: NewLock): void {
     const { clock, configs } = this.#host;
-    const durationMs = lock.kind === 'plain' ? configs()['share.record.lock.duration.ms'] : leaseMs(configs());
-    this.#locks.set(span, { ...lock, untilMs: clock.monotonicMs() + durationMs, reconnectByMs: Infinity });
+    const isPlain = lock.kind === 'plain';
+    const configuredMs = isPlain ? configs()['share.record.lock.duration.ms'] : leaseMs(configs());
+    const durationMs = Math.max(configuredMs, lock.durationMs ?? 0);
+    const holdsKey = lock.holdsKey || configs()['share.key.ordering.enable'];
+    const graceMs = holdsKey && !isPlain ? KEY_GRACE.fixedMs + KEY_GRACE.share * durationMs : 0;
+    const untilMs = clock.monotonicMs() + durationMs + graceMs;
+    this.#locks.set(span, { ...lock, durationMs, holdsKey, untilMs, reconnectByMs: Infinity });
+  }
+
+  /** The settlement that stores a lease. {@link inherited} reads it. */
+  leased({ from, to, value: { deliveries, memberId, isSuspect } }: Locked): Settlement {
+    const configs = this.#host.configs();
+    const delayMs = configs['share.key.ordering.enable'] ? leaseMs(configs) : -1;
+    const details = { ...NO_DETAILS, memberId: memberId.slice(0, WORKER_ID_LENGTH_MAX), delayMs, isSuspect };
+    return { from, to, outcome: 'leased', deliveries, details };
   }
 
   acknowledge(memberId: string, acknowledgement: Acknowledgement): Settlement[] {
@@ -129,9 +156,10 @@ export class RecordLocks {
     const settlements: Settlement[] = [];
     for (const range of this.#locks.takeWhere((lock) => lock.memberId === memberId)) {
       const { value: lock } = range;
-      if (lock.kind === 'plain' || cause === 'closed') settlements.push(this.#abandoned(range, REASONS[cause]));
+      const endsNow = cause === 'closed' ? lock.kind !== 'lease' : lock.kind === 'plain' && !lock.holdsKey;
+      if (endsNow) settlements.push(this.#abandoned(range, REASONS[cause]));
       // An inherited lease has nothing to do with that connection.
-      else this.#locks.set(range, lock.kind === 'lease' ? { ...lock, reconnectByMs } : lock);
+      else this.#locks.set(range, lock.kind === 'inherited' ? lock : { ...lock, reconnectByMs });
     }
     return settlements;
   }
@@ -149,10 +177,10 @@ export class RecordLocks {
     return this.#locks.within(span).filter(({ value }) => value.memberId === memberId);
   }
 
+  /** Workers count on a whole lease after a claim, even in a group without renewals. */
   #keep(range: ValuedRange<Lock>): void {
     const kind = range.value.kind === 'plain' ? 'plain' : 'lease';
-    if (this.#host.configs()['share.renew.acknowledge.enable']) this.set(range, { ...range.value, kind });
-    else this.#locks.set(range, { ...range.value, kind, reconnectByMs: Infinity });
+    this.set(range, { ...range.value, kind });
   }
 
   #acknowledged(range: Locked, { value: type, failure }: Acknowledgement): Settlement {
@@ -191,15 +219,17 @@ export class RecordLocks {
   }
 }
 
-export function leased({ from, to, value: { deliveries, memberId, isSuspect } }: Locked): Settlement {
-  const details = { ...NO_DETAILS, memberId: memberId.slice(0, WORKER_ID_LENGTH_MAX), isSuspect };
-  return { from, to, outcome: 'leased', deliveries, details };
+/** The lock for a lease that an earlier leader has stored. */
+export function inherited({ deliveries, details, atMs: sinceMs }: LastAttempt): NewLock {
+  const { memberId, isSuspect, delayMs: durationMs } = details;
+  return { memberId, deliveries, kind: 'inherited', isSuspect, sinceMs, durationMs, holdsKey: durationMs >= 0 };
 }
 
 export function returned({ from, to, value: { deliveries, isSuspect } }: Locked, delayMs = 0): Settlement {
   return { from, to, outcome: 'returned', deliveries: deliveries - 1, details: { ...NO_DETAILS, delayMs, isSuspect } };
 }
 
-function endOf({ untilMs, reconnectByMs }: Lock): number {
-  return Math.min(untilMs, reconnectByMs);
+/** A member that has lost its connection may still be running the job. */
+function endOf({ untilMs, reconnectByMs, holdsKey }: Lock): number {
+  return holdsKey ? untilMs : Math.min(untilMs, reconnectByMs);
 }

@@ -120,6 +120,7 @@ function targetsOf({ topics }: ShareAcknowledgeRequest): AcknowledgedTarget[] {
       partition: each.partitionIndex,
       batches: each.acknowledgementBatches,
       claimed: each.claimedRecords,
+      claimEpoch: each.claimEpoch,
     })),
   );
   return Array.from(groupBy(named, keyOf).values(), (same) => ({

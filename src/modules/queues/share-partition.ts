@@ -32,7 +32,7 @@ import {
   RestOfLog,
   type Supply,
 } from './new-jobs.ts';
-import { type Departure, leased, type NewLock, RecordLocks, returned } from './record-locks.ts';
+import { type Departure, inherited, type NewLock, RecordLocks, returned } from './record-locks.ts';
 import { lotSize } from './retry-rules.ts';
 import { Settler } from './settler.ts';
 import type { ShareHost } from './share-host.ts';
@@ -220,7 +220,7 @@ export class SharePartition {
     if (delivery.size === 0) return undefined;
     // Without a lease, the next leader could pass on a key whose job is still running.
     if (isWorker || this.intake?.mode.isOrdered)
-      delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map(leased));
+      delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map((range) => this.locks.leased(range)));
     return delivery;
   }
 
@@ -425,10 +425,9 @@ export class SharePartition {
   /** Puts the records where the replicated state says that they belong. */
   #load(ranges: readonly ValuedRange<LastAttempt>[]): void {
     for (const range of ranges) {
-      const { outcome, deliveries, details, atMs: sinceMs } = range.value;
-      const { memberId, isSuspect } = details;
+      const { outcome } = range.value;
       if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#delayed : this.#dead, range, range.value);
-      else this.#put(this.locks, range, { memberId, deliveries, kind: 'inherited', isSuspect, sinceMs });
+      else this.#put(this.locks, range, inherited(range.value));
     }
     if (ranges.length > 0) this.#sweep.within(this.#delayed.leftMs);
     if (this.#dead.size > 0) this.host.onDeadRecords();

@@ -27,6 +27,8 @@ const NO_LEADER = { leaderId: -1, leaderEpoch: -1 };
 export interface AcknowledgedTarget extends ShareTarget {
   readonly batches: readonly AcknowledgementBatch[];
   readonly claimed: readonly LockedRange[] | null;
+  /** It is -1 if the worker has not named one. */
+  readonly claimEpoch: number;
 }
 
 type PartitionResponse = ShareFetchResponse['responses'][number]['partitions'][number];
@@ -72,13 +74,16 @@ export class ShareRequest {
     // The next ready leader may have the worker's leases.
     if (share === undefined)
       return { errorCode: isWorker ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.INVALID_RECORD_STATE };
+    // The request may be from before the last election, and mean an earlier attempt.
+    if (isWorker && acknowledgements.some((each) => share.locks.hasUnclaimed(memberId, each)))
+      return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     streak.note(acknowledgements);
     const verdict = share.acknowledge(memberId, acknowledgements);
     this.#verdicts.set(share, verdict);
     return verdict;
   }
 
-  async claim(target: ShareTarget, claimed: readonly LockedRange[]): Promise<void> {
+  async claim(target: AcknowledgedTarget, claimed: readonly LockedRange[]): Promise<void> {
     const kept = await this.#keptOf(target, claimed);
     this.report(target, typeof kept === 'number' ? { acknowledgeErrorCode: kept } : { keptRecords: kept });
   }
@@ -93,6 +98,7 @@ export class ShareRequest {
     // Acknowledgements vouch for the leader only if they were made at the moment of the acquisition.
     if (!search.tryNow()) this.#verdicts.clear();
     const acquired = await search.wait(acknowledged);
+    const storedMs = leaseMs(shares.configsOf(this.#session.groupId));
     const [isConfirmed] = await Promise.all([
       Promise.all(acquired.map((each) => this.#isFromLeader(each))),
       acknowledged,
@@ -104,7 +110,9 @@ export class ShareRequest {
     }
     if (!this.#session.isWorker) return;
     const configs = shares.configsOf(this.#session.groupId);
-    this.#worker = { leaseMs: leaseMs(configs), deliveryLimit: deliveryLimit(configs), ...search.remaining() };
+    // If the lock duration has just changed, this leader and the next know different ones.
+    const promisedMs = Math.min(storedMs, leaseMs(configs));
+    this.#worker = { leaseMs: promisedMs, deliveryLimit: deliveryLimit(configs), ...search.remaining() };
   }
 
   response(): ShareFetchResponse {
@@ -127,10 +135,12 @@ export class ShareRequest {
     };
   }
 
-  async #keptOf(target: ShareTarget, claimed: readonly LockedRange[]): Promise<LockedRange[] | ErrorCode> {
+  async #keptOf(target: AcknowledgedTarget, claimed: readonly LockedRange[]): Promise<LockedRange[] | ErrorCode> {
     const { groupId, memberId } = this.#session;
     const log = this.#partitionOf(target);
     if (typeof log === 'number') return log;
+    // A claim that was held up on its way lacks the leases that other leaders have given since.
+    if (target.claimEpoch >= 0 && target.claimEpoch < log.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
     const isAscending = claimed.every(
       (each, at) => each.firstOffset > (claimed[at - 1]?.lastOffset ?? -1) && each.lastOffset >= each.firstOffset,
     );

@@ -22,7 +22,7 @@ test("the heaviest group's session without locks makes room for another group", 
   });
 });
 
-test("a late request on a worker's abandoned connection does not replace its session", () => {
+test("a late request on a worker's abandoned connection does not replace its session", async () => {
   const clock = new SimulatedTime();
   const sessions = new ShareSessions({
     sessionsMax: 4,
@@ -34,4 +34,7 @@ test("a late request on a worker's abandoned connection does not replace its ses
   const session = Object.assign(open(2) as ShareSession, { isWorker: true });
   expect(open(1)).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
   expect(sessions.isOpen(session)).toBe(true);
+  await sessions.close(session, 'disconnected');
+  expect(open(1)).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+  expect(open(3)).toMatchObject({ connectionId: 3 });
 });

@@ -1,4 +1,4 @@
-/** A share session has a member's partitions on this broker. It ends with its connection, and so do its locks. */
+/** A share session has a member's partitions on this broker. It ends with its connection. */
 import { type Holder, heaviestOf, namePattern } from '../../broker/limits/holders.ts';
 import { LimitMeter } from '../../broker/limits/limit-meter.ts';
 import type { DirectConnection, RequestContext } from '../../broker/network/dispatch.ts';
@@ -55,6 +55,8 @@ export class ShareSessions {
   readonly #partitionMeter: LimitMeter;
   readonly #sessions = new Map<string, ShareSession>();
   readonly #watched = new WeakSet<DirectConnection>();
+  /** The connection ids of the latest workers whose sessions have ended. */
+  readonly #departed = new Map<string, number>();
   #partitionCount = 0;
 
   constructor(options: ShareSessionsOptions) {
@@ -88,7 +90,8 @@ export class ShareSessions {
   ): ShareSession | ErrorCode {
     let session = this.#sessions.get(idOf(member));
     // A late claim on an abandoned connection would give up the leases that the worker has got since.
-    if (session?.isWorker && connectionId < session.connectionId) return ErrorCode.SHARE_SESSION_NOT_FOUND;
+    const latestId = session?.isWorker ? session.connectionId : this.#departed.get(idOf(member));
+    if (connectionId < (latestId ?? connectionId)) return ErrorCode.SHARE_SESSION_NOT_FOUND;
     if (epoch === SHARE_SESSION_EPOCH.open) {
       if (session !== undefined) this.#forget(session);
       const holder = `group ${namePattern(member.groupId)}`;
@@ -124,7 +127,7 @@ export class ShareSessions {
     this.#partitionCount += targets.size;
     while (this.#partitionCount > PARTITIONS_MAX) {
       if (this.#makeRoom(session.holder, this.#partitionMeter, BY_PARTITIONS)) continue;
-      void this.close(session);
+      void this.close(session, 'disconnected');
       return false;
     }
     return true;
@@ -145,7 +148,14 @@ export class ShareSessions {
   async close(session: ShareSession, cause: Departure = 'closed'): Promise<void> {
     if (!this.isOpen(session)) return;
     this.#forget(session);
+    if (session.isWorker) this.#noteDeparture(session);
     await this.#options.releaseLocks(session, cause);
+  }
+
+  #noteDeparture(session: ShareSession): void {
+    this.#departed.delete(idOf(session));
+    this.#departed.set(idOf(session), session.connectionId);
+    if (this.#departed.size > this.#options.sessionsMax) this.#departed.delete(this.#departed.keys().next().value!);
   }
 
   #heaviest(measure: Measure): Holder | undefined {

@@ -33,7 +33,10 @@ export interface Details {
   readonly memberId: string;
   /** Why the attempt failed. It is stored only until the dead letter is written. */
   readonly reason: string;
-  /** The delay before the next attempt, or -1 for the group's backoff. */
+  /**
+   * The delay before the next attempt, or -1 for the group's backoff. For a lease that holds a key, it is the lease's
+   * duration.
+   */
   readonly delayMs: number;
   /** The record has one attempt left after its member died or hung, and may have been the cause. */
   readonly isSuspect: boolean;

@@ -16,11 +16,14 @@ export class BrokerClocks {
     this.#hasMajority = voters >= 3;
   }
 
+  get fastestRate(): number {
+    return Math.max(...this.#nodes.map(({ clock }) => clock.rate));
+  }
+
   /** No broker can have had a later time. A broker advances the clock of a silent peer at its own rate. */
   get latestMs(): number {
-    const rate = Math.max(...this.#nodes.map(({ clock }) => clock.rate));
     const offsets = this.#nodes.map(({ clock }) => clock.offsetMaxMs).sort((some, other) => other - some);
-    return this.#timeMs(rate, offsets[Number(this.#hasMajority)]!) + 1;
+    return this.#timeMs(this.fastestRate, offsets[Number(this.#hasMajority)]!) + 1;
   }
 
   /** The slowest of the clocks that are about right. */

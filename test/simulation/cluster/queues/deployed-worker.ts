@@ -1,17 +1,23 @@
 /**
  * A production worker among the model members of a whole-cluster seed, deployed again and again. The seed's faults can
  * last longer than a lock, so only a lease that ends before its time is a violation.
+ *
+ * The ledger checks that a key has one lease at a time. Here, a handler of an ordered group must run only within its
+ * lease, unless its signal has fired or its process is blocked or dead. So no two handlers of one key overlap unawares.
  */
 import type { Settlement } from '../../../../src/broker/partition/shares/settlement.ts';
 import { RejectJobError, RetryJobError } from '../../../../src/queue/job-errors.ts';
 import type { Job } from '../../../../src/queue/queue.d.cts';
 import type { VirtualClient } from '../virtual-client.ts';
+import type { BrokerClocks } from './broker-clocks.ts';
 import type { QueueOracle } from './queue-oracle.ts';
 import { WorkerProcess } from './worker-process.ts';
 
 const TIMEOUT_MS = 4_000;
 const LIFE_MS = 10_000;
 const POLL_MS = 200;
+/** With a faster clock, a broker ends the leases of these seeds before their grace can make up for it. */
+const CLOCK_RATE_MAX = 1.25;
 
 interface Lease {
   readonly atMs: number;
@@ -19,6 +25,8 @@ interface Lease {
   /** The process that runs the job, unless the attempt has failed or was interrupted. */
   holder?: WorkerProcess | undefined;
   hasRun?: true;
+  /** The job's signal, while its handler runs. */
+  signal?: AbortSignal | undefined;
 }
 
 export class DeployedWorker {
@@ -26,10 +34,12 @@ export class DeployedWorker {
   readonly #client: VirtualClient;
   readonly #topic: string;
   readonly #oracle: QueueOracle;
+  readonly #clocks: BrokerClocks;
   /** By partition and offset. */
   readonly #leases = new Map<string, Lease>();
 
-  constructor(client: VirtualClient, topic: string, oracle: QueueOracle) {
+  constructor(client: VirtualClient, topic: string, oracle: QueueOracle, clocks: BrokerClocks) {
+    this.#clocks = clocks;
     this.#client = client;
     this.#topic = topic;
     this.#oracle = oracle;
@@ -55,12 +65,18 @@ export class DeployedWorker {
     }
   }
 
-  async #handle({ topic, partition, offset, attempt }: Job, process: WorkerProcess): Promise<void> {
+  get #mustKeepKeys(): boolean {
+    return this.#oracle.rules.ordersByKey === true && this.#clocks.fastestRate <= CLOCK_RATE_MAX;
+  }
+
+  async #handle({ topic, partition, offset, attempt, signal }: Job, process: WorkerProcess): Promise<void> {
     const name = `${topic}-${partition}`;
     const found = this.#leases.get(`${name} ${offset}`);
     const lease: Lease = found?.attempt === attempt ? found : { atMs: 0, attempt };
     this.#oracle.check(name, offset, (ledger) => (lease.hasRun ? 'runs twice under one lease' : ledger.run(offset)));
-    Object.assign(lease, { hasRun: true, holder: process });
+    if (this.#mustKeepKeys && lease !== found)
+      this.#oracle.check(name, offset, () => 'starts after its lease has ended');
+    Object.assign(lease, { hasRun: true, holder: process, signal });
     try {
       await this.#work(process);
       this.#oracle.check(name, offset, (ledger) => void ledger.send(offset, 'accept'));
@@ -69,6 +85,8 @@ export class DeployedWorker {
       if (error instanceof RejectJobError)
         this.#oracle.check(name, offset, (ledger) => void ledger.send(offset, 'reject'));
       throw error;
+    } finally {
+      lease.signal = undefined;
     }
   }
 
@@ -85,9 +103,11 @@ export class DeployedWorker {
 
   #settled(key: string, { outcome, deliveries }: Settlement): string | undefined {
     const { now } = this.#client.options.time;
-    const { holder, atMs = 0 } = this.#leases.get(key) ?? {};
+    const { holder, signal, atMs = 0 } = this.#leases.get(key) ?? {};
     if (outcome === 'leased') this.#leases.set(key, { atMs: now, attempt: deliveries });
     else this.#leases.delete(key);
+    if (this.#mustKeepKeys && holder?.state === 'running' && signal?.aborted === false)
+      return `is ${outcome} while its handler runs, and before its signal has fired`;
     const isHeld = holder?.state === 'running' && holder.worker?.state === 'running';
     // The lease's margin makes up for the fastest clock.
     const isEarly = isHeld && outcome !== 'accepted' && now - atMs < this.#oracle.rules.lockMs;

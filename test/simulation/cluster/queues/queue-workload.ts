@@ -94,7 +94,9 @@ export class QueueWorkload {
         new ModelShareConsumer({ client: this.#newClient(), memberId: `member-${at}`, topics, oracle, topicOf }),
       );
     if (this.#options.hasWorker && !this.#isDraining)
-      this.#members.push(new DeployedWorker(this.#newClient(), this.#random.pick(topics), oracle));
+      this.#members.push(
+        new DeployedWorker(this.#newClient(), this.#random.pick(topics), oracle, this.#options.clocks),
+      );
     await Promise.all(this.#members.map((member) => member.run()));
   }
 

@@ -16,6 +16,8 @@ export class WorkerProcess {
   /** What the worker has reported, apart from failed attempts. */
   readonly problems: string[] = [];
   requests = 0;
+  /** How long the input takes after it has passed the wire. It may only rise, or the input would be reordered. */
+  inputDelayMs = 0;
   readonly #client: VirtualClientOptions;
   readonly #eventLoop: SimulatedMachineTime;
   /** While it is paused, nothing passes in either direction, not even the end of a connection. */
@@ -134,6 +136,7 @@ export class WorkerProcess {
 
   /** The second step puts the input after the timers that a block has held up. */
   #receive(callback: () => void): void {
-    this.#wire.deliver(() => this.#eventLoop.deliver(() => this.#eventLoop.soon(callback)));
+    const arrive = (): void => this.#eventLoop.deliver(() => this.#eventLoop.soon(callback));
+    this.#wire.deliver(() => (this.inputDelayMs > 0 ? this.#client.time.after(this.inputDelayMs, arrive) : arrive()));
   }
 }

@@ -1,6 +1,7 @@
 import { jobsAddedOnce } from './added-jobs.ts';
 import { grownQueue, resetQueue } from './administered-queues.ts';
 import * as delayedJobs from './delayed-jobs.ts';
+import * as heldKeys from './held-keys.ts';
 import * as orderedJobs from './ordered-jobs.ts';
 import {
   backoffAcrossFailover,
@@ -26,6 +27,7 @@ import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
   ...delayedJobs,
+  ...heldKeys,
   ...orderedJobs,
   backoffAcrossFailover,
   blockedWorker,
