@@ -1089,8 +1089,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'storedDeletions',
     file: 'src/broker/partition/partition.ts',
-    find: 'if (deletions === undefined) respond();',
-    replace: 'if (true) respond();',
+    find: 'deletions.write().then(respond).catch(onFailure);',
+    replace: 'respond();',
   },
   {
     name: 'copied-records-skipped',

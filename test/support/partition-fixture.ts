@@ -159,6 +159,8 @@ export class PartitionFixture {
       ...(this.options.tailBytesMax === undefined ? {} : { tailBytesMax: this.options.tailBytesMax }),
       ...(this.options.filesMax === undefined ? {} : { filesMax: this.options.filesMax }),
       budgets: { ...WORK_SIZES, ...this.options.sizes, filled: () => undefined },
+      whenCopied: (done) => done(),
+      deletions: { writeSoon() {}, async write() {} },
       savesCopies: () => this.options.savesCopies ?? true,
       catchUpFreeBytesMin: this.options.catchUpFreeBytesMin ?? 0,
     });

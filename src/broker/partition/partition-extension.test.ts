@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../test/support/open-test-partition.ts';
 import { PartitionFixture, testBatch } from '../../../test/support/partition-fixture.ts';
 import type { CatchUpStream } from '../../raft/state-machine.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
-import { Partition } from './partition.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
 
 /** Stores named blobs. Each command writes a record, and every third advances the log start. */
@@ -50,13 +50,8 @@ async function withBlobs(options: ConstructorParameters<typeof PartitionFixture>
   const fixture = new PartitionFixture({ ...options, extension });
   await fixture.start();
   const group = new FakeRaftGroup(fixture.stateMachine);
-  const partition = new Partition({
+  const partition = openTestPartition(fixture, {
     group,
-    stateMachine: fixture.stateMachine,
-    resources: fixture.resources,
-    topic: 'orders',
-    topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
-    partition: 3,
     settings: () => ({}) as TopicSettings,
     onLeadershipChanged: () => made.at(-1)!.leaderships++,
   });

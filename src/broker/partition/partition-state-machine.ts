@@ -663,7 +663,7 @@ export class PartitionStateMachine implements StateMachine {
     if (to > this.log.endOffset) return ErrorCode.OFFSET_OUT_OF_RANGE;
     if (to > this.log.startOffset) {
       this.log.moveStart(to);
-      if (this.#extension === undefined) this.#resources.deletions?.writeSoon();
+      if (this.#extension === undefined) this.#resources.deletions.writeSoon();
       this.#tier = this.#tier.moveLogStart(to, this.#index);
       this.#transactions.aborted.forgetBelow(to);
       this.#shares.moveLogStart(to, this.timeMs);
@@ -772,7 +772,7 @@ export class PartitionStateMachine implements StateMachine {
 
   #adopt(state: PartitionState, segments: readonly LogSegment[], index: LogIndex, term: Term): void {
     this.log.reset(state.logStartOffset, state.logEndOffset, new EpochTable(state.epochs), segments);
-    this.#resources.deletions?.writeSoon();
+    this.#resources.deletions.writeSoon();
     this.#producers = decodeProducers(state.producers);
     this.#transactions = PartitionTransactions.decode(state.transactions, this.#producers);
     this.#shares = PartitionShares.decode(state.shares);

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../test/support/open-test-partition.ts';
 import { batchesCommand, PartitionFixture, splitBatches, testBatch } from '../../../test/support/partition-fixture.ts';
 import { Codec } from '../../kafka-protocol/compression.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -11,10 +12,8 @@ import { LEVEL } from '../../std/feature-level.ts';
 import { SILENT_LOG } from '../../std/log.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
-import { Partition, type PartitionOptions } from './partition.ts';
+import type { Partition } from './partition.ts';
 import type { ProduceOptions, ProduceResult, ReadResult } from './partition-log.ts';
-import { answerRecompression } from './recompression/recompression-calls.ts';
-import { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import { RetentionHold } from './retention-hold.ts';
 import { encodeTransactionalHeader } from './transactions/transaction-command.ts';
@@ -61,17 +60,11 @@ beforeEach(async () => {
   partition = openPartition();
 });
 
-function openPartition(restored?: RestoredRecords, more: Partial<PartitionOptions> = {}): Partition {
-  return new Partition({
-    ...more,
+function openPartition(restored?: RestoredRecords): Partition {
+  return openTestPartition(fixture, {
     hold,
     restored,
     group,
-    stateMachine: fixture.stateMachine,
-    resources: fixture.resources,
-    topic: 'orders',
-    topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
-    partition: 3,
     settings: () => settings,
     producerIdExpirationMs: 5_000,
     featureLevel: () => featureLevel,
@@ -113,9 +106,6 @@ describe('produce', () => {
   });
 
   it("stores a batch with the topic's codec only from the feature level on, and stamps it afterwards", async () => {
-    const thread = { call: answerRecompression, async close() {} };
-    const recompressor = new Recompressor(thread, { ...fixture.resources, log: SILENT_LOG });
-    partition = openPartition(undefined, { recompressor });
     settings = { ...SETTINGS, timestampType: 'LogAppendTime', compression: { type: 'gzip', level: 1 } };
     for (const level of [LEVEL.recompression - 1, LEVEL.recompression]) {
       featureLevel = level;
@@ -145,7 +135,7 @@ describe('produce', () => {
     expect(partition.metrics).toMatchObject({ recordsIn: 2, batchesDuplicate: 1, batchesRejected: 1 });
   });
 
-  it('rejects what Kafka rejects, before proposing', () => {
+  it('rejects what Kafka rejects, before proposing', async () => {
     settings = { ...SETTINGS, timestampAfterMaxMs: 1_000 };
     const late = testBatch({ timestampMs: fixture.time.wallMs() + 5_000 });
     const corrupt = Buffer.from(testBatch());
@@ -165,12 +155,11 @@ describe('produce', () => {
     for (const [records, errorCode] of cases) {
       expect(produce(records).result).toMatchObject({ errorCode, baseOffset: -1 });
     }
-    expect(
-      produce(testBatch({ options: { compression: { codec: 4, compress: (bytes) => bytes } } }), { apiVersion: 6 })
-        .result,
-    ).toMatchObject({
-      errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+    const zstd = produce(testBatch({ options: { compression: { codec: 4, compress: (bytes) => bytes } } }), {
+      apiVersion: 6,
     });
+    await fixture.time.runUntilTrue(() => zstd.result !== undefined, 1_000);
+    expect(zstd.result).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE });
     expect(group.proposals).toEqual([]);
   });
 
@@ -514,13 +503,8 @@ describe('read', () => {
     fixture.platter.kill(fixture.platter.random);
     await fixture.start(checkpoint);
     group = new FakeRaftGroup(fixture.stateMachine);
-    partition = new Partition({
+    partition = openTestPartition(fixture, {
       group,
-      stateMachine: fixture.stateMachine,
-      resources: fixture.resources,
-      topic: 'orders',
-      topicId: 'x',
-      partition: 3,
       settings: () => settings,
     });
     expect(Buffer.concat((await read(0)).records).equals(expected)).toBe(true);
@@ -578,6 +562,7 @@ describe('the log start', () => {
     partition.moveLogStart(offset(3), (errorCode) => answers.push(errorCode));
     expect(partition.logStartOffset).toBe(0);
     group.commit();
+    await turn();
     partition.moveLogStart(offset(7), (errorCode) => answers.push(errorCode));
     expect(answers).toEqual([0, ErrorCode.OFFSET_OUT_OF_RANGE]);
     expect(partition.logStartOffset).toBe(3);

@@ -4,12 +4,7 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import {
-  type BadRecord,
-  type Inspection,
-  type InspectionLimits,
-  inspectBatch,
-} from '../../kafka-protocol/inspect-batch.ts';
+import type { BadRecord, Inspection, InspectionLimits } from '../../kafka-protocol/inspect-batch.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts';
@@ -52,7 +47,7 @@ import type { ColdWaiter } from './tier/cold-reader.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
-import { TieredLog } from './tier/tiered-log.ts';
+import type { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
 import {
   type AskTransaction,
@@ -71,6 +66,8 @@ export interface PartitionMetrics extends ProduceMetrics {
 
 /** After a restore, how long consumers get to discover that their position is beyond the log end. */
 const CONSUMERS_RETURN_MS = 10 * 60_000;
+
+/** None is optional, because a forgotten safeguard would compile and then delete records. */
 export interface PartitionOptions {
   readonly group: RaftGroup;
   readonly stateMachine: PartitionStateMachine;
@@ -81,32 +78,29 @@ export interface PartitionOptions {
   readonly partition: number;
   readonly settings: () => TopicSettings;
   /** producer.id.expiration.ms */
-  readonly producerIdExpirationMs?: number;
-  readonly producerBudget?: MeteredBudget | undefined;
-  /** The committed feature level. Defaults to 1. */
-  readonly featureLevel?: () => number;
+  readonly producerIdExpirationMs: number;
+  readonly producerBudget: MeteredBudget;
+  /** The committed feature level. */
+  readonly featureLevel: () => number;
   /** Without it, retention does not wait for the Iceberg export. */
-  readonly hold?: RetentionHold;
+  readonly hold: RetentionHold | undefined;
   /** What retention.future.timestamps=auto means for this topic. */
-  readonly expiresFutureTimestamps?: boolean | undefined;
-  /** Without it, only local records are readable. */
-  readonly records?: TieredLog;
-  /** Without it, the settings count as current. */
-  readonly confirmSettings?: ConfirmSettings;
-  readonly isRetentionPaused?: () => boolean;
+  readonly expiresFutureTimestamps: boolean;
+  readonly records: TieredLog;
+  readonly confirmSettings: ConfirmSettings;
+  readonly isRetentionPaused: () => boolean;
   /** Without it, local copies of tiered records are never deleted. */
-  readonly confirmTiered?: ConfirmExtents | undefined;
-  readonly isSpaceShort?: () => boolean;
+  readonly confirmTiered: ConfirmExtents | undefined;
+  readonly isSpaceShort: () => boolean;
   /** Set if the partition was restored from a backup. */
-  readonly restored?: RestoredRecords | undefined;
+  readonly restored: RestoredRecords | undefined;
   /** Without it, transactional batches are rejected. */
-  readonly askTransaction?: AskTransaction | undefined;
-  readonly vetoCommit?: VetoCommit | undefined;
-  /** compression.validation.enable. Defaults to true. */
-  readonly validatesCompressed?: boolean;
-  /** Without it, batches keep their compression, and are all inspected on the event loop. */
-  readonly recompressor?: Recompressor | undefined;
-  readonly onLeadershipChanged?: (() => void) | undefined;
+  readonly askTransaction: AskTransaction | undefined;
+  readonly vetoCommit: VetoCommit | undefined;
+  /** compression.validation.enable */
+  readonly validatesCompressed: boolean;
+  readonly recompressor: Recompressor;
+  readonly onLeadershipChanged: (() => void) | undefined;
 }
 
 export class Partition implements PartitionLog {
@@ -139,7 +133,7 @@ export class Partition implements PartitionLog {
   readonly #newProducers: NewProducers;
   readonly #transactions: LedTransactions;
   readonly #queue: ProduceQueue;
-  readonly #recompressor: Recompressor | undefined;
+  readonly #recompressor: Recompressor;
   readonly #validatesCompressed: boolean;
   /** Created for the first batch. */
   #line: RecompressionLine | undefined;
@@ -159,12 +153,12 @@ export class Partition implements PartitionLog {
     this.#stateMachine = options.stateMachine;
     this.#resources = options.resources;
     this.#settings = options.settings;
-    this.#featureLevel = options.featureLevel ?? (() => 1);
+    this.#featureLevel = options.featureLevel;
     this.#restored = options.restored;
     this.#recompressor = options.recompressor;
-    this.#validatesCompressed = options.validatesCompressed ?? true;
+    this.#validatesCompressed = options.validatesCompressed;
     const { clock, timers } = options.resources;
-    this.#records = options.records ?? new TieredLog(options.stateMachine, options);
+    this.#records = options.records;
     this.#reader = new PartitionReader({
       stateMachine: options.stateMachine,
       records: this.#records,
@@ -174,11 +168,11 @@ export class Partition implements PartitionLog {
       // Only a leader that has applied everything committed knows that there is no such offset.
       isEndKnown: () => this.isReady && !this.#isInRestoreGracePeriod(),
     });
-    const { confirmSettings = (done) => done(true), isRetentionPaused = () => false } = options;
+    const { confirmSettings, isRetentionPaused } = options;
     this.retentionPause = new RetentionPause(confirmSettings, isRetentionPaused);
     const { confirmDeletion } = this.retentionPause;
     this.retention = new PartitionRetention({
-      expiresFutureTimestamps: options.expiresFutureTimestamps === true,
+      expiresFutureTimestamps: options.expiresFutureTimestamps,
       log: this,
       confirmSettings: confirmDeletion,
       stateMachine: options.stateMachine,
@@ -192,7 +186,7 @@ export class Partition implements PartitionLog {
       group: options.group,
       stateMachine: options.stateMachine,
       clock,
-      expirationMs: options.producerIdExpirationMs ?? 86_400_000,
+      expirationMs: options.producerIdExpirationMs,
       featureLevel: this.#featureLevel,
       nextTimeMs: () => this.#nextTimeMs(),
       ledMs: () => {
@@ -213,7 +207,7 @@ export class Partition implements PartitionLog {
       // With tiering on, only local copies are deleted. With it off, the records in the bucket are.
       confirmSettings: (done) => (options.settings().remoteStorage.isEnabled ? confirmSettings : confirmDeletion)(done),
       confirm: options.confirmTiered,
-      isSpaceShort: options.isSpaceShort ?? (() => false),
+      isSpaceShort: options.isSpaceShort,
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
     });
     this.compaction = new PartitionCompaction({
@@ -366,9 +360,8 @@ export class Partition implements PartitionLog {
     const arrived: ArrivedBatch = { records, limits, options, done };
     const { compression } = settings;
     const target = compression && this.#featureLevel() >= LEVEL.recompression ? compression : undefined;
-    if (this.#recompressor !== undefined) this.#line ??= this.#createLine(this.#recompressor);
-    if (this.#line === undefined) this.#enqueue(arrived, inspectBatch(records, limits));
-    else this.#line.add(arrived, target);
+    this.#line ??= this.#createLine();
+    this.#line.add(arrived, target);
   }
 
   #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
@@ -467,9 +460,9 @@ export class Partition implements PartitionLog {
     done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage, badRecords });
   }
 
-  #createLine(recompressor: Recompressor): RecompressionLine {
+  #createLine(): RecompressionLine {
     return new RecompressionLine({
-      recompressor,
+      recompressor: this.#recompressor,
       clock: this.#resources.clock,
       timers: this.#resources.timers,
       ledTerm: () => (this.isLeader ? this.group.currentTerm : undefined),
@@ -598,8 +591,7 @@ export class Partition implements PartitionLog {
       if (outcome.kind !== 'applied') return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
       const { deletions, onFailure } = this.#resources;
       const respond = (): void => done(outcome.result as ErrorCode);
-      if (deletions === undefined) respond();
-      else deletions.write().then(respond).catch(onFailure);
+      deletions.write().then(respond).catch(onFailure);
     });
   }
 

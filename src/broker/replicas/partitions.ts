@@ -244,7 +244,7 @@ export class Partitions {
     };
     this.#byStateMachine.set(stateMachine, local);
     this.#targets.set(group.groupId, target);
-    this.#options.deletions?.writeSoon();
+    this.#options.deletions.writeSoon();
     return stateMachine;
   }
 
@@ -281,6 +281,7 @@ export class Partitions {
   open(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog {
     const local = this.#byStateMachine.get(group.stateMachine);
     assert(local !== undefined, `Group ${group.groupId} is not a local partition`);
+    assert(this.#producerBudget !== undefined, 'useDriver() must be called first');
     const origin = originOf(this.#options.image(), topic.topicId, { groupId: group.groupId, partition });
     const log = new Partition({
       group,
@@ -294,11 +295,11 @@ export class Partitions {
       isRetentionPaused: () => this.#options.image().topicById(topic.topicId)?.isRetentionPaused === true,
       producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
       featureLevel: () => this.#options.image().featureLevel,
-      ...(this.#hooks.hold === undefined ? {} : { hold: this.#hooks.hold }),
+      hold: this.#hooks.hold,
       records: local.records,
       confirmTiered: this.#hooks.confirmTiered,
       isSpaceShort: this.#options.isSpaceShort,
-      expiresFutureTimestamps: topic.expiresFutureTimestamps,
+      expiresFutureTimestamps: topic.expiresFutureTimestamps === true,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
       vetoCommit: this.#hooks.vetoCommit,

@@ -53,7 +53,7 @@ export interface PartitionResources {
   /** Calls back once the data directory's copy of the checkpoints has the durable ones. */
   readonly whenCopied: (done: () => void) => void;
   /** Stores the log starts outside the WAL. */
-  readonly deletions: { writeSoon(): void; write(): Promise<void> } | undefined;
+  readonly deletions: { writeSoon(): void; write(): Promise<void> };
 }
 
 export interface PartitionResourceOptions extends PagePoolMachine {
@@ -63,16 +63,16 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
   readonly budgets?: WorkBudgets | undefined;
-  readonly whenCopied?: PartitionResources['whenCopied'];
-  readonly deletions?: PartitionResources['deletions'];
+  readonly whenCopied: PartitionResources['whenCopied'];
+  readonly deletions: PartitionResources['deletions'];
   /** The tail cache's budget. */
   readonly tailBytesMax?: number;
   /** How much memory is kept for further reads of files. */
   readonly readPageBytesMax?: number;
   /** The index cache's budget. */
   readonly indexBytesMax?: number;
-  readonly catchUpFreeBytesMin?: number;
-  readonly savesCopies?: PartitionResources['savesCopies'];
+  readonly catchUpFreeBytesMin: number;
+  readonly savesCopies: PartitionResources['savesCopies'];
   /** leader.replication.throttled.rate */
   readonly catchUpBytesPerSecond?: () => number;
   /** Open segment files. */
@@ -89,10 +89,10 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     onFailure,
     onDamage,
     budgets: budgetsOf(options),
-    catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
+    catchUpFreeBytesMin: options.catchUpFreeBytesMin,
     partialCopies: new Set(),
-    savesCopies: options.savesCopies ?? (() => true),
-    whenCopied: options.whenCopied ?? ((done) => done()),
+    savesCopies: options.savesCopies,
+    whenCopied: options.whenCopied,
     deletions: options.deletions,
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024, options),
     readPages: new PagePool(options.readPageBytesMax ?? 16 * 1024 * 1024, options),

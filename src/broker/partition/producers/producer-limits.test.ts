@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { UNMETERED_BUDGET } from '../../../../test/support/open-test-partition.ts';
 import { logIndex } from '../../../std/brands.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import { ProducerLimits, type ProducerLimitsOptions } from './producer-limits.ts';
@@ -23,6 +24,7 @@ it.each([
     done();
   };
   const limits = new ProducerLimits({
+    budget: UNMETERED_BUDGET,
     group: { isReady: true, propose } as unknown as ProducerLimitsOptions['group'],
     stateMachine: { producers, appliedIndex: logIndex(0) },
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },

@@ -52,7 +52,7 @@ export interface MeteredBudget {
 }
 
 export interface ProducerLimitsOptions {
-  readonly budget?: MeteredBudget | undefined;
+  readonly budget: MeteredBudget;
   readonly group: RaftGroup;
   readonly stateMachine: Pick<PartitionStateMachine, 'producers' | 'appliedIndex'>;
   readonly clock: Clock;
@@ -104,7 +104,7 @@ export class ProducerLimits {
     if (producerId === -1 || producers.has(producerId)) return true;
     this.makeRoom();
     if (this.#isClosedTo(client)) {
-      budget?.meter.rejected(clientName(client));
+      budget.meter.rejected(clientName(client));
       return false;
     }
     if (producers.count >= PREPARED_MIN) this.#clients ??= new RecentClients();
@@ -114,7 +114,7 @@ export class ProducerLimits {
 
   /** Call when apply has rejected a batch because it may be the retry of an evicted producer. */
   noteDoubtfulBatch(client: NamedClient = {}): void {
-    this.#options.budget?.meter.rejected(`a batch with old timestamps from ${clientName(client)}`);
+    this.#options.budget.meter.rejected(`a batch with old timestamps from ${clientName(client)}`);
   }
 
   #isClosedTo(client: NamedClient): boolean {
@@ -127,7 +127,7 @@ export class ProducerLimits {
   #surplus(): number {
     const { stateMachine, budget } = this.#options;
     const { count } = stateMachine.producers;
-    const keptMax = Math.max(IDLE_KEPT_MIN, (budget?.limit ?? 0) * IDLE_KEPT_SHARE);
+    const keptMax = Math.max(IDLE_KEPT_MIN, budget.limit * IDLE_KEPT_SHARE);
     return count < keptMax ? 0 : count - Math.floor((keptMax * 3) / 4);
   }
 
@@ -150,7 +150,7 @@ export class ProducerLimits {
     if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
     if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
     if (isFull && count === 0) this.#exhaustedUntilMs = this.#fullUntilMs;
-    if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count, budget?.meter);
+    if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count, budget.meter);
   }
 
   #evict(count: number, meter?: MeteredBudget['meter']): void {

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeBucket, ORDERS } from '../../../../test/support/fake-bucket.ts';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import {
   batchesCommand,
   PartitionFixture,
@@ -15,7 +16,7 @@ import { SILENT_LOG } from '../../../std/log.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { parseBrokerConfig } from '../../config/parse-broker-config.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
-import { Partition } from '../partition.ts';
+import type { Partition } from '../partition.ts';
 import { restoredPieces } from '../restored-partition.ts';
 import { RetentionHold } from '../retention-hold.ts';
 import type { BackedUpLog, BackupRecords } from './backup-records.ts';
@@ -56,12 +57,9 @@ beforeEach(async () => {
 function open(backups?: BackupRecords): void {
   group = new FakeRaftGroup(fixture.stateMachine);
   const { clock } = fixture.resources;
-  partition = new Partition({
+  partition = openTestPartition(fixture, {
     ...ORDERS,
     group,
-    stateMachine: fixture.stateMachine,
-    resources: fixture.resources,
-    topic: 'orders',
     settings: () => resolveTopicSettings(new Map(Object.entries(configs)), new Map(), config),
     featureLevel: () => featureLevel,
     records: new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket, backups }),

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import { moveLogStartCommand, PartitionFixture } from '../../../../test/support/partition-fixture.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { iterateBatches, RecordBatch } from '../../../kafka-protocol/record-batch.ts';
@@ -9,7 +10,6 @@ import { SeededRandom } from '../../../std/seeded-random.ts';
 import { firstTermOf } from '../../../std/term-era.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
-import { Partition } from '../partition.ts';
 import { decodePartitionState } from '../partition-checkpoint.ts';
 import { encodeCompactionCommand } from '../partition-command.ts';
 import { ProducerStates } from '../producers/producer-states.ts';
@@ -32,10 +32,10 @@ class Replica extends PartitionFixture {
   }
 
   get partition() {
-    const { stateMachine, resources } = this;
-    const name = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 3 };
-    const settings = () => ({}) as TopicSettings;
-    return new Partition({ group: new FakeRaftGroup(stateMachine), stateMachine, resources, ...name, settings });
+    return openTestPartition(this, {
+      group: new FakeRaftGroup(this.stateMachine),
+      settings: () => ({}) as TopicSettings,
+    });
   }
 
   write(producerId: number) {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import {
   batchesCommand,
   PartitionFixture,
@@ -9,7 +10,7 @@ import {
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
-import { Partition } from '../partition.ts';
+import type { Partition } from '../partition.ts';
 import type { Isolation } from '../partition-log.ts';
 import type { BatchResult } from '../partition-state-machine.ts';
 import { encodeEndTransactions, encodeTransactionalHeader } from './transaction-command.ts';
@@ -21,13 +22,8 @@ let partition: Partition;
 async function open(tailBytesMax?: number): Promise<void> {
   fixture = new PartitionFixture({ settings: { segmentBytes: 2_000 }, ...(tailBytesMax && { tailBytesMax }) });
   await fixture.start();
-  partition = new Partition({
+  partition = openTestPartition(fixture, {
     group: new FakeRaftGroup(fixture.stateMachine),
-    stateMachine: fixture.stateMachine,
-    resources: fixture.resources,
-    topic: 'orders',
-    topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
-    partition: 3,
     settings: () => ({}) as TopicSettings,
   });
 }

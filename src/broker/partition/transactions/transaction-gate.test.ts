@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
+import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import { PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
-import { Partition } from '../partition.ts';
+import type { Partition } from '../partition.ts';
 import type { ProduceResult } from '../partition-log.ts';
 import type { TransactionLookup, TransactionLookupResult } from '../transaction.ts';
 
@@ -31,13 +32,8 @@ beforeEach(async () => {
     cleanupPolicy: 'delete',
     minInsyncReplicas: 1,
   } as TopicSettings;
-  partition = new Partition({
+  partition = openTestPartition(fixture, {
     group,
-    stateMachine: fixture.stateMachine,
-    resources: fixture.resources,
-    topic: 'orders',
-    topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
-    partition: 3,
     settings: () => settings,
     featureLevel: () => featureLevel,
     askTransaction: (question, answer) => questions.push({ question, answer }),
