@@ -1,6 +1,6 @@
 import type { Canary } from './canaries.ts';
 
-const LINE = 'src/broker/partition/recompression/recompression-line.ts';
+const LINE = 'src/broker/partition/validation-line.ts';
 const PARTITION = 'src/broker/partition/partition.ts';
 const DELAYED = { harness: 'story', story: 'delayedRecompression' } as const;
 const SWITCHED = { harness: 'story', story: 'switchedCodecs' } as const;

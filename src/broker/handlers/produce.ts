@@ -2,7 +2,7 @@
  * Produce (0).
  *
  * - Batches are handed to their logs synchronously, so a connection's pipelined requests keep their order. A partition
- *   keeps that order while batches are recompressed (partition/recompression/recompression-line.ts).
+ *   keeps that order while batches are validated and recompressed (partition/validation-line.ts).
  * - acks=1 and acks=-1 both wait for a flush on a quorum. acks=0 gets no response, and a failure closes the connection,
  *   as in Kafka.
  * - A transactional batch waits until its partition knows that the transaction is open

@@ -36,7 +36,6 @@ import type { BatchContent } from './producers/batch-content.ts';
 import { NewProducers } from './producers/new-producers.ts';
 import { type MeteredBudget, ProducerLimits } from './producers/producer-limits.ts';
 import type { SequencedBatch } from './producers/producer-states.ts';
-import { type ArrivedBatch, RecompressionLine } from './recompression/recompression-line.ts';
 import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
@@ -58,6 +57,7 @@ import {
 } from './transaction.ts';
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
+import { type ArrivedBatch, ValidationLine } from './validation-line.ts';
 
 export interface PartitionMetrics extends ProduceMetrics {
   bytesOut: number;
@@ -136,7 +136,7 @@ export class Partition implements PartitionLog {
   readonly #recompressor: Recompressor;
   readonly #validatesCompressed: boolean;
   /** Created for the first batch. */
-  #line: RecompressionLine | undefined;
+  #line: ValidationLine | undefined;
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
   #ledSinceMs = 0;
@@ -460,8 +460,8 @@ export class Partition implements PartitionLog {
     done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage, badRecords });
   }
 
-  #createLine(): RecompressionLine {
-    return new RecompressionLine({
+  #createLine(): ValidationLine {
+    return new ValidationLine({
       recompressor: this.#recompressor,
       clock: this.#resources.clock,
       timers: this.#resources.timers,

@@ -9,8 +9,8 @@ import { term } from '../../../std/brands.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import type { ProduceResult } from '../partition-log.ts';
+import { ValidationLine } from '../validation-line.ts';
 import { answerRecompression } from './recompression-calls.ts';
-import { RecompressionLine } from './recompression-line.ts';
 import { Recompressor } from './recompressor.ts';
 
 const MIB = 2 ** 20;
@@ -27,7 +27,7 @@ function broker(answer = answerRecompression) {
   const partition = () => {
     const codes: number[] = [];
     const unanswered: ((result: ProduceResult) => void)[] = [];
-    const line = new RecompressionLine({
+    const line = new ValidationLine({
       recompressor,
       clock: time,
       timers: time,

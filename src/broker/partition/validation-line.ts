@@ -1,20 +1,21 @@
 /**
- * Keeps a partition's batches in their order of arrival while some of them are in the recompression thread. A batch
- * that does not need the thread waits here too if an earlier one does. Every batch leaves once, with its inspection.
+ * Validates every batch that a partition receives, and recompresses it if the topic has a codec. Cheap batches are
+ * validated at once, and the others in the recompression thread. To keep the order of arrival, a batch also waits here
+ * if an earlier one does. Every batch leaves once, with its inspection.
  *
  * A batch is refused if the leadership in which it arrived has ended, because its producer may have retried it, or an
  * earlier one, at another leader.
  */
-import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import type { Inspection, InspectionLimits } from '../../../kafka-protocol/inspect-batch.ts';
-import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
-import type { Term } from '../../../std/brands.ts';
-import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
-import type { TargetCompression } from '../../config/topic-settings.ts';
-import type { ProduceOptions, ProduceResult } from '../partition-log.ts';
-import type { Recompressed } from './recompress-batch.ts';
-import { recompressionTask } from './recompression-task.ts';
-import type { Job, JobSource, Recompressor } from './recompressor.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { Inspection, InspectionLimits } from '../../kafka-protocol/inspect-batch.ts';
+import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import type { Term } from '../../std/brands.ts';
+import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
+import type { TargetCompression } from '../config/topic-settings.ts';
+import type { ProduceOptions, ProduceResult } from './partition-log.ts';
+import type { Recompressed } from './recompression/recompress-batch.ts';
+import { recompressionTask } from './recompression/recompression-task.ts';
+import type { Job, JobSource, Recompressor } from './recompression/recompressor.ts';
 
 /** Results without a response. A partition that cannot commit must not fill the broker's pool. */
 const HELD_BYTES_MAX = 4 * 2 ** 20;
@@ -42,7 +43,7 @@ interface Waiting {
   heldBytes: number;
 }
 
-export interface RecompressionLineOptions {
+export interface ValidationLineOptions {
   readonly recompressor: Recompressor;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -53,8 +54,8 @@ export interface RecompressionLineOptions {
   proceed(batch: ArrivedBatch, inspection: Inspection): void;
 }
 
-export class RecompressionLine implements JobSource {
-  readonly #options: RecompressionLineOptions;
+export class ValidationLine implements JobSource {
+  readonly #options: ValidationLineOptions;
   /** Batches stay here while they are being released, so that none that arrives in a callback can overtake. */
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
@@ -63,7 +64,7 @@ export class RecompressionLine implements JobSource {
   #timer: TimerHandle | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
 
-  constructor(options: RecompressionLineOptions) {
+  constructor(options: ValidationLineOptions) {
     this.#options = options;
   }
 
