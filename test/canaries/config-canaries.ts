@@ -1,7 +1,7 @@
 import type { Canary } from './canaries.ts';
 
 const LINE = 'src/broker/partition/validation-line.ts';
-const PARTITION = 'src/broker/partition/partition.ts';
+const ADMISSION = 'src/broker/partition/batch-admission.ts';
 const DELAYED = { harness: 'story', story: 'delayedRecompression' } as const;
 const SWITCHED = { harness: 'story', story: 'switchedCodecs' } as const;
 
@@ -17,8 +17,8 @@ export const CONFIG_CANARIES: readonly Canary[] = [
   {
     name: 'compressed-batch-unvalidated',
     bug: "A compressed batch with a wrong offset delta is stored, and hides other producers' records",
-    file: PARTITION,
-    find: 'validatesCompressed: this.#validatesCompressed,',
+    file: ADMISSION,
+    find: 'validatesCompressed: this.#options.validatesCompressed,',
     replace: '',
     harness: 'story',
     story: 'faultyBatches',
@@ -38,7 +38,7 @@ export const CONFIG_CANARIES: readonly Canary[] = [
     file: LINE,
     find: 'if (term !== this.#options.ledTerm()) return NOT_LEADER;',
     replace: '',
-    also: [{ file: PARTITION, find: 'if (!this.isLeader) this.#line?.refuseWaiting(', replace: 'void (' }],
+    also: [{ file: ADMISSION, find: 'if (!isLeader) this.#line?.refuseWaiting(', replace: 'void (' }],
     ...DELAYED,
   },
   {
@@ -60,8 +60,8 @@ export const CONFIG_CANARIES: readonly Canary[] = [
   {
     name: 'oversized-retry-judged-early',
     bug: 'An oversized retry counts as a new batch while its first try is still in flight',
-    file: PARTITION,
-    find: 'if (!this.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;',
+    file: ADMISSION,
+    find: 'if (!this.#log.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;',
     replace: '',
     ...DELAYED,
   },

@@ -1,22 +1,17 @@
 /**
- * Implements {@link PartitionLog} on a Raft group. Everything that depends on the clock or on settings is decided here,
- * before proposing, so that apply stays deterministic.
+ * Implements {@link PartitionLog} on a Raft group. Everything that depends on the clock or on settings is decided before
+ * proposing, so that apply stays deterministic.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { BadRecord, Inspection, InspectionLimits } from '../../kafka-protocol/inspect-batch.ts';
-import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
-import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts';
-import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts';
-import { majority } from '../../raft/core/quorum.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { PageOwner } from '../../std/page-owner.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { Holder } from '../limits/holders.ts';
+import { BatchAdmission } from './batch-admission.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
-import { confirmDuplicate, needsConfirmation } from './confirm-duplicate.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
@@ -31,11 +26,8 @@ import type {
 import { PartitionReader } from './partition-reader.ts';
 import { PartitionRetention } from './partition-retention.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
-import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
-import type { BatchContent } from './producers/batch-content.ts';
-import { NewProducers } from './producers/new-producers.ts';
+import type { ProduceMetrics } from './produce-queue.ts';
 import { type MeteredBudget, ProducerLimits } from './producers/producer-limits.ts';
-import type { SequencedBatch } from './producers/producer-states.ts';
 import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
@@ -48,16 +40,9 @@ import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
 import type { TieredLog } from './tier/tiered-log.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
-import {
-  type AskTransaction,
-  JOINING_SINCE_VERSION,
-  type TransactionEnd,
-  type TransactionIdentity,
-  type VetoCommit,
-} from './transaction.ts';
-import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
-import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
-import { type ArrivedBatch, ValidationLine } from './validation-line.ts';
+import type { AskTransaction, TransactionEnd, TransactionIdentity, VetoCommit } from './transaction.ts';
+import { LedTransactions } from './transactions/led-transactions.ts';
+import type { FoundTransaction, TransactionRequest } from './transactions/transaction-gate.ts';
 
 export interface PartitionMetrics extends ProduceMetrics {
   bytesOut: number;
@@ -130,13 +115,8 @@ export class Partition implements PartitionLog {
   readonly #settings: () => TopicSettings;
   readonly #featureLevel: () => number;
   readonly #restored: RestoredRecords | undefined;
-  readonly #newProducers: NewProducers;
   readonly #transactions: LedTransactions;
-  readonly #queue: ProduceQueue;
-  readonly #recompressor: Recompressor;
-  readonly #validatesCompressed: boolean;
-  /** Created for the first batch. */
-  #line: ValidationLine | undefined;
+  readonly #admission: BatchAdmission;
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
   #ledSinceMs = 0;
@@ -155,8 +135,6 @@ export class Partition implements PartitionLog {
     this.#settings = options.settings;
     this.#featureLevel = options.featureLevel;
     this.#restored = options.restored;
-    this.#recompressor = options.recompressor;
-    this.#validatesCompressed = options.validatesCompressed;
     const { clock, timers } = options.resources;
     this.#records = options.records;
     this.#reader = new PartitionReader({
@@ -222,7 +200,6 @@ export class Partition implements PartitionLog {
       exportedOffset: () => this.exportedOffset,
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
     });
-    this.#newProducers = new NewProducers(() => this.#stateMachine.producers, clock);
     this.#transactions = new LedTransactions({
       group: options.group,
       producers: () => this.#stateMachine.producers,
@@ -236,16 +213,20 @@ export class Partition implements PartitionLog {
       featureLevel: this.#featureLevel,
       nextTimeMs: () => this.#nextTimeMs(),
     });
-    this.#queue = new ProduceQueue({
+    this.#admission = new BatchAdmission({
+      log: this,
       group: options.group,
-      clock,
-      timers,
-      nextTimeMs: () => this.#nextTimeMs(),
-      logStartOffset: () => this.logStartOffset,
-      admit: (batch, transaction) => this.#admit(batch, transaction),
-      tail: this.#resources.tail,
+      stateMachine: options.stateMachine,
+      resources: options.resources,
+      recompressor: options.recompressor,
+      producerLimits: this.#producerLimits,
+      transactions: this.#transactions,
       metrics: this.metrics,
-      catchUps: this.#resources.catchUpPace,
+      settings: options.settings,
+      featureLevel: this.#featureLevel,
+      validatesCompressed: options.validatesCompressed,
+      nextTimeMs: () => this.#nextTimeMs(),
+      noteLeadership: () => this.#noteLeadership(),
     });
     this.#stateMachine.onApplied = () => this.notify();
     this.#stateMachine.log.keepsTail = this.isLeader;
@@ -253,11 +234,7 @@ export class Partition implements PartitionLog {
       this.#stateMachine.log.keepsTail = this.isLeader;
       this.#stateMachine.isReadOnFollowers = false;
       this.#noteLeadership();
-      if (!this.isLeader) {
-        this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
-      }
-      this.#queue.leadershipChanged();
-      if (!this.isLeader) this.#line?.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
+      this.#admission.leadershipChanged();
       this.tier.makeRoom();
       this.notify();
       options.onLeadershipChanged?.();
@@ -266,10 +243,7 @@ export class Partition implements PartitionLog {
     this.#stateMachine.onDestroyed = () => {
       this.#isDestroyed = true;
       this.retention.release();
-      const refusal = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted'] as const;
-      this.#transactions.refuseWaiting(...refusal);
-      this.#queue.refuseWaiting(...refusal);
-      this.#line?.refuseWaiting(...refusal);
+      this.#admission.refuseWaiting(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The partition was deleted');
       this.notify();
     };
   }
@@ -328,7 +302,7 @@ export class Partition implements PartitionLog {
   }
 
   get inSyncMin(): number {
-    return Math.max(this.#askedInSync(), this.#majority());
+    return this.#admission.inSyncMin;
   }
 
   get hasRetention(): boolean {
@@ -349,137 +323,11 @@ export class Partition implements PartitionLog {
 
   /** Bytes of queued and in-flight Produce requests. */
   get pendingBytes(): number {
-    return this.#queue.pendingBytes + this.#transactions.waitingBytes + (this.#line?.waitingBytes ?? 0);
+    return this.#admission.pendingBytes;
   }
 
-  produce(records: Uint8Array, options: ProduceOptions, answer: (result: ProduceResult) => void): void {
-    const done = typeof options.transactionalId === 'string' ? inOlderCodes(options.apiVersion, answer) : answer;
-    if (!this.isLeader) return this.#refuse(done, ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
-    const settings = this.#settings();
-    const limits = this.#limitsOf(settings, options.apiVersion);
-    const arrived: ArrivedBatch = { records, limits, options, done };
-    const { compression } = settings;
-    const target = compression && this.#featureLevel() >= LEVEL.recompression ? compression : undefined;
-    this.#line ??= this.#createLine();
-    this.#line.add(arrived, target);
-  }
-
-  #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
-    const { timestampBeforeMaxMs, timestampAfterMaxMs, delayMaxMs } = settings;
-    const isTimeLimited = Math.min(timestampBeforeMaxMs, timestampAfterMaxMs) < Number.MAX_SAFE_INTEGER;
-    const needsTime = isTimeLimited || delayMaxMs !== undefined;
-    const nowMs = needsTime ? (this.#resources.stampMs() ?? this.#resources.clock.wallMs()) : 0;
-    return {
-      produceVersion,
-      batchBytesMax: settings.maxMessageBytes,
-      decompressedBytesMax: DECOMPRESSED_BYTES_MAX_DEFAULT,
-      logAppendTime: settings.timestampType === 'LogAppendTime',
-      timestampMinMs: isTimeLimited ? timestampMin(nowMs, timestampBeforeMaxMs) : undefined,
-      timestampMaxMs: isTimeLimited ? timestampMax(nowMs, timestampAfterMaxMs) : undefined,
-      validatesCompressed: this.#validatesCompressed,
-      runAtMaxMs: delayMaxMs === undefined ? undefined : runAtMax(nowMs, delayMaxMs),
-      needsKeys: settings.cleanupPolicy !== 'delete',
-    };
-  }
-
-  /** Called in the order of arrival. The inspection has the batch as it is to be stored. */
-  #enqueue({ records, limits, options, done }: ArrivedBatch, inspection: Inspection): void {
-    const refuse = (errorCode: ErrorCode, errorMessage: string, badRecords?: readonly BadRecord[]): void =>
-      this.#refuse(done, errorCode, errorMessage, badRecords);
-    if (inspection.kind === 'refused') {
-      // Track the rejected batch, so that a later one is not mistaken for the producer's first.
-      const refused = sequenceIn(records);
-      if (refused !== undefined) this.#noteArrival(refused);
-      return refuse(inspection.errorCode, inspection.message, inspection.badRecords);
-    }
-    const { batch } = inspection;
-    const sent = batch.producerId === -1 ? undefined : sequenceOf(batch, options.content);
-    const sequence = sent && this.#stateMachine.producers.distinguish(sent);
-    if (sequence !== undefined) this.#noteArrival(sequence);
-    if (sequence !== sent && sequence?.content?.mayRewind !== true) {
-      return refuse(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'The batch may be a delayed copy of an earlier one');
-    }
-    const requiredFlushes = this.#requiredFlushes(options.acks);
-    if (requiredFlushes === undefined) {
-      const message = `Fewer replicas are in sync than min.insync.replicas (${this.#settings().minInsyncReplicas}) requires`;
-      return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, message);
-    }
-    if (
-      sequence !== undefined &&
-      !this.#newProducers.admits(sequence, this.#producerLimits.hasRoomFor(batch.producerId, options.client))
-    ) {
-      return refuse(
-        ErrorCode.NOT_ENOUGH_REPLICAS,
-        'A broker is near max.producer.states; retry later, and reuse one producer instead of creating many',
-      );
-    }
-    const { maxTimestamp } = inspection;
-    const isLogAppendTime = limits.logAppendTime;
-    const queued: QueuedBatch = {
-      bytes: (appendTimeMs) => resolvedBytes(batch, isLogAppendTime ? appendTimeMs : maxTimestamp, isLogAppendTime),
-      sizeBytes: batch.sizeBytes,
-      recordCount: batch.recordCount,
-      sequence,
-      // Without acks=all, the response waits for the commit or the loss of leadership.
-      timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
-      requiredFlushes,
-      confirmDuplicate: needsConfirmation(batch, options)
-        ? (result) => confirmDuplicate(this, batch, result)
-        : undefined,
-      done: sequence === undefined ? done : this.#notingFailure(sequence, options, done),
-    };
-    if (!batch.isTransactional) return this.#queue.add(queued);
-    const { transactionalId, apiVersion, waitingSinceMs = this.#resources.clock.monotonicMs() } = options;
-    if (typeof transactionalId !== 'string')
-      return refuse(ErrorCode.INVALID_TXN_STATE, 'A transactional batch requires a transactional id');
-    const { producerId, producerEpoch, sizeBytes } = batch;
-    const isJoining = apiVersion >= JOINING_SINCE_VERSION;
-    this.findTransaction({ transactionalId, producerId, producerEpoch, isJoining, sizeBytes }, (found) => {
-      if (found.kind === 'refused') return refuse(found.errorCode, found.message);
-      // Older clients keep their epoch after an abort, so the batch would become part of their next transaction.
-      if (!isJoining && this.#stateMachine.producers.hasAbortedSince(producerId, waitingSinceMs)) {
-        return refuse(ErrorCode.REQUEST_TIMED_OUT, 'The producer aborted a transaction while this request was waiting');
-      }
-      const vetoing = this.#transactions.vetoingConflict(
-        producerId,
-        { transactionalId, number: found.number },
-        queued.done,
-      );
-      this.#queue.add({ ...queued, transaction: found, done: vetoing });
-    });
-  }
-
-  #refuse(
-    done: ArrivedBatch['done'],
-    errorCode: ErrorCode,
-    errorMessage: string,
-    badRecords?: readonly BadRecord[],
-  ): void {
-    this.metrics.batchesRejected++;
-    const { logStartOffset } = this;
-    done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage, badRecords });
-  }
-
-  #createLine(): ValidationLine {
-    return new ValidationLine({
-      recompressor: this.#recompressor,
-      clock: this.#resources.clock,
-      timers: this.#resources.timers,
-      ledTerm: () => (this.isLeader ? this.group.currentTerm : undefined),
-      isStored: (batch, { content }) => this.#isStored(batch, content),
-      proceed: (batch, inspection) => this.#enqueue(batch, inspection),
-    });
-  }
-
-  /** Whether the batch is a retry of a stored one. Undefined while an earlier try could still be applied. */
-  #isStored(batch: RecordBatch, content: BatchContent | undefined): boolean | undefined {
-    if (batch.producerId === -1) return false;
-    if (!this.isReady || this.#queue.pendingBytes + this.#transactions.waitingBytes > 0) return undefined;
-    const { producers } = this.#stateMachine;
-    const { openNumber } = producers.transactionsOf(batch.producerId);
-    const verdict = producers.check(producers.distinguish(sequenceOf(batch, content)), false, openNumber);
-    if (verdict.kind === 'refused') return verdict.errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER;
-    return verdict.kind === 'duplicate';
+  produce(records: Uint8Array, options: ProduceOptions, done: (result: ProduceResult) => void): void {
+    this.#admission.produce(records, options, done);
   }
 
   /** The client that creates the most producers. */
@@ -517,21 +365,6 @@ export class Partition implements PartitionLog {
     done: (outcome: ProposalOutcome) => void,
   ): void {
     this.#transactions.proposeExtension(transaction, pieces, done);
-  }
-
-  #notingFailure(sequence: SequencedBatch, { client }: ProduceOptions, done: QueuedBatch['done']): QueuedBatch['done'] {
-    if (this.#stateMachine.producers.has(sequence.producerId)) return done;
-    return (result) => {
-      if (result.errorCode !== ErrorCode.NONE) this.#newProducers.failed(sequence);
-      if (result.errorCode === ErrorCode.INVALID_TIMESTAMP) this.#producerLimits.noteDoubtfulBatch(client);
-      done(result);
-    };
-  }
-
-  #noteArrival(sequence: SequencedBatch): void {
-    // Requests can arrive before the leadership notification.
-    this.#noteLeadership();
-    this.#newProducers.arrived(sequence);
   }
 
   read(
@@ -670,50 +503,7 @@ export class Partition implements PartitionLog {
     if (role !== 'leader' || currentTerm === this.#ledTerm) return;
     this.#ledTerm = currentTerm;
     this.#ledSinceMs = this.#resources.clock.monotonicMs();
-    this.#newProducers.leadershipBegan(lastIndex <= (this.#restored?.index ?? 0) + 1);
-  }
-
-  #admit(batch: SequencedBatch, transaction: TransactionGrant | undefined): Admission {
-    if (transaction?.isValid() === false) {
-      const message = 'The producer state expired while the batch was waiting';
-      return { kind: 'refused', errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message };
-    }
-    switch (this.#newProducers.firstBatchDecision(batch, transaction !== undefined)) {
-      case 'proceeds':
-        return { kind: 'normal' };
-      case 'waits':
-        return {
-          kind: 'refused',
-          errorCode: ErrorCode.NOT_ENOUGH_REPLICAS,
-          message: 'The producer is unknown to this partition, and an earlier batch may still be in flight',
-        };
-      case 'resumes':
-        if (this.#featureLevel() >= LEVEL.resumingProducers) return { kind: 'resuming' };
-        return {
-          kind: 'refused',
-          errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,
-          message: 'The producer is unknown to this partition; below feature level 2 it must start at sequence 0',
-        };
-    }
-  }
-
-  /** How many voters must flush, or 0 if a majority suffices. Undefined if the ISR is too small. */
-  #requiredFlushes(acks: number): number | undefined {
-    if (acks !== -1) return 0;
-    const required = this.#askedInSync();
-    // A leader is in sync with itself.
-    if (required > 1 && this.isReady && this.group.inSyncBrokers.length < required) return undefined;
-    return required > this.#majority() ? required : 0;
-  }
-
-  /** min.insync.replicas, capped at the number of voters. */
-  #askedInSync(): number {
-    return Math.min(this.#settings().minInsyncReplicas, this.group.membership.voters.length);
-  }
-
-  #majority(): number {
-    const { voters, votersOutgoing } = this.group.membership;
-    return majority(Math.max(voters.length, votersOutgoing.length));
+    this.#admission.leadershipBegan(lastIndex <= (this.#restored?.index ?? 0) + 1);
   }
 
   /** The time for the next command. Never decreases, even across leaders. Undefined while the time is uncertain. */
@@ -733,42 +523,4 @@ export class Partition implements PartitionLog {
       for (const listener of [...this.#listeners]) listener();
     });
   }
-}
-
-/** The batch to propose. It is copied only if its header needs a different timestamp. */
-function resolvedBytes(batch: RecordBatch, maxTimestamp: number, logAppendTime: boolean): Uint8Array {
-  if (maxTimestamp === batch.maxTimestamp && !logAppendTime) return batch.bytes;
-  const header = stampedHeader(batch, { baseOffset: 0, leaderEpoch: batch.leaderEpoch, maxTimestamp, logAppendTime });
-  return Buffer.concat([header, batch.records]);
-}
-
-function sequenceOf(batch: RecordBatch, content?: BatchContent): SequencedBatch {
-  const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = batch;
-  return { producerId, producerEpoch, baseSequence, lastOffsetDelta, content };
-}
-
-/** Undefined unless `records` starts with an idempotent batch. */
-function sequenceIn(records: Uint8Array): SequencedBatch | undefined {
-  try {
-    const batch = RecordBatch.at(records);
-    const isSequenced = batch !== undefined && batch.producerId >= 0 && batch.baseSequence >= 0;
-    return isSequenced ? sequenceOf(batch) : undefined;
-  } catch (error) {
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
-  }
-}
-
-/** Undefined means no limit, as with the default of the largest int64. */
-function timestampMin(nowMs: number, beforeMaxMs: number): number | undefined {
-  return beforeMaxMs >= nowMs ? undefined : nowMs - beforeMaxMs;
-}
-
-/** The margin lets a producer whose clock is a little ahead use the longest delay. */
-function runAtMax(nowMs: number, delayMaxMs: number): number {
-  return nowMs + delayMaxMs + Math.min(delayMaxMs / 100, 60_000);
-}
-
-function timestampMax(nowMs: number, afterMaxMs: number): number | undefined {
-  return afterMaxMs >= Number.MAX_SAFE_INTEGER - nowMs ? undefined : nowMs + afterMaxMs;
 }
