@@ -233,6 +233,15 @@ describe('source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it("keeps the scheduler's core pure: it imports its own files, ranges, blocks and assertions, and awaits nothing", () => {
+    const core = files.filter((file) => file.path.startsWith('src/modules/queues/intake/core/') && !isTest(file));
+    const allowed =
+      /\/queues\/intake\/core\/|\/shares\/(delay-block|offset-ranges)\.ts$|\/std\/(assert|offset-range)\.ts$/;
+    expect(core.length).toBeGreaterThan(0);
+    expect(core.flatMap(importsOf).filter((target) => !allowed.test(target))).toEqual([]);
+    expect(core.filter(({ text }) => /\b(async|await|Promise)\b/.test(text)).map(({ path }) => path)).toEqual([]);
+  });
+
   it('lets the command line write only through terminal.ts, which escapes control characters', () => {
     const writing = files.filter(
       (file) =>

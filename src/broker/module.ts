@@ -20,6 +20,7 @@ import type { HandlerServices } from './handlers/handler-services.ts';
 import type { HttpListenerRules, Identified } from './http/http-clients.ts';
 import type { LimitMeter } from './limits/limit-meter.ts';
 import type { AnyHandler } from './network/dispatch.ts';
+import type { DueTimes } from './partition/shares/due-time.ts';
 import type { PartitionHooks } from './replicas/partition-hooks.ts';
 import type { Partitions } from './replicas/partitions.ts';
 import type { AuditLog } from './security/audit-log.ts';
@@ -32,10 +33,8 @@ export interface BrokerCore {
   readonly cluster: ClusterController;
   readonly raft: RaftDriver;
   readonly time: ClusterTime;
-  /** In a test cluster, how much time has been skipped since `atMs`. */
-  readonly skippedMsSince?: (atMs: number) => number;
-  /** The same since a record was stored. */
-  readonly skippedMsAt?: (topicId: string, partition: number, offset: number) => number;
+  /** Only a test cluster has these. */
+  readonly dueTimes?: DueTimes;
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
   /** Authenticates a client of a module's own HTTP listener. */
   identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;

@@ -3,3 +3,7 @@ export interface OffsetRange {
   readonly from: number;
   readonly to: number;
 }
+
+export function contains({ from, to }: OffsetRange, offset: number): boolean {
+  return from <= offset && offset < to;
+}

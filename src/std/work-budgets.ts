@@ -38,6 +38,10 @@ export const WORK_SIZES = {
   exportTaskBytes: 16 * MIB,
   /** During a backlog, the export appends its files at this total size or after the commit interval. */
   exportAppendBytes: 128 * MIB,
+  /** How many jobs a share group with delays or order by key reads before its members need them. */
+  jobsReadAhead: 10_000,
+  /** So many delayed jobs share one block of a group's replicated state. */
+  jobsPerBlock: 4096,
   /** The most that one digest of the scrub covers. */
   scrubRangeBytes: 4 * MIB,
 };

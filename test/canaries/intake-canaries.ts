@@ -2,6 +2,7 @@ import type { Canary } from './canaries.ts';
 
 const FOLDER = 'src/modules/queues';
 const INTAKE = `${FOLDER}/intake`;
+const CORE = `${INTAKE}/core`;
 const SHARES = 'src/broker/partition/shares';
 
 /** Bugs in delayed jobs and in order by key. */
@@ -20,9 +21,9 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A delayed job is delivered as soon as it leaves its block',
     harness: 'cluster',
     requires: ['delays'],
-    file: `${INTAKE}/intake.ts`,
-    find: 'while (nextMs() <= nowMs)',
-    replace: 'while (nextMs() <= nowMs + AHEAD_MS)',
+    file: `${CORE}/scheduler-core.ts`,
+    find: 'this.#nextDueMs() <= this.#situation.nowMs',
+    replace: 'this.#nextDueMs() <= this.#situation.nowMs + AHEAD_MS',
   },
   {
     name: 'retention-ignores-delays',
@@ -56,8 +57,8 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A new leader runs the finished jobs of a block again',
     harness: 'story',
     story: 'recoveredDelays',
-    file: `${INTAKE}/delay-schedule.ts`,
-    find: 'byRunAt({ runAtMs, offset }, block.first) >= 0',
+    file: `${SHARES}/delay-block.ts`,
+    find: 'byRunAt(job, block.first) >= 0',
     replace: 'true',
   },
   {
@@ -65,7 +66,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A block takes a job that is earlier than one that has left it',
     harness: 'story',
     story: 'delaysWithClocksSetBack',
-    file: `${INTAKE}/delay-schedule.ts`,
+    file: `${CORE}/delay-blocks.ts`,
     find: 'sorted[0]!.runAtMs < this.#open!.passedMs',
     replace: 'false',
   },
@@ -85,7 +86,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     story: 'delayedJobInBucket',
     file: `${INTAKE}/job-reader.ts`,
     find: 'await sleep(timers, RETRY_MS);',
-    replace: 'return { to: span.to, sizeBytes: 0 };',
+    replace: 'return { to: range.to, sizeBytes: 0 };',
   },
   {
     name: 'aborted-delay-runs',
@@ -110,18 +111,18 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A new job passes an overdue one of its key that is still in a block',
     harness: 'story',
     story: 'delayedJobInBucket',
-    file: `${INTAKE}/intake.ts`,
-    find: 'this.#firstDueMs > Math.min(readMs, host.reachedMs())',
-    replace: 'true',
+    file: `${CORE}/scheduler-core.ts`,
+    find: 'this.firstDeferredMs <= Math.min(arrival.readMs, nowMs)',
+    replace: 'false',
   },
   {
     name: 'due-job-queues-last',
     bug: 'A due job waits for a later one of its key that has not started',
     harness: 'story',
     story: 'dueJobTakesItsPlace',
-    file: `${INTAKE}/key-lines.ts`,
-    find: 'offset < head &&',
-    replace: 'false &&',
+    file: `${CORE}/ready-jobs.ts`,
+    find: 'offset < queue.holder',
+    replace: 'false',
   },
   {
     name: 'backoff-frees-key',
@@ -137,9 +138,9 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A new leader forgets the keys of the jobs that have started',
     harness: 'story',
     story: 'keyHeldByWorker',
-    file: `${INTAKE}/intake.ts`,
-    find: 'this.mode.isOrdered ? [...started] : []',
-    replace: '[]',
+    file: `${CORE}/scheduler-core.ts`,
+    find: 'options.isOrdered ? inherited :',
+    replace: 'false ? inherited :',
   },
   {
     name: 'ordered-without-lease',

@@ -1,6 +1,7 @@
 import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinator.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
+import { storedTime } from '../../src/broker/partition/shares/due-time.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
 import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
@@ -8,6 +9,7 @@ import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
 import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
+import { budgetsOf } from '../../src/std/work-budgets.ts';
 import { FakeBroker } from './fake-broker.ts';
 import { fakeCoordinator } from './fake-coordinator.ts';
 
@@ -22,6 +24,8 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   for (const handler of transactionHandlers({ ...broker.services, transactions, groups })) handlers.add(handler);
   const unused = () => undefined;
   const shares = new LedShares({
+    dueTimes: () => storedTime,
+    budgets: budgetsOf({}),
     ...broker.services,
     stampMs: () => 0,
     reachedMs: () => 0,

@@ -10,7 +10,8 @@ import type { RestoredRecords } from './restored-records.ts';
 import { type RetainedSegment, type RetentionSettings, retentionLogStart } from './retention.ts';
 import type { RetentionHold } from './retention-hold.ts';
 import type { DelayedJob } from './shares/delay-block.ts';
-import { DelayHold, type HoldRules } from './shares/delay-hold.ts';
+import { DelayHold } from './shares/delay-hold.ts';
+import { type DueTime, storedTime } from './shares/due-time.ts';
 import { type StoredPart, withEvenPieces } from './tier/stored-parts.ts';
 
 export interface PartitionRetentionOptions {
@@ -66,11 +67,11 @@ export class PartitionRetention {
   maintain(
     nowMs: number | undefined,
     adjust = (retentionMs: number): number => retentionMs,
-    skippedMsAt?: HoldRules['skippedMsAt'],
+    dueMsOf: DueTime = storedTime,
   ): void {
     const { log, settings, confirmSettings } = this.#options;
     this.#blockedBy = undefined;
-    this.#repeatRound = log.isReady ? () => this.maintain(nowMs, adjust, skippedMsAt) : undefined;
+    this.#repeatRound = log.isReady ? () => this.maintain(nowMs, adjust, dueMsOf) : undefined;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(settings().retentionMs) };
@@ -92,7 +93,7 @@ export class PartitionRetention {
         confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
       };
       if (settings().delayMaxMs === undefined) move(to);
-      else this.#searched = this.#sparingDelayed(to, skippedMsAt, nowMs).then(move).catch(this.#options.onFailure);
+      else this.#searched = this.#sparingDelayed(to, dueMsOf, nowMs).then(move).catch(this.#options.onFailure);
     });
   }
 
@@ -136,11 +137,7 @@ export class PartitionRetention {
     return groups.size === 0 ? undefined : Math.min(...Array.from(groups.values(), ({ startOffset }) => startOffset));
   }
 
-  async #sparingDelayed(
-    wanted: number,
-    skippedMsAt: HoldRules['skippedMsAt'],
-    nowMs = Number.NEGATIVE_INFINITY,
-  ): Promise<number> {
+  async #sparingDelayed(wanted: number, dueMsOf: DueTime, nowMs = Number.NEGATIVE_INFINITY): Promise<number> {
     const { log, settings, restored } = this.#options;
     const before = { settings: settings(), term: log.leaderEpoch, finishedTo: this.#finishedTo ?? 0 };
     this.#delayHold ??= new DelayHold(log);
@@ -149,7 +146,7 @@ export class PartitionRetention {
       finishedTo: before.finishedTo,
       unfinishedMs: this.#unfinishedMs,
       pauseMs: restored?.pauseMs ?? 0,
-      skippedMsAt,
+      dueMsOf,
     };
     const freeTo = await this.#delayHold.freeTo(wanted, rules);
     const isOutdated = settings() !== before.settings || (this.#finishedTo ?? 0) < before.finishedTo;

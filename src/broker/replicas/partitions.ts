@@ -34,6 +34,7 @@ import { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubTarget } from '../partition/scrub/partition-repair.ts';
 import { Scrubber } from '../partition/scrub/scrubber.ts';
+import type { DueTimes } from '../partition/shares/due-time.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import { TieredLog } from '../partition/tier/tiered-log.ts';
 import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
@@ -392,12 +393,12 @@ export class Partitions {
     nowMs: number,
     adjust: {
       retention(retentionMs: number): number;
-      skippedMsAt(topicId: string, partition: number, offset: number): number;
+      dueTimes: DueTimes;
       compaction: AdjustLimits;
     },
   ): Promise<void> {
     for (const { retention, topicId, partition } of this.#open)
-      retention.maintain(nowMs, adjust.retention, (offset) => adjust.skippedMsAt(topicId, partition, offset));
+      retention.maintain(nowMs, adjust.retention, adjust.dueTimes(topicId, partition));
     for (const { retention } of this.#open) await retention.searched();
     await this.#cleaner?.run(nowMs, adjust.compaction);
   }

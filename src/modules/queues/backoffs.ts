@@ -10,7 +10,7 @@ import type { ShareHost } from './share-host.ts';
 /** A smaller step back of the clock only makes the records that much later. */
 const SET_BACK_MS = 1000;
 
-type Host = Pick<ShareHost, 'configs' | 'stampMs' | 'skippedMsSince'>;
+type Host = Pick<ShareHost, 'configs' | 'stampMs' | 'dueMsOf'>;
 
 export class Backoffs {
   readonly #host: Host;
@@ -42,13 +42,12 @@ export class Backoffs {
 
   /** Passes the records on at once if they are due. If the clock was set back, their delay starts again. */
   set({ from, to }: OffsetRange, attempt: LastAttempt): void {
-    const { configs, stampMs, skippedMsSince } = this.#host;
+    const { configs, stampMs, dueMsOf } = this.#host;
     const nowMs = stampMs();
     const sinceMs = Math.min(attempt.atMs, nowMs);
     const chosenMs = attempt.details.delayMs;
     const delayMs = chosenMs >= 0 ? chosenMs : backoffMs(attempt.deliveries, configs());
-    const skippedMs = skippedMsSince?.(sinceMs) ?? 0;
-    const dueMs = sinceMs + delayMs - skippedMs;
+    const dueMs = dueMsOf({ sinceMs, runAtMs: sinceMs + delayMs });
     if (dueMs <= nowMs) return this.#onDue({ from, to, value: attempt });
     this.#configs ??= configs();
     this.#latestMs = Math.max(this.#latestMs, nowMs);

@@ -10,9 +10,10 @@ import {
 } from '../../broker/config/share-configs.ts';
 import { confirmed, ledPartition } from '../../broker/handlers/partition-access.ts';
 import { fullest, LimitMeter } from '../../broker/limits/limit-meter.ts';
-import type { BrokerCore } from '../../broker/module.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
+import type { DelayBlock } from '../../broker/partition/shares/delay-block.ts';
+import type { DueTimes } from '../../broker/partition/shares/due-time.ts';
 import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareState } from '../../broker/partition/shares/share-state.ts';
 import { shortened } from '../../broker/security/shortened.ts';
@@ -20,7 +21,9 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
+import type { Log } from '../../std/log.ts';
 import { sleep } from '../../std/sleep.ts';
+import type { WorkBudgets } from '../../std/work-budgets.ts';
 import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/share/share-calls.ts';
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
@@ -34,7 +37,7 @@ import { WaitingFetches } from './waiting-fetches.ts';
 const START_RETRY_MS = 200;
 const RECOUNT_MS = 100;
 /** A job that is read ahead takes up to 300 bytes, so the partitions share a limit. */
-const LOOKAHEAD = { broker: 250_000, min: 250, max: 10_000 };
+const LOOKAHEAD = { broker: 250_000, min: 250 };
 
 export interface LedSharesOptions {
   readonly cluster: Cluster;
@@ -42,8 +45,9 @@ export interface LedSharesOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly stampMs: () => number;
-  readonly skippedMsSince?: ((atMs: number) => number) | undefined;
-  readonly skippedMsAt?: BrokerCore['skippedMsAt'];
+  readonly dueTimes: DueTimes;
+  readonly budgets: WorkBudgets;
+  readonly log: Log;
   readonly reachedMs: () => number;
   readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
   readonly onDeadRecords: (share: SharePartition) => void;
@@ -70,6 +74,7 @@ export class LedShares {
   readonly #resolveConfigs: ResolveShareConfigs;
   /** The records of all partitions that wait for another attempt, a dead letter or their key. */
   #waiting = { count: 0, countedMs: Number.NEGATIVE_INFINITY };
+  #blockMismatches = 0;
   #isStopped = false;
 
   constructor(options: LedSharesOptions) {
@@ -86,6 +91,11 @@ export class LedShares {
 
   get hasLeases(): boolean {
     return this.#options.cluster.image.featureLevel >= LEVEL.leases;
+  }
+
+  /** How often a block of delayed jobs has differed from the log without a reason. */
+  get blockMismatches(): number {
+    return this.#blockMismatches;
   }
 
   get configuredWaitingMax(): number {
@@ -174,7 +184,7 @@ export class LedShares {
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
-    const { clock, timers, stampMs, reachedMs, skippedMsAt, onDeadRecords, fail } = this.#options;
+    const { clock, timers, stampMs, reachedMs, dueTimes, budgets, onDeadRecords, fail } = this.#options;
     const term = log.leaderEpoch;
     const isCurrent = (): boolean =>
       this.#running.get(state) === running &&
@@ -192,15 +202,17 @@ export class LedShares {
       isCurrent,
       fail,
       budget: this.budget,
-      skippedMsSince: this.#options.skippedMsSince,
-      skippedMsAt: skippedMsAt && ((offset) => skippedMsAt(log.topicId, log.partition, offset)),
+      budgets,
+      dueMsOf: dueTimes(log.topicId, log.partition),
       restart: () => this.#restart(running),
       waitingMax: () => this.#waitingMaxOf(share),
-      lookahead: () => Math.min(Math.max(LOOKAHEAD.broker / this.#intakes.size, LOOKAHEAD.min), LOOKAHEAD.max),
+      lookahead: () =>
+        Math.min(Math.max(Math.ceil(LOOKAHEAD.broker / this.#intakes.size), LOOKAHEAD.min), budgets.jobsReadAhead),
       hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
       wake: (available) => this.fetches.wake(log, groupId, available),
+      onBlockMismatch: (block, found) => this.#reportMismatch(share, block, found),
       onDeadRecords: () => onDeadRecords(share),
     });
     const running: Running = {
@@ -222,6 +234,24 @@ export class LedShares {
       if (isAsRecent || (await cluster.refresh(SHARE_CALL_TIMEOUT_MS))) return share.didConfirmConfigs();
       await sleep(timers, START_RETRY_MS);
     }
+  }
+
+  #reportMismatch({ host: { groupId: group, log } }: SharePartition, block: DelayBlock, found: number): void {
+    const { topic, partition } = log;
+    this.#blockMismatches++;
+    this.#options.log.error(
+      {
+        event: 'delayed-jobs-mismatch',
+        group,
+        topic,
+        partition,
+        from: block.from,
+        to: block.to,
+        expected: block.count,
+        found,
+      },
+      'The log does not have the delayed jobs that a share group has counted. The group continues with those in the log',
+    );
   }
 
   #restart(running: Running): undefined {

@@ -1,5 +1,7 @@
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import { Partition } from '../../broker/partition/partition.ts';
+import { storedTime } from '../../broker/partition/shares/due-time.ts';
+import { budgetsOf } from '../../std/work-budgets.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';
 import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter-topic.ts';
@@ -32,8 +34,9 @@ export function queuesModule(
     timers: environment.timers,
     stampMs: () => time.stampNowMs(),
     reachedMs: () => time.reachedMs(),
-    skippedMsSince: core.skippedMsSince,
-    skippedMsAt: core.skippedMsAt,
+    dueTimes: core.dueTimes ?? (() => storedTime),
+    budgets: budgetsOf(environment),
+    log: core.log,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
   });

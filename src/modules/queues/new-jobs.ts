@@ -25,7 +25,7 @@ export interface NewJobs {
   readonly supplies: readonly Supply[];
   /** This leader has touched no record from here on. */
   readonly nextOffset: number;
-  /** The oldest job that waits for its key, or has no delay and waits for a member. */
+  /** The oldest job that waits for its key, or has never been in a block and waits for a member. */
   readonly backlogOffset: number;
   /** Configs have changed that were fixed at the start. */
   readonly isOutdated: boolean;
@@ -74,9 +74,10 @@ export class RestOfLog implements NewJobs {
     return Math.max(0, endOffsetOf(this.#host) - this.nextOffset);
   }
 
-  firstFrom(): ValuedRange<number> | undefined {
+  /** These records are taken in order, so none can be had while the first is passed over. */
+  firstFrom(offset: number): ValuedRange<number> | undefined {
     const { nextOffset: from, size } = this;
-    return size > 0 ? { from, to: from + size, value: 0 } : undefined;
+    return size > 0 && offset <= from ? { from, to: from + size, value: 0 } : undefined;
   }
 
   take({ to }: OffsetRange): void {

@@ -49,6 +49,15 @@ function register(registry: Registry, sources: Sources): void {
     },
     () => samples('outcome', ['accepted', 'retried', 'dead', 'deleted']),
   );
+  registerCounter(
+    registry,
+    {
+      name: 'share_group_schedule_mismatches_total',
+      help: 'How often the log did not have the delayed jobs that a group had counted, although no deletion or transaction explains it. The event delayed-jobs-mismatch has the offsets',
+      watch: 'above 0',
+    },
+    () => sources.shares.blockMismatches,
+  );
   registerGauge(
     registry,
     {

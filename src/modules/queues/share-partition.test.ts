@@ -2,12 +2,14 @@ import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import { storedTime } from '../../broker/partition/shares/due-time.ts';
 import { PartitionShares } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { InvariantError } from '../../std/assert.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
+import { budgetsOf } from '../../std/work-budgets.ts';
 import { WindowBudget } from './batch-source.ts';
 import { Allowance, type Delivery } from './delivery.ts';
 import type { ShareHost } from './share-host.ts';
@@ -161,13 +163,16 @@ class Queue {
   }
 
   #lead(): SharePartition {
-    const host: Record<Exclude<keyof ShareHost, 'skippedMsSince' | 'skippedMsAt'>, unknown> = {
+    const host: Record<keyof ShareHost, unknown> = {
       groupId: 'workers',
       log: this.log,
       state: this.state,
       clock: this.time,
       timers: this.time,
       budget: new WindowBudget(),
+      budgets: budgetsOf({}),
+      dueMsOf: storedTime,
+      onBlockMismatch: expect.unreachable,
       waitingMax: () => 10,
       lookahead: () => 10,
       hasLeases: () => true,

@@ -88,7 +88,7 @@ export class SharePartition {
     this.#sweep = new SweepTimer(host, () => this.#endLocksAndDelays());
     this.intake = needsIntake(host) ? this.#createIntake() : undefined;
     this.newJobs = this.intake ?? new RestOfLog(host);
-    const places = [
+    this.#places = [
       this.#ready.offsets,
       this.#suspects.offsets,
       this.#inDelivery,
@@ -96,12 +96,10 @@ export class SharePartition {
       this.#delayed,
       this.#dead,
     ];
-    this.#places = this.intake === undefined ? places : [...places, this.intake];
   }
 
   start(): void {
-    const unfinished = this.host.state.unfinished.all;
-    this.#load(this.intake?.inherit(unfinished) ?? unfinished);
+    this.#load(this.intake?.started() ?? this.host.state.unfinished.all);
   }
 
   /** Nothing is delivered before this call. */
@@ -290,7 +288,8 @@ export class SharePartition {
   #createIntake(): Intake {
     return new Intake(this.host, {
       settler: this.#settler,
-      room: () => this.waitingMax - this.heldCount,
+      blockedMax: () => this.waitingMax - this.waitingCount,
+      holds: (range) => this.#isInPlace(range),
       skip: (spans) => void this.#finish(spans, 'skipped'),
       skipRetries: (spans) => void this.#finish(this.#takeRetries(spans), 'skipped'),
       review: () => this.review(),
@@ -298,7 +297,7 @@ export class SharePartition {
   }
 
   #countOf(supply: Supply): number {
-    return this.#firstOf(supply) === undefined || supply.source.isUnavailable ? 0 : supply.offsets.size;
+    return this.#firstOf(supply, supply.source.availableFrom) === undefined ? 0 : supply.offsets.size;
   }
 
   #firstOf({ offsets }: Supply, offsetMin = 0): ValuedRange<number> | undefined {
@@ -310,7 +309,9 @@ export class SharePartition {
     if (this.#isTurnOfNew && this.available(false) > 0) return;
     if (this.#firstOf(this.#ready, this.#nextRetryOffset) === undefined) this.#nextRetryOffset = 0;
     this.#collect(this.#ready, () => Infinity, allowance, delivery, this.#nextRetryOffset);
-    this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
+    // The rotation waits for a read from the bucket, or the retries on the disk would displace its window.
+    if (this.#ready.source.availableFrom <= this.#nextRetryOffset)
+      this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
   }
 
   #collect(
@@ -322,13 +323,17 @@ export class SharePartition {
   ): void {
     const { offsets, source } = supply;
     const skipped = new OffsetRanges<true>();
-    while (allowance.isOpen && this.#lockRoom > 0) {
-      const range = this.#firstOf(supply, offsetMin);
+    for (let next = offsetMin; allowance.isOpen && this.#lockRoom > 0; ) {
+      const range = this.#firstOf(supply, next);
       if (range === undefined) break;
       const { from, value: deliveries } = range;
       const batch = source.batchAt(from, isolationOf(this.host));
       allowance.isReading = batch === 'reading';
-      if (typeof batch === 'string') break;
+      if (typeof batch === 'string') {
+        if (source.availableFrom <= from) break;
+        next = source.availableFrom;
+        continue;
+      }
       // Compaction and aborted transactions leave gaps before a batch.
       const isGap = from < batch.baseOffset;
       const span = { from, to: Math.min(range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
@@ -346,8 +351,12 @@ export class SharePartition {
     if (skipped.size > 0) void this.#finish(skipped.all, 'skipped');
   }
 
+  #isInPlace(range: OffsetRange): boolean {
+    return this.#places.some((each) => each.overlaps(range));
+  }
+
   #put<Value>(place: { set(span: OffsetRange, value: Value): void }, span: OffsetRange, value: Value): void {
-    if (span.to > this.newJobs.nextOffset || this.#places.some((each) => each.overlaps(span))) {
+    if (span.to > this.newJobs.nextOffset || this.#isInPlace(span) || this.intake?.overlaps(span)) {
       violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
     }
     place.set(span, value);

@@ -4,8 +4,9 @@
  */
 import { Codec, decompress } from '../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
-import { type RecordBatch, withRecords } from '../../kafka-protocol/record-batch.ts';
+import { RecordBatch, withRecords } from '../../kafka-protocol/record-batch.ts';
 import { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
+import { encodeRecordBatch, recordAt } from '../../kafka-protocol/records.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
 
 /** A batch is decompressed on the event loop. One that expands further is sent whole. */
@@ -64,6 +65,15 @@ export class UnpackedBatch {
     return withRecords(this.#batch, Codec.none, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces), count);
   }
 
+  /** Undefined if the batch has no record at that offset. */
+  copyOf(offset: number): RecordBatch | undefined {
+    const index = this.#indexOf(offset);
+    if (this.#offsetDeltas[index] !== offset - this.#batch.baseOffset) return undefined;
+    const cursor = new RecordCursor(this.#records.subarray(this.#positions[index], this.#positions[index + 1]), 1);
+    cursor.next();
+    return copyOfRecord(this.#batch, cursor);
+  }
+
   /** The first record at or after the offset. */
   #indexOf(offset: number): number {
     const delta = offset - this.#batch.baseOffset;
@@ -75,4 +85,11 @@ export class UnpackedBatch {
     }
     return low;
   }
+}
+
+/** A batch of the cursor's record alone, which shares no memory with the original. */
+export function copyOfRecord(batch: RecordBatch, cursor: RecordCursor): RecordBatch {
+  const { leaderEpoch, isLogAppendTime } = batch;
+  const record = recordAt(batch, cursor);
+  return RecordBatch.at(encodeRecordBatch([record], { baseOffset: record.offset, leaderEpoch, isLogAppendTime }))!;
 }

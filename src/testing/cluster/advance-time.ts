@@ -64,7 +64,7 @@ function sharesOn(side: readonly Assembly[]): SharePartition[] {
 
 async function keepHouse(
   { partitions, coordinators }: Assembly,
-  { skipped, skippedOffsets }: TestBrokers,
+  { skipped, dueTimes }: TestBrokers,
   atMs: number,
 ): Promise<void> {
   const nowMs = nodeClock.wallMs();
@@ -79,7 +79,7 @@ async function keepHouse(
   }
   await partitions.maintainNow(nowMs, {
     retention: shorten,
-    skippedMsAt: skippedOffsets.at,
+    dueTimes,
     compaction: (limits) => ({
       ...limits,
       lagMinMs: shorten(limits.lagMinMs),

@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AnyHandler } from '../../broker/network/dispatch.ts';
 import { firstUsersOf } from '../../broker/network/sasl-servers.ts';
+import type { DueTimes } from '../../broker/partition/shares/due-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
 import type { GroupId } from '../../std/brands.ts';
 import { counted } from '../../std/counted.ts';
@@ -34,6 +35,9 @@ export class TestBrokers {
   readonly peers = new MemoryPeers();
   readonly skipped = new SkippedTime();
   readonly skippedOffsets = new SkippedOffsets();
+  readonly dueTimes: DueTimes = (topicId, partition) => (wait) =>
+    wait.runAtMs -
+    ('offset' in wait ? this.skippedOffsets.at(topicId, partition, wait.offset) : this.skipped.since(wait.sinceMs));
   readonly #options: TestBrokersOptions;
   readonly #hosts: readonly TestHost[];
   readonly #stopped = new AbortController();
@@ -55,8 +59,7 @@ export class TestBrokers {
     const shared = {
       peers: this.peers,
       isInMemory: directory === undefined,
-      skippedMsSince: this.skipped.since,
-      skippedMsAt: this.skippedOffsets.at,
+      dueTimes: this.dueTimes,
     };
     const level = `${properties['log.level'] ?? 'info'}`;
     this.#hosts = this.cluster.ids.map(

@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import type { DueTimes } from '../../broker/partition/shares/due-time.ts';
 import { NodeHttpServer } from '../../node/http/node-http.ts';
 import { readKeySet } from '../../node/http/read-key-set.ts';
 import { NodeNetwork } from '../../node/net/node-network.ts';
@@ -18,8 +19,7 @@ import type { MemoryPeers } from './memory-peers.ts';
 export interface TestHostOptions extends Required<Pick<BrokerMachine, 'log' | 'wrapHandler'>> {
   readonly peers: MemoryPeers;
   readonly isInMemory: boolean;
-  readonly skippedMsSince: (atMs: number) => number;
-  readonly skippedMsAt: (topicId: string, partition: number, offset: number) => number;
+  readonly dueTimes: DueTimes;
 }
 
 /** What outlives the starts of one broker: its disk and that disk's faults. */
@@ -35,7 +35,7 @@ export class TestHost {
   }
 
   async openMachine(config: BrokerConfig): Promise<ClosableMachine> {
-    const { log, wrapHandler, isInMemory, skippedMsSince, skippedMsAt } = this.#options;
+    const { log, wrapHandler, isInMemory, dueTimes } = this.#options;
     const gate = new EventGate();
     this.gate = gate;
     const registryHttp = new NodeHttpServer(undefined, log);
@@ -64,7 +64,7 @@ export class TestHost {
       raftSettings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
-      createModules: (core) => modules.createModules({ ...core, skippedMsSince, skippedMsAt }),
+      createModules: (core) => modules.createModules({ ...core, dueTimes }),
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
       async close() {

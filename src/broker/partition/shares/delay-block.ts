@@ -42,3 +42,8 @@ export const delayBlock = struct<DelayBlock>({
 export function byRunAt(some: DelayedJob, other: DelayedJob): number {
   return some.runAtMs - other.runAtMs || some.offset - other.offset;
 }
+
+/** Whether the group still owes this job from the block's range. */
+export function owes(block: DelayBlock, job: DelayedJob): boolean {
+  return byRunAt(job, block.first) >= 0;
+}

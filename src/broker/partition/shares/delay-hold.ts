@@ -6,6 +6,7 @@ import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { scanRecords } from '../scan-records.ts';
 import type { DelayedJob } from './delay-block.ts';
+import type { DueTime } from './due-time.ts';
 
 /** However short the retention is, the workers get this long to run a job once it is due. */
 const DUE_KEPT_MIN_MS = 7 * 86_400_000;
@@ -19,8 +20,7 @@ export interface HoldRules {
   readonly unfinishedMs: number;
   /** The time between a recovery point and its restore, in which no worker could run the jobs. */
   readonly pauseMs: number;
-  /** The time that a test has skipped since a record was stored. */
-  readonly skippedMsAt: ((offset: number) => number) | undefined;
+  readonly dueMsOf: DueTime;
 }
 
 export class DelayHold {
@@ -61,8 +61,8 @@ export class DelayHold {
 }
 
 function isNeeded({ runAtMs, offset }: DelayedJob, rules: HoldRules): boolean {
-  const { nowMs, finishedTo, unfinishedMs, pauseMs, skippedMsAt } = rules;
+  const { nowMs, finishedTo, unfinishedMs, pauseMs, dueMsOf } = rules;
   // No worker can run a job during a skip, so skipped time counts only for finished ones.
-  if (offset < finishedTo) return nowMs < runAtMs - (skippedMsAt?.(offset) ?? 0);
+  if (offset < finishedTo) return nowMs < dueMsOf({ runAtMs, offset });
   return nowMs < runAtMs + Math.max(unfinishedMs, DUE_KEPT_MIN_MS) + pauseMs;
 }

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { storedTime } from '../../../broker/partition/shares/due-time.ts';
 import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { PartitionShares } from '../../../broker/partition/shares/partition-shares.ts';
 import {
@@ -15,6 +16,7 @@ import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
 import { assert } from '../../../std/assert.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { sleep } from '../../../std/sleep.ts';
+import { budgetsOf } from '../../../std/work-budgets.ts';
 import { WindowBudget } from '../batch-source.ts';
 import { Allowance, type Delivery } from '../delivery.ts';
 import { intakeFindings } from '../health/intake-findings.ts';
@@ -46,6 +48,8 @@ class Queue {
   shares = new PartitionShares();
   share!: SharePartition;
   isReadable = true;
+  isBucketDown = false;
+  readCount = 0;
   /** Compaction has removed the batches below this offset. */
   compactedTo = 0;
   knowsTime = true;
@@ -57,11 +61,14 @@ class Queue {
     partition: 0,
     hasDelays: true,
     logStartOffset: 0,
+    localStartOffset: 0,
     highWatermark: 0,
-    prepareRead: () => false,
+    prepareRead: (offset: number) => offset < this.log.localStartOffset,
     read: async (offset: number) => {
       await sleep(this.time, this.random.below(5));
-      if (!this.isReadable) return { errorCode: ErrorCode.REQUEST_TIMED_OUT, problem: 'The bucket is away' };
+      this.readCount++;
+      if (!this.isReadable || (this.isBucketDown && offset < this.log.localStartOffset))
+        return { errorCode: ErrorCode.REQUEST_TIMED_OUT, problem: 'The bucket is away' };
       const { bytes } = this.#batches.find(({ lastOffset }) => lastOffset >= Math.max(offset, this.compactedTo))!;
       return { errorCode: ErrorCode.NONE, records: [bytes], sizeBytes: bytes.length };
     },
@@ -136,6 +143,11 @@ class Queue {
     this.share.review();
   }
 
+  /** Removes the local copy of all records so far. */
+  tier() {
+    this.log.localStartOffset = this.log.highWatermark;
+  }
+
   deleteRecords(count: number) {
     this.log.logStartOffset = Math.min(this.log.logStartOffset + count, this.log.highWatermark);
     this.shares.moveLogStart(this.log.logStartOffset, 0);
@@ -156,6 +168,9 @@ class Queue {
       clock: time,
       timers: time,
       budget: new WindowBudget(),
+      budgets: budgetsOf({}),
+      dueMsOf: storedTime,
+      onBlockMismatch: () => expect.unreachable('A block differs from the log'),
       waitingMax: () => this.#waitingMax,
       lookahead: () => Math.min(this.#waitingMax, 10_000),
       hasLeases: () => true,
@@ -223,7 +238,8 @@ const ACTIONS: ((queue: Queue, n: number) => unknown)[] = [
   (queue, n) => n < 8 && queue.failOver(n % 3),
   (queue, n) => n < 3 && queue.deleteRecords(10 * n + 1),
   (queue, n) => queue.jump([-4_000, 4_000, DAY_MS / 3][n] ?? 0),
-  (queue, n) => Object.assign(queue, { isReadable: n > 2 }),
+  (queue, n) => Object.assign(queue, { isReadable: n > 2, isBucketDown: n % 4 === 3 }),
+  (queue, n) => n < 4 && queue.tier(),
 ];
 
 test('no job is early, lost or repeated, and those of a key run in order, through failovers and clock jumps', async () => {
@@ -232,7 +248,7 @@ test('no job is early, lost or repeated, and those of a key run in order, throug
   const property = fc.asyncProperty(options, steps, async (options, steps) => {
     const queue = new Queue(options);
     for (const [action, n] of steps) await ACTIONS[action]!(queue, n);
-    queue.isReadable = true;
+    Object.assign(queue, { isReadable: true, isBucketDown: false });
     queue.jump(2 * DAY_MS);
     for (let left = 500; left > 0 && queue.share.progress().lag > 0; left--) await queue.work(200);
     expect(queue.jobs.slice(queue.log.logStartOffset).filter(({ isDone }) => !isDone)).toEqual([]);
@@ -341,4 +357,49 @@ test('doctor reports due jobs that cannot be read, and they are delivered afterw
   queue.isReadable = true;
   expect(await queue.work(1_000)).toEqual([0]);
   expect([...intakeFindings([queue.share])]).toEqual([]);
+});
+
+test.each([
+  ['is still in its block', 5_000, 0],
+  ['is due', 5_000, 6_000],
+  ['has no delay', undefined, 0],
+])('a job in an unavailable bucket that %s holds up no job on the disk', async (_, delayMs, waitMs) => {
+  const queue = new Queue();
+  queue.add(100, () => ({ delayMs }));
+  await queue.time.runFor(100 + waitMs);
+  queue.tier();
+  queue.isBucketDown = true;
+  queue.add(2, (at) => ({ delayMs: at === 0 ? undefined : 8_000 }));
+  expect(await queue.work(10_000)).toEqual([100, 101]);
+  queue.isBucketDown = false;
+  expect(await queue.work(2_000)).toHaveLength(100);
+});
+
+test('a retry in an unavailable bucket holds up no retry on the disk', async () => {
+  const queue = new Queue();
+  for (let left = 2; left > 0; left--) {
+    queue.tier();
+    queue.add(1, () => ({}));
+    await queue.work(200, false);
+  }
+  queue.isBucketDown = true;
+  queue.acknowledge('release');
+  expect(await queue.work(2_000)).toEqual([1]);
+  queue.isBucketDown = false;
+  expect(await queue.work(2_000)).toEqual([0]);
+});
+
+test('ordered jobs that were added key by key do not need a read each', async () => {
+  const queue = new Queue({ isOrdered: true });
+  for (let key = 0; key < 70; key++) queue.add(20, () => ({ key: `${key}` }));
+  await queue.time.runFor(1_000);
+  queue.readCount = 0;
+  // Each key has a batch of its own, and there are more of them than windows.
+  for (let round = 0; round < 20; round++) {
+    while (queue.share.locks.size < 70) await queue.work(20, false);
+    queue.acknowledge('accept');
+    await queue.time.runFor(20);
+  }
+  expect(queue.state.totals.accepted).toBe(1_400);
+  expect(queue.readCount).toBeLessThanOrEqual(3 * 70);
 });

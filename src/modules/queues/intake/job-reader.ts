@@ -3,36 +3,32 @@ import pMap from 'p-map';
 import type { Isolation } from '../../../broker/partition/partition-log.ts';
 import { type RecordVisitor, type Scanned, scanRecords } from '../../../broker/partition/scan-records.ts';
 import { sizeOf } from '../../../broker/partition/shares/offset-ranges.ts';
-import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import type { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
-import { encodeRecordBatch, recordAt } from '../../../kafka-protocol/records.ts';
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import { crc32c } from '../../../std/crc32c.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { sleep } from '../../../std/sleep.ts';
 import type { BatchSource } from '../batch-source.ts';
 import type { ShareHost } from '../share-host.ts';
-import { IntakeEndedError } from './intake-ended-error.ts';
-import { keyText } from './key-lines.ts';
+import { copyOfRecord } from '../unpacked-batch.ts';
+import { clustersOf, READS_AT_ONCE } from './core/clusters.ts';
+import type { BlockJob, BlockRecords, Job, NewRecords } from './core/types.ts';
 
-export const READS_AT_ONCE = 4;
 const READ_BYTES = { perOffset: 1024, max: 256 * 1024 };
 const RETRY_MS = 500;
-/** Wanted offsets share their reads unless this many lie between them. A cluster below `denseJobs` is not worth a window. */
-const CLUSTER = { gapMax: 256, offsetsMax: 4096, denseJobs: 32 };
+/** A cluster with fewer jobs is not worth a window. */
+const DENSE_JOBS = 32;
+/** The rest of a longer key is hashed. Keys that collide only wait for each other. */
+const KEY_BYTES_MAX = 128;
+
+/** Ends the reads of a leader whose term is over. */
+export class ReadsEndedError extends Error {}
 
 /** What is fixed for the life of an intake. */
 export interface IntakeMode {
   readonly hasDelays: boolean;
   readonly isOrdered: boolean;
   readonly isolation: Isolation;
-}
-
-export interface Job {
-  readonly offset: number;
-  /** Undefined unless the job has a time and the topic has delays. */
-  readonly runAtMs: number | undefined;
-  /** Undefined unless the job has a key and the group is ordered. */
-  readonly key: string | undefined;
 }
 
 export interface ReadStall {
@@ -58,39 +54,49 @@ export class JobReader {
     return oldest;
   }
 
-  /** The first jobs of the span. They are all from between the same two skips of a test's time. */
-  async readFirst(span: OffsetRange, jobsMax: number): Promise<Scanned & { readonly jobs: readonly Job[] }> {
-    const { skippedMsAt } = this.#host;
+  async readNew(range: OffsetRange, jobsMax: number): Promise<NewRecords> {
     const jobs: Job[] = [];
-    const scanned = await this.#scan(span, READ_BYTES.max, (offset, record) => {
-      if (jobs.length >= jobsMax || skippedMsAt?.(offset) !== skippedMsAt?.(span.from)) return false;
+    const scanned = await this.#scan(range, READ_BYTES.max, (offset, record) => {
+      if (jobs.length >= jobsMax) return false;
       jobs.push(this.#jobOf(offset, record));
       return true;
     });
     return { ...scanned, jobs };
   }
 
-  /** The jobs in these clusters, in ascending order. `source` gets copies of delayed ones that have few neighbours. */
-  async readClusters(clusters: readonly (readonly OffsetRange[])[], source?: BatchSource): Promise<Job[]> {
-    const read = async (spans: readonly OffsetRange[]): Promise<Job[]> => {
-      const isSparse = sizeOf(spans) < CLUSTER.denseJobs;
+  /** The jobs in these ranges, in ascending order. `source` gets copies of delayed ones that have few neighbours. */
+  async readJobs(wanted: readonly OffsetRange[], source: BatchSource | undefined): Promise<Job[]> {
+    const read = async (ranges: readonly OffsetRange[]): Promise<Job[]> => {
+      const isSparse = sizeOf(ranges) < DENSE_JOBS;
       const jobs: Job[] = [];
       let at = 0;
-      await this.scanAll({ from: spans[0]!.from, to: spans.at(-1)!.to }, (offset, record, batch) => {
-        while (spans[at]!.to <= offset) at++;
-        if (offset < spans[at]!.from) return true;
+      await this.#scanAll({ from: ranges[0]!.from, to: ranges.at(-1)!.to }, (offset, record, batch) => {
+        while (ranges[at]!.to <= offset) at++;
+        if (offset < ranges[at]!.from) return true;
         const job = this.#jobOf(offset, record);
         jobs.push(job);
-        if (isSparse && job.runAtMs !== undefined && source?.hasRoomForSingles && this.#host.isCurrent())
-          source.keepSingle(singleOf(batch, record!));
+        if (isSparse && job.runAtMs !== undefined && source?.hasRoomForCopies && this.#host.isCurrent())
+          source.keepCopy(copyOfRecord(batch, record!));
         return true;
       });
       return jobs;
     };
-    return (await pMap(clusters, read, { concurrency: READS_AT_ONCE })).flat();
+    return (await pMap(clustersOf(wanted), read, { concurrency: READS_AT_ONCE })).flat();
   }
 
-  async scanAll({ from, to }: OffsetRange, visit: RecordVisitor): Promise<void> {
+  async readBlock(range: OffsetRange): Promise<BlockRecords> {
+    const jobs: BlockJob[] = [];
+    let recordCount = 0;
+    await this.#scanAll(range, (offset, record, { isTransactional }) => {
+      const runAtMs = timeOf(record);
+      if (runAtMs !== undefined) jobs.push({ runAtMs, offset, isTransactional });
+      recordCount++;
+      return true;
+    });
+    return { range, jobs, recordCount };
+  }
+
+  async #scanAll({ from, to }: OffsetRange, visit: RecordVisitor): Promise<void> {
     for (let next = from; next < to; ) {
       const maxBytes = Math.min((to - next) * READ_BYTES.perOffset, READ_BYTES.max);
       next = (await this.#scan({ from: next, to }, maxBytes, visit)).to;
@@ -98,52 +104,45 @@ export class JobReader {
   }
 
   /** Passes over deleted records. */
-  async #scan(span: OffsetRange, maxBytes: number, visit: RecordVisitor): Promise<Scanned> {
+  async #scan(range: OffsetRange, maxBytes: number, visit: RecordVisitor): Promise<Scanned> {
     const { log, clock, timers, isCurrent } = this.#host;
     const sinceMs = clock.monotonicMs();
     try {
-      while (span.from >= log.logStartOffset) {
-        const scanned = await scanRecords(log, span, { maxBytes, isolation: this.#mode.isolation }, visit);
+      while (range.from >= log.logStartOffset) {
+        const scanned = await scanRecords(log, range, { maxBytes, isolation: this.#mode.isolation }, visit);
         if (typeof scanned === 'string') {
-          this.#stalls.set(span, { offset: span.from, reason: scanned, sinceMs });
+          this.#stalls.set(range, { offset: range.from, reason: scanned, sinceMs });
           await sleep(timers, RETRY_MS);
           // A read from a cache does not yield to the event loop by itself.
         } else await new Promise<void>((resolve) => timers.soon(resolve));
-        if (!isCurrent()) throw new IntakeEndedError();
+        if (!isCurrent()) throw new ReadsEndedError();
         if (typeof scanned !== 'string') return scanned;
       }
-      return { to: Math.min(span.to, log.logStartOffset), sizeBytes: 0 };
+      return { to: Math.min(range.to, log.logStartOffset), sizeBytes: 0 };
     } finally {
-      this.#stalls.delete(span);
+      this.#stalls.delete(range);
     }
   }
 
-  /** A malformed time is from before the topic had delays, and means nothing. */
   #jobOf(offset: number, record: RecordCursor | undefined): Job {
     const { hasDelays, isOrdered } = this.#mode;
-    const runAtMs = hasDelays && record ? runAtOf(record) : undefined;
     const key = isOrdered && record?.hasKey ? keyText(record.key!) : undefined;
-    return { offset, runAtMs: Number.isNaN(runAtMs) ? undefined : runAtMs, key };
+    return { offset, runAtMs: hasDelays ? timeOf(record) : undefined, key };
   }
 }
 
-/** Groups ascending spans into those that are read together. */
-export function clustersOf(spans: readonly OffsetRange[]): OffsetRange[][] {
-  const clusters: OffsetRange[][] = [];
-  for (const span of spans) {
-    for (let from = span.from; from < span.to; from += CLUSTER.offsetsMax) {
-      const to = Math.min(span.to, from + CLUSTER.offsetsMax);
-      const last = clusters.at(-1);
-      if (last && from - last.at(-1)!.to <= CLUSTER.gapMax && to - last[0]!.from <= CLUSTER.offsetsMax)
-        last.push({ from, to });
-      else clusters.push([{ from, to }]);
-    }
-  }
-  return clusters;
+/** At most the first 128 bytes of a job's key. */
+export function keyBytes(key: string): Buffer {
+  return Buffer.from(key.slice(0, KEY_BYTES_MAX), 'latin1');
 }
 
-function singleOf(batch: RecordBatch, cursor: RecordCursor): RecordBatch {
-  const { leaderEpoch, isLogAppendTime } = batch;
-  const record = recordAt(batch, cursor);
-  return RecordBatch.at(encodeRecordBatch([record], { baseOffset: record.offset, leaderEpoch, isLogAppendTime }))!;
+function keyText(key: Uint8Array): string {
+  const text = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1', 0, KEY_BYTES_MAX);
+  return key.length > KEY_BYTES_MAX ? `${text}${crc32c(key)}` : text;
+}
+
+/** A malformed time is from before the topic had delays, and means nothing. */
+function timeOf(record: RecordCursor | undefined): number | undefined {
+  const runAtMs = record && runAtOf(record);
+  return Number.isNaN(runAtMs) ? undefined : runAtMs;
 }

@@ -31,6 +31,8 @@ export const SMALL_BUDGETS = {
     backfillWaitMs: 50,
     exportTaskBytes: 16 * KIB,
     exportAppendBytes: 8 * KIB,
+    jobsReadAhead: 4,
+    jobsPerBlock: 4,
     scrubRangeBytes: 16 * KIB,
   },
   raft: { catchUpWindowBytes: 16 * KIB, catchUpsSendingMax: 1, catchUpsReceivingMax: 1, catchUpAgainEntries: 8 },

@@ -1,8 +1,5 @@
 /** The next jobs of a block, by time and offset. It is immutable, and only the leader has it. */
-import type { DelayedJob } from '../../../broker/partition/shares/delay-block.ts';
-
-/** A shortened index takes about a byte for each job, and its block is read up to 16 times. */
-const KEPT = { share: 1 / 16, min: 64 };
+import type { DelayedJob } from '../../../../broker/partition/shares/delay-block.ts';
 
 export class BlockIndex {
   static readonly EMPTY = new BlockIndex(new Float64Array(0));
@@ -51,8 +48,8 @@ export class BlockIndex {
     return new BlockIndex(this.#numbers.subarray(2 * count));
   }
 
-  /** `jobsEver` also counts the block's jobs that have left it. */
-  shortened(jobsEver: number): BlockIndex {
-    return new BlockIndex(this.#numbers.slice(0, 2 * Math.max(KEPT.min, Math.ceil(KEPT.share * jobsEver))));
+  /** A copy of its first jobs, which lets go of the memory of the others. */
+  shortenedTo(count: number): BlockIndex {
+    return new BlockIndex(this.#numbers.slice(0, 2 * count));
   }
 }

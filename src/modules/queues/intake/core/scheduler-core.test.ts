@@ -1,0 +1,419 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
+import { NO_DETAILS } from '../../../../broker/partition/shares/settlement.ts';
+import { ShareState } from '../../../../broker/partition/shares/share-state.ts';
+import { assert, InvariantError } from '../../../../std/assert.ts';
+import type { OffsetRange } from '../../../../std/offset-range.ts';
+import { SeededRandom } from '../../../../std/seeded-random.ts';
+import { NEARLY_DUE_MAX, SchedulerCore } from './scheduler-core.ts';
+import type { Job, SchedulerEffect, SchedulerEvent } from './types.ts';
+
+const DAY_MS = 86_400_000;
+
+/** The plain model of a job. All of them are in one array, and every question is answered by a scan. */
+interface ModelJob extends Job {
+  /** For a job without a delay, the time of its arrival. */
+  readonly dueMs: number;
+  state: 'new' | 'running' | 'done' | 'gap';
+}
+
+const offsetsOf = (ranges: readonly OffsetRange[]) =>
+  ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
+
+/** Carries out the core's effects in any order and after any time, on the real replicated state. */
+class World {
+  readonly jobs: ModelJob[] = [];
+  readonly state = new ShareState(1, 0);
+  readonly mismatches: number[] = [];
+  readonly random: SeededRandom;
+  readonly options;
+  core!: SchedulerCore;
+  nowMs = 1_000_000;
+  logStartOffset = 0;
+  localStartOffset = 0;
+  isBucketDown = false;
+  #pending: SchedulerEffect[] = [];
+  #proposedAtStart = 0;
+  #timerMs = Number.POSITIVE_INFINITY;
+  #inheritedCount = 0;
+
+  constructor({ seed = 1, isOrdered = false, lookahead = 4, blockedMax = 1_000, jobsPerBlock = 8 } = {}) {
+    this.random = new SeededRandom(seed);
+    this.options = { isOrdered, lookahead, blockedMax, jobsPerBlock };
+    this.failOver();
+  }
+
+  add(
+    count: number,
+    make: (at: number) => { key?: string | undefined; delayMs?: number | undefined; isGap?: boolean },
+  ) {
+    for (let at = 0; at < count; at++) {
+      const { key, delayMs, isGap } = make(at);
+      this.jobs.push({
+        offset: this.jobs.length,
+        key: this.options.isOrdered ? key : undefined,
+        runAtMs: delayMs === undefined ? undefined : this.nowMs + delayMs,
+        dueMs: this.nowMs + (delayMs ?? 0),
+        state: isGap ? 'gap' : 'new',
+      });
+    }
+    this.#step({ kind: 'tick' });
+  }
+
+  /** The core gets a tick only if it has asked for one. */
+  wait(forMs: number) {
+    this.nowMs += forMs;
+    if (this.nowMs < this.#timerMs) return;
+    this.#timerMs = Number.POSITIVE_INFINITY;
+    this.#step({ kind: 'tick' });
+  }
+
+  fetch(count: number): number[] {
+    const taken: number[] = [];
+    for (const origin of this.core.turns) {
+      for (const offset of offsetsOf(this.core.ready.queues[origin].all).slice(0, count - taken.length)) {
+        const job = this.jobs[offset]!;
+        assert(this.#mayStart(job), `The model does not let job ${offset} start`);
+        this.core.take(spanOf(offset), origin);
+        job.state = 'running';
+        this.#settle(spanOf(offset), 'leased');
+        taken.push(offset);
+      }
+    }
+    this.#step({ kind: 'tick' });
+    return taken;
+  }
+
+  finish(chance = 1) {
+    const finished = this.jobs.filter(({ state }) => state === 'running' && this.random.chance(chance));
+    for (const job of finished) {
+      job.state = 'done';
+      this.#settle(spanOf(job.offset), 'accepted');
+    }
+    this.#step({ kind: 'ended', ranges: finished.map(({ offset }) => spanOf(offset)) });
+  }
+
+  /** Completes pending effects, until so many are done or none is left that can be. */
+  respond(count = 100_000) {
+    for (let left = count; left > 0; left--) {
+      const possible = this.#pending.filter((effect) => !this.#needsBucket(effect) || !this.isBucketDown);
+      if (possible.length === 0) return;
+      const effect = this.random.pick(possible);
+      this.#pending.splice(this.#pending.indexOf(effect), 1);
+      const event = this.#complete(effect);
+      if (event !== undefined) this.#step(event);
+    }
+    assert(count < 100_000, 'The core never comes to rest');
+  }
+
+  /** Runs what the core offers, one fetch at a time, until it offers nothing. */
+  drain(): number[] {
+    const started: number[] = [];
+    for (let before = -1; before < started.length; ) {
+      before = started.length;
+      this.finish();
+      this.respond();
+      started.push(...this.fetch(1 + this.random.below(8)));
+    }
+    return started;
+  }
+
+  deleteRecords(count: number) {
+    this.logStartOffset = Math.min(this.logStartOffset + count, this.jobs.length);
+    this.tier(0);
+    this.state.moveLogStart(this.logStartOffset, 0);
+    const ended = new OffsetRanges<true>();
+    ended.set({ from: 0, to: this.logStartOffset }, true);
+    for (const range of this.state.unfinished.all) ended.take(range);
+    this.#step({ kind: 'ended', ranges: ended.all });
+  }
+
+  tier(count: number) {
+    this.localStartOffset = Math.max(this.logStartOffset, Math.min(this.localStartOffset + count, this.jobs.length));
+  }
+
+  /** The old leader's proposals may be committed, although it never hears of that. */
+  failOver() {
+    for (const effect of this.#pending.splice(0)) if (this.random.chance(0.5)) this.#complete(effect);
+    const { nextOffset, blocks, unfinished } = this.state;
+    const started = unfinished.all.filter(({ value }) => value.outcome === 'leased');
+    const unstarted = unfinished.all.filter(({ value }) => value.outcome !== 'leased');
+    this.#inheritedCount = offsetsOf(unstarted).length;
+    this.core = new SchedulerCore(
+      { ...this.options, hasDelays: true, dueMsOf: ({ runAtMs }) => runAtMs },
+      { nextOffset, blocks: blocks.all.map(({ value }) => value), started, unstarted },
+    );
+    this.#step({ kind: 'start' });
+  }
+
+  /** The jobs that are due and have not started. */
+  get due(): number[] {
+    const isDue = ({ state, dueMs }: ModelJob) => state === 'new' && dueMs <= this.nowMs;
+    return this.#present.filter(isDue).map(({ offset }) => offset);
+  }
+
+  get #present(): ModelJob[] {
+    return this.jobs.slice(this.logStartOffset);
+  }
+
+  /** The rules of the manual. */
+  #mayStart(job: ModelJob): boolean {
+    const holdsUp = (other: ModelJob) =>
+      other.state === 'running' ||
+      (other.state === 'new' &&
+        other.offset >= this.logStartOffset &&
+        other.offset < job.offset &&
+        (other.runAtMs === undefined || other.dueMs <= job.dueMs));
+    if (job.state !== 'new' || job.dueMs > this.nowMs || job.offset < this.logStartOffset) return false;
+    return job.key === undefined || !this.jobs.some((other) => other.key === job.key && holdsUp(other));
+  }
+
+  #step(event: SchedulerEvent) {
+    const { nowMs, logStartOffset, localStartOffset, core } = this;
+    const situation = { ...this.options, nowMs, logStartOffset, localStartOffset, endOffset: this.jobs.length };
+    for (const effect of core.step(event, { ...situation, monotonicMs: nowMs, hasRoomForCopies: true })) {
+      if (effect.kind === 'setTimer') this.#timerMs = Math.min(this.#timerMs, nowMs + Math.min(effect.inMs, 1_000));
+      else if (effect.kind === 'reportMismatch') this.mismatches.push(effect.found - effect.block.count);
+      else if (effect.kind === 'admit')
+        for (const offset of offsetsOf(effect.ranges))
+          assert(this.jobs[offset]!.state === 'new', `Job ${offset} returns`);
+      else if (effect.kind !== 'skipRetries') this.#pending.push(effect);
+      if (effect.kind === 'reschedule') this.#proposedAtStart = logStartOffset;
+    }
+    this.#checkMemory();
+  }
+
+  /** Each limit can be exceeded by the reads and promotions that were under way, and by the jobs that were nearly due. */
+  #checkMemory() {
+    const { lookahead, blockedMax, isOrdered } = this.options;
+    const { ready, nearlyDueCount } = this.core;
+    const held = nearlyDueCount + ready.queues.log.size + ready.queues.block.size + ready.blocked.size;
+    const heldMax = (NEARLY_DUE_MAX + 6) * lookahead + (isOrdered ? blockedMax : 0) + this.#inheritedCount;
+    assert(held <= heldMax, `The core holds ${held} jobs, and may hold ${heldMax}`);
+    const reads = this.#pending.filter(({ kind }) => kind.startsWith('read'));
+    assert(reads.length <= 24, `The core has ${reads.length} reads in flight`);
+  }
+
+  #needsBucket(effect: SchedulerEffect): boolean {
+    if (effect.kind !== 'readNew' && effect.kind !== 'readBlock' && effect.kind !== 'readJobs') return false;
+    const ranges = effect.kind === 'readJobs' ? effect.read.ranges : [effect.range];
+    return offsetsOf(ranges).some((offset) => offset >= this.logStartOffset && offset < this.localStartOffset);
+  }
+
+  #complete(effect: SchedulerEffect): SchedulerEvent | undefined {
+    if (effect.kind === 'readNew') {
+      const { from } = effect.range;
+      const to = Math.min(effect.range.to, from + 1 + this.random.below(effect.jobsMax));
+      const jobs = this.#read([{ from, to }]);
+      return { kind: 'didReadNew', records: { jobs, to, sizeBytes: 100 * jobs.length } };
+    }
+    if (effect.kind === 'readJobs')
+      return { kind: 'didReadJobs', read: effect.read, jobs: this.#read(effect.read.ranges) };
+    if (effect.kind === 'readBlock') {
+      const all = this.#read([effect.range]);
+      const jobs = all.flatMap(({ offset, runAtMs }) => (runAtMs ? [{ offset, runAtMs, isTransactional: false }] : []));
+      return {
+        kind: 'didReadBlock',
+        block: effect.block,
+        records: { range: effect.range, jobs, recordCount: all.length },
+      };
+    }
+    if (effect.kind === 'reschedule') {
+      const isApplied = this.#proposedAtStart === this.logStartOffset;
+      if (isApplied) this.state.reschedule(effect.change, 0);
+      return { kind: 'didReschedule', isApplied };
+    }
+    if (effect.kind === 'skip') for (const range of effect.ranges) this.#settle(range, 'skipped');
+    return undefined;
+  }
+
+  #read(ranges: readonly OffsetRange[]): Job[] {
+    return offsetsOf(ranges)
+      .map((offset) => this.jobs[offset]!)
+      .filter(({ offset, state }) => offset >= this.logStartOffset && state !== 'gap')
+      .map(({ offset, runAtMs, key }) => ({ offset, runAtMs, key }));
+  }
+
+  #settle(range: OffsetRange, outcome: 'leased' | 'accepted' | 'skipped') {
+    this.state.settle({ ...range, outcome, deliveries: 1, details: NO_DETAILS }, 0);
+  }
+}
+
+const anyJob =
+  ({ random }: World) =>
+  () => ({
+    key: random.pick([undefined, 'hot', `${random.below(5)}`, `${random.below(1_000)}`]),
+    delayMs: random.pick([
+      undefined,
+      -500,
+      1_000,
+      3_000,
+      random.below(3_000),
+      random.below(9_000),
+      random.below(DAY_MS),
+    ]),
+    isGap: random.chance(0.05),
+  });
+const anyOptions = fc.record({
+  seed: fc.nat(),
+  isOrdered: fc.boolean(),
+  lookahead: fc.constantFrom(1, 4, 50),
+  blockedMax: fc.constantFrom(3, 1_000),
+  jobsPerBlock: fc.constantFrom(2, 16, 4_096),
+});
+const ACTIONS: ((world: World, n: number) => unknown)[] = [
+  (world, n) => world.add(1 + n, anyJob(world)),
+  (world, n) => world.add(n < 2 ? 100 : 1, (at) => ({ key: `${n} ${at}`, delayMs: n % 2 ? 1_000 : -1 })),
+  (world, n) => world.respond(1 + (n % 3)),
+  (world, n) => world.respond(10 * n),
+  (world, n) => world.fetch(1 + n),
+  (world) => world.finish(0.5),
+  (world, n) => world.wait(n === 0 ? DAY_MS / 3 : 20 * n * n),
+  (world, n) => n < 6 && world.failOver(),
+  (world, n) => n < 3 && world.deleteRecords(10 * n + 1),
+  (world, n) => world.tier(n),
+  (world, n) => Object.assign(world, { isBucketDown: n < 5 }),
+  (world, n) => n < 4 && expectAllDueToRun(world),
+];
+
+/** Once its reads succeed and its workers keep up, the core has started every job that is due in the model. */
+function expectAllDueToRun(world: World) {
+  world.isBucketDown = false;
+  // While too many jobs are nearly due, no further ones are read.
+  do {
+    world.wait(2_000);
+    world.drain();
+  } while (world.core.nearlyDueCount >= NEARLY_DUE_MAX * world.options.lookahead);
+  expect(world.due).toEqual([]);
+}
+
+test('the core starts the same jobs as a model that keeps all of them in memory, and holds only a few', () => {
+  const steps = fc.array(fc.tuple(fc.nat(ACTIONS.length - 1), fc.nat(15)), { maxLength: 150, size: 'max' });
+  const property = fc.property(anyOptions, steps, (options, steps) => {
+    const world = new World(options);
+    for (const [action, n] of steps) ACTIONS[action]!(world, n);
+    expectAllDueToRun(world);
+    const waiting = world.jobs.slice(world.logStartOffset).filter(({ state }) => state === 'new');
+    if (world.core.nextOffset === world.jobs.length)
+      expect(world.core.scheduledCount(world.nowMs)).toBe(waiting.length);
+    world.wait(DAY_MS);
+    expectAllDueToRun(world);
+    expect(world.state.startOffset).toBe(world.jobs.length);
+    expect(world.mismatches).toEqual([]);
+  });
+  fc.assert(property, { numRuns: 200 });
+});
+
+test('jobs of one kind that arrive without end do not starve a job of another kind', () => {
+  const delays = fc.constantFrom(undefined, -500, 1_000, 3_000);
+  const property = fc.property(anyOptions, delays, delays, (options, floodDelayMs, delayMs) => {
+    const world = new World(options);
+    const flood = (count: number) => world.add(count, () => ({ key: `${world.jobs.length}`, delayMs: floodDelayMs }));
+    const runOne = () => {
+      flood(2);
+      world.wait(500);
+      world.respond();
+      world.finish();
+      return world.fetch(1);
+    };
+    flood(30);
+    for (let left = 10; left > 0; left--) runOne();
+    const offset = world.jobs.length;
+    world.add(1, () => ({ key: 'other', delayMs }));
+    // It waits for its time and for the jobs before it, each of which a later job may precede.
+    const fetchesMax = 2 * (offset + 3_000 / 500 + 1);
+    let fetches = 0;
+    while (fetches <= fetchesMax && !runOne().includes(offset)) fetches++;
+    expect(fetches).toBeLessThanOrEqual(fetchesMax);
+  });
+  fc.assert(property, { numRuns: 100 });
+});
+
+test('a backlog of due jobs and a backlog of ordinary ones take turns', () => {
+  const world = new World({ lookahead: 10 });
+  world.add(100, () => ({ delayMs: 5_000 }));
+  world.respond();
+  world.add(100, () => ({}));
+  world.wait(5_000);
+  const kinds = Array.from({ length: 200 }, () => {
+    world.respond();
+    return world.fetch(1)[0]! < 100 ? 'due' : 'ordinary';
+  });
+  expect(kinds).toEqual(Array.from({ length: 100 }, () => ['due', 'ordinary']).flat());
+});
+
+test.each([-500, 1_000, 3_000])('without a worker, ordered jobs with a delay of %i ms stay in the log', (delayMs) => {
+  const world = new World({ isOrdered: true, lookahead: 10, blockedMax: 10, jobsPerBlock: 100 });
+  for (let left = 100; left > 0; left--) {
+    world.add(20, () => ({ key: `${world.jobs.length}`, delayMs }));
+    world.respond();
+    world.wait(500);
+  }
+  const { queues } = world.core.ready;
+  expect(queues.log.size + queues.block.size + world.core.nearlyDueCount).toBeLessThanOrEqual(70);
+  expectAllDueToRun(world);
+});
+
+test.each([
+  ['the same leader', false],
+  ['a new leader', true],
+])('with %s, jobs in an unavailable bucket hold up none on the disk', (_, failsOver) => {
+  const world = new World({ lookahead: 50 });
+  world.add(30, (at) => ({ delayMs: at % 2 ? 5_000 : 1_000 }));
+  world.respond();
+  world.tier(30);
+  world.isBucketDown = true;
+  world.add(20, (at) => ({ delayMs: at % 2 ? 6_000 : undefined }));
+  world.respond();
+  if (failsOver) world.failOver();
+  const started = Array.from({ length: 10 }, () => {
+    world.wait(1_000);
+    return world.drain();
+  });
+  expect(started.flat().filter((offset) => offset >= 30)).toHaveLength(20);
+  expectAllDueToRun(world);
+  expect(world.jobs.filter(({ state }) => state !== 'done')).toEqual([]);
+});
+
+test('a block that differs from the log without a reason is reported, and the jobs of the log run', () => {
+  const world = new World({ lookahead: 50 });
+  world.add(4, () => ({ delayMs: 5_000 }));
+  world.respond();
+  const { value: block } = world.state.blocks.first!;
+  world.state.blocks.set(block, { ...block, count: block.count - 1 });
+  world.failOver();
+  world.wait(5_000);
+  expect(world.drain()).toHaveLength(4);
+  expect(world.mismatches).toEqual([1]);
+});
+
+test('an aborted job that is both unfinished and owed by a block runs once when it becomes visible', () => {
+  const world = new World({ lookahead: 50 });
+  world.add(3, () => ({ delayMs: 5_000 }));
+  const [first, , last] = world.jobs.map(({ offset, dueMs }) => ({ offset, runAtMs: dueMs }));
+  const blocks = [{ from: 0, to: 3, count: 2, first: first!, lastMs: last!.runAtMs }];
+  world.state.reschedule({ blocks, deferred: [spanOf(0), spanOf(2)], promoted: [], deleted: 0 }, 0);
+  world.failOver();
+  world.respond();
+  world.wait(5_000);
+  expect(world.drain()).toEqual([0, 1, 2]);
+});
+
+test('the core stops at a job that is taken twice, or read twice', () => {
+  const world = new World();
+  world.add(1, () => ({}));
+  world.respond();
+  world.fetch(1);
+  expect(() => world.core.take(spanOf(0), 'log')).toThrow(InvariantError);
+  const core = new SchedulerCore(
+    { hasDelays: false, isOrdered: true, jobsPerBlock: 8, dueMsOf: ({ runAtMs }) => runAtMs },
+    { nextOffset: 0, blocks: [], started: [], unstarted: [] },
+  );
+  const offsets = { logStartOffset: 0, localStartOffset: 0, endOffset: 2 };
+  const situation = { ...offsets, nowMs: 0, monotonicMs: 0, lookahead: 9, blockedMax: 9, hasRoomForCopies: true };
+  expect(core.step({ kind: 'start' }, situation)).toEqual([{ kind: 'readNew', range: { from: 0, to: 2 }, jobsMax: 9 }]);
+  const job = { offset: 0, runAtMs: undefined, key: 'key' };
+  const records = { jobs: [job, job], to: 2, sizeBytes: 0 };
+  expect(() => core.step({ kind: 'didReadNew', records }, situation)).toThrow(InvariantError);
+});

@@ -1,0 +1,433 @@
+/**
+ * Decides when each job of a group with delays or order by key may be delivered. It does no I/O and reads no clock:
+ * `step` takes an event and returns effects.
+ *
+ *     log ─┬─────────────────────────────┬─► blocked by its key ─► ready
+ *          └─► in a block ─► nearly due ─┘
+ *
+ * Only the blocks are stored. To the replicated state the others are just unfinished, so a new leader reads them again.
+ */
+import TinyQueue from 'tinyqueue';
+import type { DelayBlock, DelayedJob } from '../../../../broker/partition/shares/delay-block.ts';
+import { OffsetRanges, sizeOf, spansOf } from '../../../../broker/partition/shares/offset-ranges.ts';
+import { assert, unreachable } from '../../../../std/assert.ts';
+import { contains, type OffsetRange } from '../../../../std/offset-range.ts';
+import { READS_AT_ONCE } from './clusters.ts';
+import { type BlockChange, DelayBlocks, isExplained } from './delay-blocks.ts';
+import { DueOrder, isDelayed } from './due-order.ts';
+import { ReadyJobs } from './ready-jobs.ts';
+import { Takeover } from './takeover.ts';
+import type {
+  BlockRecords,
+  Inherited,
+  Job,
+  JobsRead,
+  NewRecords,
+  Origin,
+  SchedulerEffect,
+  SchedulerEvent,
+  SchedulerOptions,
+  Situation,
+} from './types.ts';
+
+/** A job that is due within this time is nearly due. It waits in memory, so that no commit or read makes it late. */
+export const AHEAD_MS = 2000;
+/** Less than {@link AHEAD_MS}, so that each promotion takes the jobs of half a second. */
+const PROMOTE_AHEAD_MS = AHEAD_MS - 500;
+/** A block is read this long before its first job is due. */
+const INDEX_AHEAD_MS = 60_000;
+/** How long a new leader delivers no new jobs to an ordered group, while overdue ones take their places. */
+const SORTING_MS_MAX = 2000;
+/** The limit on nearly due jobs, in multiples of the lookahead. */
+export const NEARLY_DUE_MAX = 5;
+const JOBS_IN_A_READ = { min: 64, max: 4096 };
+const JOBS_IN_A_PROMOTION_MAX = 1000;
+
+type NearlyDueJob = Job & DelayedJob & { readonly origin: Origin };
+/** New records that have been read, at `readMs`, and are neither deferred nor admitted yet. */
+type Arrival = NewRecords & { readonly readMs: number };
+
+export class SchedulerCore {
+  readonly #options: SchedulerOptions;
+  readonly #order: DueOrder;
+  readonly #blocks: DelayBlocks;
+  readonly #nearlyDue: TinyQueue<NearlyDueJob>;
+  readonly #ready = new ReadyJobs();
+  readonly #takeover: Takeover;
+  #nextOffset: number;
+  #logStartOffset = 0;
+  /** An ordered group with delays needs the time before its takeover, and then sorts until `#sortingUntilMs`. */
+  #phase: 'created' | 'awaitingTime' | 'sorting' | 'running' = 'created';
+  #sortingUntilMs = 0;
+  #promotedSinceMs: number | undefined;
+
+  #arrival: Arrival | 'reading' | 'deferring' | undefined;
+  /** The reads of promoted jobs, each with its jobs in the order of their times. */
+  readonly #promotedReads = new Map<JobsRead, readonly DelayedJob[]>();
+  /** A block's records are kept until no change is in flight, because they may call for a correction. */
+  readonly #blockReads = new Map<DelayBlock, BlockRecords | 'reading'>();
+  /** The one change of the blocks that is in flight, and what follows it. */
+  #change: { readonly planned: BlockChange; readonly onEnd: (isApplied: boolean) => void } | undefined;
+
+  /** These two belong to the current step. */
+  #situation!: Situation;
+  #effects: SchedulerEffect[] = [];
+
+  constructor(options: SchedulerOptions, inherited: Inherited) {
+    this.#options = options;
+    this.#order = new DueOrder(options.dueMsOf);
+    this.#blocks = new DelayBlocks(inherited.blocks, this.#order, options.jobsPerBlock);
+    this.#nearlyDue = new TinyQueue<NearlyDueJob>([], this.#order.compare);
+    this.#takeover = new Takeover(options.isOrdered ? inherited : { ...inherited, started: [] });
+    this.#nextOffset = inherited.nextOffset;
+  }
+
+  get ready(): Pick<ReadyJobs, 'queues' | 'blocked' | 'busiestKey' | 'overlaps' | 'nextOfKey'> {
+    return this.#ready;
+  }
+
+  /** The queues that a fetch may take from, in that order. */
+  get turns(): readonly Origin[] {
+    return this.#phase === 'running' ? this.#ready.turns : [];
+  }
+
+  /** No job from this offset on has been admitted or deferred. */
+  get nextOffset(): number {
+    return this.#nextOffset;
+  }
+
+  get nearlyDueCount(): number {
+    return this.#nearlyDue.length;
+  }
+
+  /** The jobs in the blocks. */
+  get deferredCount(): number {
+    return this.#blocks.jobCount;
+  }
+
+  /** When the earliest job is due that is in a block, or on its way from one. */
+  get firstDeferredMs(): number {
+    return this.#order.dueMs(this.#firstDeferred);
+  }
+
+  /** The monotonic time since which jobs from blocks have been ready without a break. */
+  get promotedSinceMs(): number | undefined {
+    return this.#promotedSinceMs;
+  }
+
+  /** The jobs that are known not to be due. */
+  scheduledCount(nowMs: number): number {
+    const promoted = [...this.#promotedReads.values()].flat().filter((job) => this.#order.dueMs(job) > nowMs);
+    return this.#blocks.countAfter(nowMs) + promoted.length + this.#nearlyDue.length;
+  }
+
+  /** A fetch takes ready jobs. This decides nothing, so one tick after the whole fetch is enough. */
+  take(range: OffsetRange, origin: Origin): void {
+    this.#ready.take(range, origin);
+  }
+
+  step(event: SchedulerEvent, situation: Situation): readonly SchedulerEffect[] {
+    this.#situation = situation;
+    this.#effects = [];
+    this.#moveLogStart(situation.logStartOffset);
+    this.#handle(event);
+    if (this.#phase !== 'created') this.#decide();
+    return this.#effects;
+  }
+
+  get #firstDeferred(): DelayedJob | undefined {
+    let { first } = this.#blocks;
+    for (const jobs of this.#promotedReads.values()) first = this.#order.earlier(first, jobs[0]);
+    return first;
+  }
+
+  /** The offsets on the disk, and those in the bucket. Each tier has its own reads, so that neither waits for the other. */
+  get #tiers(): readonly OffsetRange[] {
+    const disk = { from: this.#diskFrom, to: Number.POSITIVE_INFINITY };
+    return disk.from === 0 ? [disk] : [disk, { from: 0, to: disk.from }];
+  }
+
+  /** An ordered group must know a job's key before any later job goes on, so it treats the whole log as one tier. */
+  get #diskFrom(): number {
+    const { localStartOffset } = this.#situation;
+    return this.#options.isOrdered || localStartOffset <= this.#logStartOffset ? 0 : localStartOffset;
+  }
+
+  /** How many more jobs may wait for their keys. */
+  get #roomForBlocked(): number {
+    return this.#situation.blockedMax - this.#ready.blocked.size;
+  }
+
+  #moveLogStart(to: number): void {
+    if (to === this.#logStartOffset) return;
+    assert(to > this.#logStartOffset, 'The log start has moved back');
+    this.#logStartOffset = to;
+    this.#ready.dropBelow(to);
+    this.#blocks.moveLogStart(to);
+  }
+
+  #handle(event: SchedulerEvent): void {
+    switch (event.kind) {
+      case 'start':
+        assert(this.#phase === 'created', 'A scheduler was started twice');
+        this.#phase = this.#options.hasDelays && this.#options.isOrdered ? 'awaitingTime' : 'running';
+        return;
+      case 'tick':
+        return;
+      case 'ended':
+        for (const range of event.ranges) {
+          this.#takeover.end(range);
+          this.#ready.end(range);
+        }
+        return;
+      case 'didReadNew':
+        assert(this.#arrival === 'reading' && event.records.to > this.#nextOffset, 'Unexpected new records');
+        this.#arrival = { ...this.#withOneShift(event.records), readMs: this.#situation.nowMs };
+        return;
+      case 'didReadJobs':
+        return this.#didReadJobs(event.read, event.jobs);
+      case 'didReadBlock':
+        assert(this.#blockReads.get(event.block) === 'reading', 'Unexpected records of a block');
+        this.#blockReads.set(event.block, event.records);
+        return;
+      case 'didReschedule':
+        return this.#didReschedule(event.isApplied);
+      default:
+        unreachable(event, 'event of the scheduler');
+    }
+  }
+
+  /** Corrections, deferrals and promotions get the change in this order. Each needs a read before it can have another. */
+  #decide(): void {
+    const { nowMs, monotonicMs } = this.#situation;
+    if (this.#phase === 'awaitingTime') {
+      // Without the time, an overdue job could not take its place before the later ones of its key.
+      if (!Number.isFinite(nowMs)) return this.#emit({ kind: 'setTimer', inMs: Number.POSITIVE_INFINITY });
+      this.#phase = 'sorting';
+      this.#sortingUntilMs = monotonicMs + SORTING_MS_MAX;
+    }
+    if (!this.#takeover.isDone) this.#takeOver();
+    this.#indexBlocks();
+    this.#placeArrival();
+    this.#passDue();
+    if (this.#takeover.isDone || !this.#options.isOrdered) {
+      this.#promote();
+      this.#readBlocks();
+      this.#readNew();
+    }
+    if (this.#phase === 'sorting' && (this.firstDeferredMs > nowMs || monotonicMs >= this.#sortingUntilMs))
+      this.#phase = 'running';
+    this.#promotedSinceMs = this.#ready.queues.block.size === 0 ? undefined : (this.#promotedSinceMs ?? monotonicMs);
+    this.#setTimer();
+  }
+
+  #takeOver(): void {
+    const { removed } = this.#takeover;
+    if (removed.length > 0) this.#emit({ kind: 'skipRetries', ranges: removed });
+    for (const tier of this.#tiers) {
+      const read = this.#takeover.nextRead(tier);
+      if (read !== undefined) this.#emit({ kind: 'readJobs', read });
+    }
+  }
+
+  #didReadJobs(read: JobsRead, jobs: readonly Job[]): void {
+    if (read.purpose === 'started') {
+      for (const { offset, key } of this.#takeover.didReadStarted(read, jobs))
+        if (key !== undefined) this.#ready.addStarted(offset, key);
+      return;
+    }
+    this.#skipGaps(read.ranges, jobs);
+    if (read.purpose === 'unstarted') return this.#admit(this.#takeover.didReadUnstarted(read, jobs), 'block');
+    assert(this.#promotedReads.delete(read), 'Unexpected records of promoted jobs');
+    this.#admit(jobs, 'block');
+  }
+
+  #readNew(): void {
+    const { endOffset, lookahead, blockedMax } = this.#situation;
+    if (this.#arrival !== undefined || this.#nextOffset >= endOffset) return;
+    if (this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead || this.#roomForBlocked <= 0) return;
+    // While nothing is ready, the reads go on past blocked jobs, in search of a free key.
+    const { size } = this.#ready.queues.log;
+    if (size > 0 && size + this.#ready.blocked.size >= lookahead) return;
+    const room = Math.max(this.#roomForBlocked, JOBS_IN_A_READ.min);
+    const jobsMax = Math.min(room, JOBS_IN_A_READ.max, lookahead, blockedMax);
+    this.#arrival = 'reading';
+    this.#emit({ kind: 'readNew', range: { from: this.#nextOffset, to: endOffset }, jobsMax });
+  }
+
+  /** Leaves the jobs that could not share a block with the first one to the next read. */
+  #withOneShift(records: NewRecords): NewRecords {
+    const { jobs } = records;
+    const hasOtherShift = ({ offset }: Job): boolean =>
+      this.#order.shiftMsAt(offset) !== this.#order.shiftMsAt(jobs[0]!.offset);
+    if (jobs.length === 0 || !hasOtherShift(jobs.at(-1)!)) return records;
+    const end = jobs.findIndex(hasOtherShift);
+    return { ...records, jobs: jobs.slice(0, end), to: jobs[end]!.offset };
+  }
+
+  /** No job is admitted before those ahead of it are deferred. Otherwise a new leader would find them unfinished. */
+  #placeArrival(): void {
+    const arrival = this.#arrival;
+    if (typeof arrival !== 'object') return;
+    const { nowMs, localStartOffset } = this.#situation;
+    // A job that was due before these arrived must be ahead of them.
+    if (this.#options.isOrdered && this.firstDeferredMs <= Math.min(arrival.readMs, nowMs)) return;
+    const jobs = arrival.jobs.filter(({ offset }) => offset >= this.#logStartOffset);
+    if (!jobs.some(isDelayed)) return this.#admitArrival(arrival, jobs);
+    if (this.#change !== undefined) return;
+    const { change, rest } = this.#blocks.planDeferral(jobs, nowMs + AHEAD_MS, localStartOffset);
+    if (change === undefined) return this.#admitArrival(arrival, rest);
+    this.#arrival = 'deferring';
+    this.#propose(change, (isApplied) => {
+      if (isApplied) this.#admitArrival(arrival, rest);
+      else this.#arrival = arrival;
+    });
+  }
+
+  #admitArrival({ jobs, to, sizeBytes }: Arrival, rest: readonly Job[]): void {
+    this.#blocks.didPass(rest, sizeBytes);
+    this.#skipGaps([{ from: this.#nextOffset, to }], jobs);
+    this.#nextOffset = to;
+    this.#arrival = undefined;
+    this.#admit(rest, 'log');
+  }
+
+  #readBlocks(): void {
+    if (this.#blocks.first === undefined) return;
+    for (const tier of this.#tiers) {
+      const isInTier = (block: DelayBlock): boolean => contains(tier, this.#restOf(block).from);
+      let readsLeft = READS_AT_ONCE - [...this.#blockReads.keys()].filter(isInTier).length;
+      for (const block of this.#blocks.toRead(this.#situation.nowMs + INDEX_AHEAD_MS)) {
+        if (readsLeft <= 0) break;
+        if (!isInTier(block) || this.#blockReads.has(block)) continue;
+        readsLeft--;
+        this.#blockReads.set(block, 'reading');
+        this.#emit({ kind: 'readBlock', block, range: this.#restOf(block) });
+      }
+    }
+  }
+
+  #restOf({ from, to }: DelayBlock): OffsetRange {
+    return { from: Math.max(from, this.#logStartOffset), to };
+  }
+
+  #indexBlocks(): void {
+    for (const [block, records] of this.#blockReads) {
+      if (records === 'reading' || this.#change !== undefined) continue;
+      this.#blockReads.delete(block);
+      const correction = this.#blocks.didRead(block, records);
+      if (correction === undefined) continue;
+      const found = correction.rescheduling.blocks[0]!.count;
+      if (!isExplained(block, records)) this.#emit({ kind: 'reportMismatch', block, found });
+      this.#propose(correction, () => undefined);
+    }
+  }
+
+  #promote(): void {
+    if (this.#blocks.first === undefined || this.#change !== undefined || !this.#hasRoomForPromoted()) return;
+    const { nowMs, lookahead } = this.#situation;
+    const reads = [...this.#promotedReads.keys()];
+    const idleTiers = this.#tiers.filter((tier) => !reads.some(({ ranges }) => contains(tier, ranges[0]!.from)));
+    if (idleTiers.length === 0) return;
+    // The more jobs are nearly due, the later further ones leave their blocks. An overdue job never waits for them.
+    const nearlyDue = this.#nearlyDue.length;
+    const change = this.#blocks.planPromotion({
+      firstByMs: nowMs + (nearlyDue < lookahead ? PROMOTE_AHEAD_MS : 0),
+      lastByMs: nowMs + (nearlyDue < NEARLY_DUE_MAX * lookahead ? AHEAD_MS : 0),
+      jobsMax: Math.min(JOBS_IN_A_PROMOTION_MAX, lookahead),
+      canRead: (offset) => idleTiers.some((tier) => contains(tier, offset)),
+      mayPass: (offset) => offset < this.#diskFrom,
+    });
+    if (change !== undefined) this.#propose(change, (isApplied) => isApplied && this.#readPromoted(change.jobs));
+  }
+
+  #hasRoomForPromoted(): boolean {
+    const { lookahead, hasRoomForCopies } = this.#situation;
+    // These jobs have room of their own, or a key that fills the limit would hold up jobs from before its own.
+    if (this.#roomForBlocked + lookahead <= 0) return false;
+    const { size } = this.#ready.queues.block;
+    return size === 0 || (size < lookahead && hasRoomForCopies);
+  }
+
+  /** The index has no keys, and the records are then at hand when the jobs are due. */
+  #readPromoted(promoted: readonly DelayedJob[]): void {
+    for (const tier of this.#tiers) {
+      const jobs = promoted.filter(({ offset }) => contains(tier, offset));
+      if (jobs.length === 0) continue;
+      const ranges = spansOf(jobs.toSorted((some, other) => some.offset - other.offset));
+      const read: JobsRead = { purpose: 'promoted', ranges };
+      this.#promotedReads.set(read, jobs);
+      this.#emit({ kind: 'readJobs', read });
+    }
+  }
+
+  #propose(planned: BlockChange, onEnd: (isApplied: boolean) => void): void {
+    assert(this.#change === undefined, 'Two changes of the blocks are in flight');
+    this.#change = { planned, onEnd };
+    this.#emit({ kind: 'reschedule', change: planned.rescheduling });
+  }
+
+  #didReschedule(isApplied: boolean): void {
+    assert(this.#change !== undefined, 'No change of the blocks was in flight');
+    const { planned, onEnd } = this.#change;
+    this.#change = undefined;
+    if (isApplied) this.#blocks.apply(planned);
+    onEnd(isApplied);
+  }
+
+  /** Finishes the offsets of markers, aborted records, and records that compaction has removed. */
+  #skipGaps(ranges: readonly OffsetRange[], jobs: readonly Job[]): void {
+    const gaps = new OffsetRanges<true>();
+    for (const range of ranges) gaps.set(range, true);
+    const found = spansOf(jobs).flatMap((range) => gaps.take(range));
+    assert(sizeOf(found) === jobs.length, 'A read returned a job twice, or one that was not asked for');
+    if (gaps.size > 0) this.#emit({ kind: 'skip', ranges: gaps.all });
+  }
+
+  /** `origin` is for the jobs with a time. The others always count as coming straight from the log. */
+  #admit(found: readonly Job[], origin: Origin): void {
+    const jobs = found.filter(({ offset }) => offset >= this.#logStartOffset);
+    if (jobs.length > 0) this.#emit({ kind: 'admit', ranges: spansOf(jobs) });
+    const immediate: Job[] = [];
+    for (const job of jobs) {
+      if (isDelayed(job)) this.#nearlyDue.push({ offset: job.offset, runAtMs: job.runAtMs, key: job.key, origin });
+      else immediate.push(job);
+    }
+    this.#makeReady(immediate, 'log');
+  }
+
+  /** In an ordered group, no job passes an earlier one that is still on its way from a block. */
+  #nextDueMs(): number {
+    const next = this.#nearlyDue.peek();
+    const isPassing = this.#options.isOrdered && this.#order.earlier(next, this.#firstDeferred) !== next;
+    return isPassing ? Number.POSITIVE_INFINITY : this.#order.dueMs(next);
+  }
+
+  #passDue(): void {
+    if (this.#nearlyDue.length === 0) return;
+    const due: Record<Origin, Job[]> = { log: [], block: [] };
+    while (this.#nextDueMs() <= this.#situation.nowMs) {
+      const job = this.#nearlyDue.pop()!;
+      if (job.offset >= this.#logStartOffset) due[job.origin].push(job);
+    }
+    this.#makeReady(due.block, 'block');
+    this.#makeReady(due.log, 'log');
+  }
+
+  #makeReady(jobs: readonly Job[], origin: Origin): void {
+    for (const { offset, key } of jobs) if (key !== undefined) this.#ready.add(offset, key, origin);
+    for (const range of spansOf(jobs.filter(({ key }) => key === undefined))) this.#ready.addUnordered(range, origin);
+  }
+
+  #setTimer(): void {
+    if (this.#nearlyDue.length === 0 && this.#firstDeferred === undefined) return;
+    const { nowMs } = this.#situation;
+    const { firstDeferredMs } = this;
+    const timesMs = [this.#nextDueMs(), firstDeferredMs - PROMOTE_AHEAD_MS, firstDeferredMs];
+    this.#emit({ kind: 'setTimer', inMs: Math.min(...timesMs.filter((timeMs) => timeMs > nowMs)) - nowMs });
+  }
+
+  #emit(effect: SchedulerEffect): void {
+    this.#effects.push(effect);
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The unfinished jobs that a new leader has yet to read, because the replicated state has neither their keys nor their
+ * times. In an ordered group the started jobs come first, because they hold their keys whatever their offsets are.
+ */
+import { type DelayBlock, owes } from '../../../../broker/partition/shares/delay-block.ts';
+import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
+import { contains, type OffsetRange } from '../../../../std/offset-range.ts';
+import { clustersOf, READS_AT_ONCE } from './clusters.ts';
+import { isDelayed } from './due-order.ts';
+import type { Inherited, Job, JobsRead } from './types.ts';
+
+export class Takeover {
+  /** The jobs for which no read has begun. */
+  readonly #unread = { started: new OffsetRanges<true>(), unstarted: new OffsetRanges<true>() };
+  /** The started jobs that may run again, and whose keys are not known. */
+  readonly #unknownKeys = new OffsetRanges<'unread' | 'removed'>();
+  readonly #blocks = new OffsetRanges<DelayBlock>();
+  readonly #reads = new Set<JobsRead>();
+
+  constructor({ started, unstarted, blocks }: Inherited) {
+    for (const range of unstarted) this.#unread.unstarted.set(range, true);
+    for (const range of started) this.#unread.started.set(range, true);
+    for (const range of started) this.#unknownKeys.set(range, 'unread');
+    if (unstarted.length > 0) for (const block of blocks) this.#blocks.set(block, block);
+  }
+
+  get isDone(): boolean {
+    const { started, unstarted } = this.#unread;
+    return started.size + unstarted.size + this.#reads.size + this.#unknownKeys.size === 0;
+  }
+
+  /**
+   * The started jobs whose records were compacted or deleted. Each could have any key, and another replica may still
+   * have its record. So the takeover waits until they have ended.
+   */
+  get removed(): OffsetRange[] {
+    return this.#unknownKeys.all.filter(({ value }) => value === 'removed');
+  }
+
+  /** Begins the next read among the offsets of one tier, which has one read at a time. */
+  nextRead(tier: OffsetRange): JobsRead | undefined {
+    if ([...this.#reads].some(({ ranges }) => contains(tier, ranges[0]!.from))) return undefined;
+    const purpose = this.#unread.started.size + this.#unknownKeys.size > 0 ? 'started' : 'unstarted';
+    const unread = this.#unread[purpose];
+    const read: JobsRead = { purpose, ranges: clustersOf(rangesIn(unread, tier), READS_AT_ONCE).flat() };
+    if (read.ranges.length === 0) return undefined;
+    for (const range of read.ranges) unread.take(range);
+    this.#reads.add(read);
+    return read;
+  }
+
+  /** Returns the jobs that have not ended meanwhile. */
+  didReadStarted(read: JobsRead, jobs: readonly Job[]): Job[] {
+    this.#reads.delete(read);
+    const holders = jobs.filter(({ offset }) => this.#unknownKeys.take(spanOf(offset)).length > 0);
+    for (const rest of read.ranges.flatMap((range) => this.#unknownKeys.within(range)))
+      this.#unknownKeys.set(rest, 'removed');
+    return holders;
+  }
+
+  /**
+   * Returns the jobs that no block will promote. An aborted job that was not skipped before the group began to read
+   * uncommitted records is both unfinished and owed by its block.
+   */
+  didReadUnstarted(read: JobsRead, jobs: readonly Job[]): Job[] {
+    this.#reads.delete(read);
+    return jobs.filter(
+      (job) => !(isDelayed(job) && this.#blocks.within(spanOf(job.offset)).some(({ value }) => owes(value, job))),
+    );
+  }
+
+  end(range: OffsetRange): void {
+    this.#unknownKeys.take(range);
+  }
+}
+
+/** Unlike `within`, this costs nothing for the ranges that the caller does not reach. */
+function* rangesIn(offsets: OffsetRanges<true>, { from, to }: OffsetRange): Generator<OffsetRange> {
+  for (let next = offsets.firstFrom(from); next !== undefined && next.from < to; next = offsets.firstFrom(next.to))
+    yield { from: next.from, to: Math.min(next.to, to) };
+}
