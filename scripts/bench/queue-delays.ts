@@ -59,14 +59,34 @@ async function withDelayed(cluster: BenchCluster, delayed: number, immediate: nu
       'MB of the largest heap': Math.max(...(await Promise.all(cluster.ids.map((id) => heapMb(cluster, id))))),
       'MB of the largest broker': Math.max(...rssMegabytesOf(cluster.pids())),
     };
-    const { topics } = await withClient({ bootstrapServer: cluster.endpoints, timeout: 60 }, (client) =>
-      client.metadata([target.topic]),
-    );
-    const { leaderId } = topics[0]!.partitions[0]!;
+    const leaderId = await leaderOf(cluster, target.topic);
     const failoverMs = await pauseMs(() => cluster.broker(leaderId).end('SIGKILL'));
     await cluster.start([leaderId]);
     return { ...figures, 'ms of a failover': failoverMs };
   };
+}
+
+/** Ordered jobs with different keys become due a second after they are added, while their worker is stopped. */
+export async function measureDueBacklog(cluster: BenchCluster, { jobs }: QueueBenchOptions): Promise<void> {
+  const target = { brokers: cluster.bootstrap, topic: 'jobs' };
+  const queue = await openQueue(target);
+  await queue.add({ value: VALUE });
+  await drainRate({ ...target, group: 'workers', orderByKey: true }, 1);
+  await addJobs(queue, jobs, (at) => ({ key: `${at}`.padStart(36, 'k'), value: 'x', delayMs: 1000 }));
+  await queue.close();
+  await sleep(FIXED_DELAY_MS);
+  const leaderId = await leaderOf(cluster, target.topic);
+  for (const id of cluster.ids)
+    console.log(
+      `${id === leaderId ? 'The leader' : 'A follower'} has ${Math.round(await heapMb(cluster, id))} MB of heap`,
+    );
+}
+
+async function leaderOf({ endpoints }: BenchCluster, topic: string): Promise<number> {
+  const { topics } = await withClient({ bootstrapServer: endpoints, timeout: 60 }, (client) =>
+    client.metadata([topic]),
+  );
+  return topics[0]!.partitions[0]!.leaderId;
 }
 
 export async function measureLateness({ bootstrap: brokers }: BenchCluster, options: QueueBenchOptions): Promise<void> {

@@ -1,5 +1,6 @@
 /** Adds and works off jobs for the queue benchmarks, with the built `flotilla/queue`. */
 import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Queue from '../../src/queue/queue.d.cts';
 import { builtFile } from '../../test/support/build.ts';
 import { until } from '../../test/support/until.ts';
@@ -18,11 +19,12 @@ export async function addJobs(queue: Queue.Queue, count: number, jobAt: (index: 
     await queue.add(Array.from({ length: Math.min(BATCH_JOBS, count - from) }, (_, at) => jobAt(from + at)));
 }
 
-/** Works off `count` jobs. The first tenth is not measured. */
-export async function drainRate(options: Queue.WorkerOptions, count: number): Promise<Figures> {
+/** Works off `count` jobs that take `jobMs` each. The first tenth is not measured. */
+export async function drainRate(options: Queue.WorkerOptions, count: number, jobMs = 0): Promise<Figures> {
   const warmUp = Math.ceil(count / 10);
   let [done, startMs, endMs] = [0, 0, 0];
   const worker = await startWorker({ ...options, concurrency: CONCURRENCY }, async () => {
+    if (jobMs > 0) await sleep(jobMs);
     if (++done === warmUp) startMs = performance.now();
     if (done === count) endMs = performance.now();
   });

@@ -3,7 +3,8 @@
  * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
  * `crowd` starts 200 workers at once in this process, on a new group with three partitions.
  * `add` compares 100 concurrent calls of `add` with BullMQ's, `ordered` compares `orderByKey` with no order, and `baseline`
- * compares a plain topic and group with those of another build. For `delayed` and `lateness`, see queue-delays.ts.
+ * compares a plain topic and group with those of another build. `key-by-key` compares two ways to add ordered jobs.
+ * For `delayed`, `due` and `lateness`, see queue-delays.ts.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,7 +28,7 @@ import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.
 import { type Figures, inTurns } from './in-turns.ts';
 import { HEAP_PROBE } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
-import { againstDelayed, measureLateness } from './queue-delays.ts';
+import { againstDelayed, measureDueBacklog, measureLateness } from './queue-delays.ts';
 import {
   addJobs,
   BATCH_JOBS,
@@ -42,6 +43,7 @@ import {
 const IN_FLIGHT = 10;
 const FAILED_JOBS = 100_000;
 const CROWD = 200;
+const TENANTS = { count: 100, jobs: 500, value: 'x'.repeat(1000), jobMs: 20 };
 const WARM_UP_MS = 2000;
 const TOOLS = join(homedir(), '.cache/flotilla-bench/bullmq');
 
@@ -54,8 +56,10 @@ const command = clusterCommand('queue')
       'crowd',
       'add',
       'ordered',
+      'key-by-key',
       'baseline',
       'delayed',
+      'due',
       'lateness',
     ]),
   )
@@ -217,6 +221,21 @@ async function againstOrdered({ endpoints, bootstrap: brokers }: BenchCluster): 
   await inTurns(options.rounds, { unordered: run(false), [`in order of ${options.keys} keys`]: run(true) });
 }
 
+/** Jobs of 1 kB take 20 ms, so the rate depends on all keys running side by side. */
+async function againstKeyByKey({ bootstrap: brokers }: BenchCluster): Promise<void> {
+  const { count, jobs, value, jobMs } = TENANTS;
+  const prepare = async (topic: string, keyOf: (at: number) => number): Promise<() => Promise<Figures>> => {
+    const queue = await openQueue({ brokers, topic });
+    await addJobs(queue, count * jobs, (at) => ({ key: `tenant-${keyOf(at)}`, value }));
+    await queue.close();
+    return () => drainRate({ brokers, topic, group: `run-${groups++}`, orderByKey: true }, count * jobs, jobMs);
+  };
+  await inTurns(options.rounds, {
+    'in rotation': await prepare('rotation', (at) => at % count),
+    'key by key': await prepare('key-by-key', (at) => Math.floor(at / jobs)),
+  });
+}
+
 function againstBaseline(current: BenchCluster): Promise<void> {
   if (options.baseline === undefined) throw new Error('Name the other broker with --baseline');
   return withCluster({ main: options.baseline, port: options.port + 10 }, async (baseline) => {
@@ -280,14 +299,16 @@ async function startCrowd({ endpoints, bootstrap: brokers }: BenchCluster): Prom
   }
 }
 
-const nodeArguments = command.args[0] === 'delayed' ? ['--expose-gc', '--require', HEAP_PROBE] : [];
+const nodeArguments = ['delayed', 'due'].includes(command.args[0]!) ? ['--expose-gc', '--require', HEAP_PROBE] : [];
 const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   bullmq: (cluster) => againstBullmq(cluster, 'worker'),
   add: (cluster) => againstBullmq(cluster, 'add'),
   ordered: againstOrdered,
+  'key-by-key': againstKeyByKey,
   baseline: againstBaseline,
   delayed: (empty) =>
     withCluster({ ...options, nodeArguments, port: options.port + 10 }, (full) => againstDelayed(empty, full, options)),
+  due: (cluster) => measureDueBacklog(cluster, options),
   lateness: (cluster) => measureLateness(cluster, options),
   backlog: againstLargerBacklog,
   backoff: againstBackoff,

@@ -1,4 +1,5 @@
 /** A delayed job is neither early nor lost, whatever happens while it waits. */
+import { WORK_SIZES } from '../../../../src/std/work-budgets.ts';
 import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { DAY_MS, HOUR_MS } from '../../cluster/queues/broker-clocks.ts';
 import { formBackedUpCluster } from '../backed-up-stage.ts';
@@ -64,6 +65,49 @@ export async function delayedJobInBucket(seed: number): Promise<void> {
   await stage.work([0], 'accept');
   if (ordersByKey) await stage.work([3], 'accept');
   await stage.expectNoFinding('queue-jobs-unreadable');
+}
+
+/** While a due job waits for the bucket, a later one on the disk runs on time. With odd seeds, the leader is new. */
+export async function delayedJobPassesBucket(seed: number): Promise<void> {
+  const { cluster, backup } = await formBackedUpCluster(seed);
+  const configs = { ...SEGMENTED, 'remote.storage.enable': 'true', 'local.retention.bytes': '0' };
+  const stage = await new QueueStage(cluster, [JOBS]).open({}, configs);
+  for (const job of [{ runAtMs: stage.nowMs + HOUR_MS }, {}, {}]) await stage.addJobs({ ...LARGE, ...job });
+  await stage.work([1, 2], 'accept');
+  await cluster.time.runFor(5_000);
+  backup.bucket.faults.unavailable = true;
+  if (seed % 2 === 1) await stage.failOver();
+  cluster.time.leap(HOUR_MS);
+  await stage.untilFinding('queue-jobs-unreadable');
+  await stage.addJobs({ runAtMs: stage.nowMs + 5_000 });
+  await stage.work([3], 'accept');
+  backup.bucket.faults.unavailable = false;
+  await stage.work([0], 'accept');
+}
+
+/** Three jobs become due while three ordinary ones wait. */
+export async function dueJobsTakeTurns(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const stage = await QueueStage.form(cluster, { ordersByKey: seed % 2 === 1 }, DELAYS);
+  await stage.takeNothing(await stage.newMember());
+  const delayed = { runAtMs: stage.nowMs + 5_000 };
+  await stage.addJobs(delayed, delayed, delayed, {}, {}, {});
+  await cluster.time.runFor(7_000);
+  for (const offset of [0, 3, 1, 4, 2, 5]) await stage.work([offset], 'accept');
+}
+
+/** Without a worker, the leader stops reading at a backlog of due jobs, and so has not seen the scheduled one after it. */
+export async function dueJobsStayInLog(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  cluster.budgets = { sizes: { ...WORK_SIZES, jobsReadAhead: 2 }, raft: {}, overrides: {} };
+  const stage = await QueueStage.form(cluster, { ordersByKey: true }, DELAYS);
+  await stage.takeNothing(await stage.newMember());
+  await stage.addJobs(...Array.from({ length: 30 }, (_, at) => ({ key: `${at}`, runAtMs: stage.nowMs + 1_000 })));
+  await stage.addJobs({ runAtMs: stage.nowMs + DAY_MS });
+  await cluster.time.runFor(5_000);
+  await stage.expectCounts({ waiting: 31 });
+  for (let offset = 0; offset < 30; offset++) await stage.work([offset], 'accept');
+  await stage.expectCounts({ waiting: 0, accepted: 30 });
 }
 
 /** Leaves a block whose middle job is finished. The others are due in 20 days. */
