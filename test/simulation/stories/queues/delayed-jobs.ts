@@ -219,6 +219,8 @@ export async function delaysWithClocksSetBack(seed: number): Promise<void> {
   await stage.takeNothing(await stage.newMember());
   await stage.failOver();
   cluster.time.leap(21 * DAY_MS);
+  // The two blocks are read and promoted independently.
+  await cluster.time.runFor(2_000);
   await stage.work([0, 2, 3], 'accept');
 }
 
