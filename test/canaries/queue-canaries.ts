@@ -236,6 +236,15 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     replace: 'true',
   },
   {
+    name: 'no-group-means-finished',
+    bug: 'Retention deletes the jobs that wait for the first worker',
+    harness: 'story',
+    story: 'retentionWaitsForFirstGroup',
+    file: 'src/broker/partition/partition-retention.ts',
+    find: 'this.awaitsFirstGroup ? 0 : ',
+    replace: '',
+  },
+  {
     name: 'retries-always-first',
     bug: 'Rate-limited jobs keep new ones from running',
     harness: 'story',

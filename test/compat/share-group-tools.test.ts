@@ -188,7 +188,19 @@ test('delayed jobs are produced only where they wait, are no lag, and are not gi
   expect(groups('reset mailer --to latest').stdout).toContain('skip up to 2 scheduled jobs');
   expect(await planReset(client, 'mailer', { target: { kind: 'earliest' } })).toMatchObject({ scheduledSkipped: 0 });
   await cluster.advanceTime('39d');
-  expect(groups('delete mailer').stderr).toContain('gives up its 1 scheduled job');
+  expect(groups('delete mailer').stderr).toMatch(/even the finished ones.*including its 1 scheduled job/);
+});
+
+test('doctor names an ignored delay until its advice is followed, and takes a purge for no loss', async () => {
+  const { cluster, worker, finish, flotilla } = await queueWith(['good']);
+  await cluster.produce('emails', [{ value: 'early', headers: { 'flotilla-run-at': `${Date.now() + 3_600_000}` } }]);
+  await finish();
+  await worker.stop();
+  expect(flotilla(/topics alter emails \S+enable=true/.exec(flotilla('doctor').stdout)![0]).status).toBe(0);
+  await cluster.produce('emails', [{ value: 'purged' }]);
+  expect(flotilla('topics trim emails --all --yes').status).toBe(0);
+  const codes = flotilla('doctor --json').stdout.match(/queue-(delay|jobs)-\w+/g);
+  expect([...new Set(codes)]).toEqual(['queue-jobs-trimmed']);
 });
 
 test('a dead letter is sent with its time only if that is still ahead', async () => {

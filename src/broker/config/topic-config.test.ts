@@ -77,6 +77,7 @@ describe('resolveTopicSettings()', () => {
       cleanupPolicy: 'delete',
       futureTimestamps: 'auto',
       unfinishedRetentionMs: 0,
+      takesDeadLetters: false,
       compaction: {
         dirtyShareMin: 0.5,
         deleteRetentionMs: 86_400_000,

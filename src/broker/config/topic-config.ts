@@ -243,7 +243,7 @@ export const TOPIC_CONFIGS = {
       default: 0,
       min: 0,
       documentation:
-        'How much longer than retention.ms the log is kept from the oldest record that a share group has not finished. retention.bytes still applies.',
+        'How much longer than retention.ms the log is kept from the oldest record that a share group has not finished. Without a share group, all records are unfinished, except in a dead-letter topic. retention.bytes still applies.',
     }),
   ),
   'segment.bytes': topic(
@@ -352,6 +352,7 @@ export function resolveTopicSettings(
     retentionMs: policy === 'none' ? -1 : value('retention.ms'),
     retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
     unfinishedRetentionMs: value('retention.unfinished.ms'),
+    takesDeadLetters: value('errors.deadletterqueue.group.enable'),
     delayMaxMs: value('delayed.delivery.enable') ? value('delayed.delivery.max.ms') : undefined,
     futureTimestamps: value('retention.future.timestamps'),
     segmentBytes: value('segment.bytes'),

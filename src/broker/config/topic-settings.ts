@@ -24,6 +24,8 @@ export interface TopicSettings {
   readonly retentionBytes: number;
   /** retention.unfinished.ms. The default is 0. */
   readonly unfinishedRetentionMs?: number;
+  /** errors.deadletterqueue.group.enable. The default is false. */
+  readonly takesDeadLetters?: boolean;
   /** delayed.delivery.max.ms. Undefined unless delayed.delivery.enable is true. */
   readonly delayMaxMs?: number | undefined;
   /** retention.future.timestamps. The default is `auto`. */

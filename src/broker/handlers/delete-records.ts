@@ -7,6 +7,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../kafka-protocol/messages/delete-records.ts';
 import { offset } from '../../std/brands.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import { Partition } from '../partition/partition.ts';
 import type { Client } from '../security/authorizer.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -25,6 +26,7 @@ export function deleteRecordsHandler({ cluster, timers, audit }: HandlerServices
     const to = wanted.offset === -1 ? log.highWatermark : wanted.offset;
     if (to < 0 || to > log.highWatermark) return failed(ErrorCode.OFFSET_OUT_OF_RANGE);
     if (to > log.logStartOffset) {
+      if (log instanceof Partition) log.retention.requestedStart = to;
       const errorCode = await new Promise<ErrorCode>((resolve) => log.moveLogStart(offset(to), resolve));
       if (errorCode !== ErrorCode.NONE) return failed(errorCode);
       audit.changed(client, 'records', { topic, partition: partitionIndex, deletedBefore: to });

@@ -28,6 +28,8 @@ export interface PartitionRetentionOptions {
 }
 
 export class PartitionRetention {
+  /** The log start that a client has last asked this broker for. It lets doctor tell a purge from a loss. */
+  requestedStart: number | undefined;
   readonly #options: PartitionRetentionOptions;
   /** Created for topics with delayed jobs. */
   #delayHold: DelayHold | undefined;
@@ -56,6 +58,12 @@ export class PartitionRetention {
     if (job === undefined || !log.isReady || job.offset < log.logStartOffset) return undefined;
     const limits = { retentionMs: -1, retentionBytes: settings().retentionBytes };
     return job.offset < (this.#start(log.parts, limits, undefined, false) ?? 0) ? job : undefined;
+  }
+
+  /** Whether the topic keeps unfinished jobs, and no share group has started. Dead letters need no reader. */
+  get awaitsFirstGroup(): boolean {
+    const { unfinishedRetentionMs = 0, takesDeadLetters } = this.#options.settings();
+    return unfinishedRetentionMs > 0 && !takesDeadLetters && this.#finishedTo === undefined;
   }
 
   /** Resolves when the last {@link maintain} has searched the expired records for delayed jobs. */
@@ -160,7 +168,7 @@ export class PartitionRetention {
     adjust: (retentionMs: number) => number,
   ): number | undefined {
     const { log, settings } = this.#options;
-    const needed = this.#finishedTo ?? Number.POSITIVE_INFINITY;
+    const needed = this.#finishedTo ?? (this.awaitsFirstGroup ? 0 : Number.POSITIVE_INFINITY);
     if (wanted === undefined || wanted <= needed) return wanted;
     const { parts } = log;
     const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(this.#unfinishedMs) };

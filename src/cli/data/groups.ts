@@ -74,7 +74,10 @@ async function checkDeletion(client: KafkaClient, name: string): Promise<void> {
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
   if (type !== 'share') return;
   const scheduled = scheduledIn((await sharePositions(client, name).catch(unlessRejected)) ?? []);
-  if (scheduled > 0) printError(`Deleting group ${name} gives up its ${counted(scheduled, 'scheduled job')}`);
+  const jobs = scheduled > 0 ? `, including its ${counted(scheduled, 'scheduled job')}` : '';
+  printError(
+    `Deleting group ${name} forgets which jobs it has finished, and removes none from its topics. A new group that starts at the earliest record, as a worker's does, runs them all, even the finished ones. One that starts at the latest gives up the unfinished ones${jobs}`,
+  );
 }
 
 interface ResetOptions {

@@ -7,6 +7,7 @@ import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';
 import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter-topic.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
 import { delayHoldFindings } from './health/intake-findings.ts';
+import { unreadJobFindings } from './health/retention-findings.ts';
 import { LedShares } from './led-shares.ts';
 import { queueFindings } from './queue-findings.ts';
 import { QUEUE_METRICS } from './queue-metrics.ts';
@@ -67,10 +68,12 @@ export function queuesModule(
         handlers: (services) => shareHandlers({ ...services, shares, sessions }),
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
         limits: [...sessions.limits, ...shares.limits],
-        findings: () => [
-          ...queueFindings(shares, deadLetters),
-          ...delayHoldFindings([...cluster.partitions()].filter((log) => log instanceof Partition)),
-        ],
+        *findings() {
+          const logs = [...cluster.partitions()].filter((log) => log instanceof Partition);
+          yield* queueFindings(shares, deadLetters);
+          yield* delayHoldFindings(logs);
+          yield* unreadJobFindings(logs, time.stampNowMs());
+        },
         stop: () => shares.stop(),
       };
     },

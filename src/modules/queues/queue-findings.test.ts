@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { NO_DETAILS, type ShareOutcome } from '../../broker/partition/shares/settlement.ts';
 import { ShareState } from '../../broker/partition/shares/share-state.ts';
+import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
+import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { ShareHealth } from './health/share-health.ts';
 import { queueFindings } from './queue-findings.ts';
 
@@ -9,7 +11,7 @@ function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
   const time = new SimulatedTime();
   const host = {
     groupId: 'mailer',
-    log: { topic: 'emails', partition: 0, logStartOffset: 0, retention: { startAt: () => 0 } },
+    log: { topic: 'emails', partition: 0, logStartOffset: 0, retention: { startAt: () => 0, requestedStart: -1 } },
     state: new ShareState(1, 0),
     clock: time,
     stampMs: () => time.wallMs(),
@@ -106,6 +108,39 @@ test.each([
   await pass(23 * 60);
   expect(findings()).toMatchObject([{ code: 'queue-jobs-deleted', command: expect.stringContaining(config) }]);
   await pass(60);
+  expect(findings()).toEqual([]);
+});
+
+test('a purge is only a notice, and does not hide a loss', () => {
+  const { host, health, findings } = queue();
+  const deleteBelow = (offset: number) => {
+    host.log.logStartOffset = offset;
+    host.state.moveLogStart(offset, -1);
+    health.noteBacklog({ from: offset, to: offset });
+    return findings().map(({ code, severity }) => `${code} ${severity}`);
+  };
+  host.log.retention.requestedStart = 3;
+  expect(deleteBelow(3)).toEqual(['queue-jobs-trimmed notice']);
+  deleteBelow(5);
+  host.log.retention.requestedStart = 7;
+  expect(deleteBelow(7)).toEqual(['queue-jobs-deleted warning', 'queue-jobs-trimmed notice']);
+});
+
+test('an ignored delay is reported for a day, and a busy queue is only sampled', async () => {
+  const { host, health, findings, pass } = queue();
+  const deliver = (delayMs: number, length = 1) => {
+    const headers = [{ key: RUN_AT_HEADER, value: Buffer.from(`${host.stampMs() + delayMs}`) }];
+    health.ignoredDelays.sample([encodeRecordBatch(Array.from({ length }, () => ({ timestamp: 0, headers })))]);
+  };
+  deliver(-1, 2000);
+  deliver(60_000);
+  expect(findings()).toEqual([]);
+  await pass(1);
+  deliver(1000);
+  expect(findings()).toEqual([]);
+  deliver(60_000);
+  expect(findings()).toMatchObject([{ code: 'queue-delay-ignored' }]);
+  await pass(24 * 60);
   expect(findings()).toEqual([]);
 });
 

@@ -55,6 +55,7 @@ export const WAITING_RECORDS: Limit = {
   setBy: 'group.share.partition.max.waiting.records',
   cause:
     'Many records have failed. The limit is below the property while many wait for dead letters, or elsewhere on the broker',
-  consequence: 'The group gets new records from that partition only as these succeed or are archived',
+  consequence:
+    'The group gets new records from that partition only as these succeed or are archived. Jobs that wait for their keys use up the same limit, and have the finding queue-held-up-by-key',
   remedy: "Fix what makes them fail. The group's description and the workers' logs have the reasons",
 };

@@ -1,11 +1,9 @@
-/** What holds up the jobs of groups with delays or order by key. */
-import { isUtf8 } from 'node:buffer';
+/** What holds up the jobs of groups with delays or order by key. Doctor needs no Read, so it names offsets and never keys. */
 import { advise, type Finding } from '../../../admin-api/finding.ts';
 import { aboutPartitions } from '../../../broker/findings/named.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
-import { printable } from '../../../std/printable.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
 import { adviseDescribing } from './job-findings.ts';
@@ -16,13 +14,12 @@ const HOT_SHARE = 0.1;
 
 export function* intakeFindings(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(shares.filter(isHeldUpByKey))) {
-    const { key, heldBy, parked } = first.intake!.longestLine!;
-    const name = isUtf8(key) ? `"${printable(key.toString())}"` : `0x${key.toString('hex')}`;
+    const { heldBy, parked } = first.intake!.longestLine!;
     yield {
       code: 'queue-held-up-by-key',
       severity: 'warning',
       ...about('is held up by one key'),
-      cause: `The key ${name} has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records`,
+      cause: `One key has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records. The record at that offset has the key`,
       consequence: 'Later jobs of other keys start only as fast as this key moves on',
       ...adviseDescribing(
         'Fix that job if it fails or hangs, or spread the jobs over more keys. To see the failures',

@@ -1,5 +1,7 @@
 /** Unfinished jobs that will soon be deleted, or have been. */
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
+import { aboutPartitions } from '../../../broker/findings/named.ts';
+import type { Partition } from '../../../broker/partition/partition.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
 import type { SharePartition } from '../share-partition.ts';
@@ -23,7 +25,7 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
       ),
     };
   }
-  for (const { first, about } of byGroup(shares.filter(({ health }) => health.deletedAgoMs < REPORTED_MS))) {
+  for (const { first, about } of byGroup(shares.filter(({ health }) => health.deletedAgoMs('lost') < REPORTED_MS))) {
     yield {
       code: 'queue-jobs-deleted',
       severity: 'warning',
@@ -33,6 +35,45 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
       ...adviseKeeping('Unless that was intended, produce the jobs again, and keep unfinished ones longer', first),
     };
   }
+  for (const { about } of byGroup(shares.filter(({ health }) => health.deletedAgoMs('trimmed') < REPORTED_MS))) {
+    yield {
+      code: 'queue-jobs-trimmed',
+      severity: 'notice',
+      ...about('had unfinished jobs deleted on request in the last 24 hours'),
+      cause: 'A client deleted their records, as flotilla topics trim does',
+      consequence: 'These jobs never run, and have no dead letters',
+      remedy: 'If that was intended, nothing needs to be done',
+    };
+  }
+}
+
+/** Jobs that no share group has started on. */
+export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): Generator<Finding> {
+  const near = logs.filter(
+    ({ isReady, retention, logStartOffset }) =>
+      isReady && retention.awaitsFirstGroup && logStartOffset < retention.startAt(RETENTION_USED, nowMs),
+  );
+  if (near.length === 0) return;
+  yield {
+    code: 'queue-near-retention',
+    severity: 'warning',
+    ...aboutPartitions(
+      'Retention will soon delete jobs that no share group has started on',
+      near.map(({ topic, partition }) => `${topic}-${partition}`),
+    ),
+    cause: `They have reached ${100 * RETENTION_USED}% of the topic's retention.bytes, or of its retention.ms plus retention.unfinished.ms`,
+    consequence: 'Deleted records are never delivered, and get no dead letters',
+    ...advise(
+      'Start a worker, or keep the records longer. If the topic is not a queue, set retention.unfinished.ms=0 instead',
+      flotillaCommand(
+        'topics',
+        'alter',
+        { operand: near[0]!.topic },
+        'retention.unfinished.ms=MS',
+        'retention.bytes=BYTES',
+      ),
+    ),
+  };
 }
 
 /** Delayed jobs can be old without being at risk. */

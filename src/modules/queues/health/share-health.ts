@@ -5,20 +5,29 @@ import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BacklogAge } from './backlog-age.ts';
+import { IgnoredDelays } from './ignored-delays.ts';
 import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
 
 const REASONS_MAX = 10;
 
+/** Records are `trimmed` if this broker knows that a client has asked for it. */
+export type Deletion = 'lost' | 'trimmed';
+
 export class ShareHealth {
   readonly failures = new LatestFailures(REASONS_MAX);
+  readonly ignoredDelays: IgnoredDelays;
   readonly #host: ShareHost;
   readonly #outcomes = new RecentOutcomes();
   readonly #backlog = new BacklogAge();
-  #deleted: { readonly count: number; readonly atMs: number };
+  #deletedCount: number;
+  /** When unfinished records were last deleted, on the cluster's clock. It is -1 if that is unknown. */
+  readonly #deletedMs: Record<Deletion, number> = { lost: -1, trimmed: -1 };
 
   constructor(host: ShareHost) {
     this.#host = host;
-    this.#deleted = { count: host.state.totals.deleted, atMs: host.state.deletedAtMs ?? -1 };
+    this.ignoredDelays = new IgnoredDelays(host);
+    this.#deletedCount = host.state.totals.deleted;
+    if (host.state.deletedAtMs !== undefined) this.#noteDeleted(host.state.deletedAtMs);
   }
 
   /** The recent outcomes, if too many of them are deaths. */
@@ -32,8 +41,9 @@ export class ShareHealth {
   }
 
   /** The time since unfinished records were last deleted. It is infinite if no such time is known. */
-  get deletedAgoMs(): number {
-    return this.#deleted.atMs < 0 ? Number.POSITIVE_INFINITY : this.#host.stampMs() - this.#deleted.atMs;
+  deletedAgoMs(deletion: Deletion): number {
+    const atMs = this.#deletedMs[deletion];
+    return atMs < 0 ? Number.POSITIVE_INFINITY : this.#host.stampMs() - atMs;
   }
 
   /** Gets the settlements once they are applied, each with its reason. */
@@ -56,6 +66,12 @@ export class ShareHealth {
     const { clock, state, stampMs } = this.#host;
     this.#backlog.note(backlog, clock.monotonicMs());
     // The state has the partition's time, which can be unknown or outdated.
-    if (state.totals.deleted > this.#deleted.count) this.#deleted = { count: state.totals.deleted, atMs: stampMs() };
+    if (state.totals.deleted > this.#deletedCount) this.#noteDeleted(stampMs());
+  }
+
+  #noteDeleted(atMs: number): void {
+    const { log, state } = this.#host;
+    this.#deletedCount = state.totals.deleted;
+    this.#deletedMs[log.retention.requestedStart === log.logStartOffset ? 'trimmed' : 'lost'] = atMs;
   }
 }

@@ -282,16 +282,17 @@ test('a steady mix of short and long delays shares one block', async () => {
   expect(queue.state.blocks.all).toHaveLength(1);
 });
 
-test('doctor names the key that holds up a partition, and a dead job frees its key', async () => {
+test('doctor names the job that holds up a partition, and a dead job frees its key', async () => {
   const queue = new Queue({ isOrdered: true, waitingMax: 10 });
   queue.add(30, (at) => ({ key: at < 29 ? 'user\n7' : 'other' }));
   expect(await queue.work(500, false)).toEqual([0]);
   expect([...intakeFindings([queue.share])]).toMatchObject([
     {
       code: 'queue-held-up-by-key',
-      cause: expect.stringContaining('"user\\n7" has 19 jobs waiting for the one at offset 0'),
+      cause: expect.stringContaining('One key has 19 jobs waiting for the one at offset 0'),
     },
   ]);
+  expect(JSON.stringify([...intakeFindings([queue.share])])).not.toContain('user');
   expect(waitingMs(queue.share)).toBe(500);
   void queue.share.acknowledge('worker', [{ ...spanOf(0), value: 'reject', failure: FAILURE }]);
   expect(await queue.work(500, false)).toEqual([1]);

@@ -6,6 +6,18 @@ import { expectSame } from '../recovery/recovery-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { DELAYS, JOBS, QueueStage, STEP_MS } from './queue-stage.ts';
 
+/** The first broker of the list is frozen, and leads nothing. */
+export async function queueOpensPastFrozenBroker(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await QueueStage.form(cluster, {}, DELAYS);
+  cluster.nodes[0]!.pause();
+  await cluster.time.runFor(5_000);
+  const process = new WorkerProcess(cluster.client.options);
+  const opened = QueueWriter.open({ brokers: process.brokers, topic: JOBS }, process.newMachine());
+  const added = opened.then((queue) => queue.add({ value: 'job' }));
+  await cluster.settle(added, 700, 'The job waits for the frozen broker');
+}
+
 export async function jobsAddedOnce(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { client, random, time } = cluster;

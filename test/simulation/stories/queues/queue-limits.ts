@@ -71,6 +71,24 @@ export async function retentionWaitsForJobs(seed: number): Promise<void> {
   await stage.expectCounts({ accepted: 2, deleted: 1 });
 }
 
+/** Before the first share group, all jobs are unfinished. Dead letters wait for no group. */
+export async function retentionWaitsForFirstGroup(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed, undefined, { 'log.retention.check.interval.ms': '500' });
+  const retention = { 'retention.ms': '1000', 'retention.unfinished.ms': '10000' };
+  const starts = (): number[] => [JOBS, DEAD_LETTERS].map((topic) => cluster.machinesOf(topic)[0]!.log.startOffset);
+  await cluster.form();
+  const stage = await new QueueStage(cluster).open({}, retention);
+  await cluster.createTopic(DEAD_LETTERS, [ENABLED]);
+  await cluster.configure(DEAD_LETTERS, retention);
+  await stage.add(1);
+  await cluster.append(DEAD_LETTERS, Buffer.from('letter'), STEP_MS, 'The letter is not acknowledged');
+  await cluster.time.runFor(4_000);
+  expectSame('The starts of the jobs and of the dead letters', starts(), [0, 1]);
+  await stage.expectNoFinding('queue-near-retention');
+  await stage.untilFinding('queue-near-retention');
+  await cluster.until(() => starts()[0] === 1, STEP_MS, 'The job is kept for good');
+}
+
 /** Workers go on while all disks are full, and only the dead letters wait for space. */
 export async function queueOnFullDisks(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);

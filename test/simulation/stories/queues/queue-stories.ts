@@ -1,4 +1,4 @@
-import { jobsAddedOnce } from './added-jobs.ts';
+import { jobsAddedOnce, queueOpensPastFrozenBroker } from './added-jobs.ts';
 import { grownQueue, resetQueue } from './administered-queues.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
@@ -10,7 +10,13 @@ import {
   outdatedQueueLeader,
   outdatedQueueSuccessor,
 } from './queue-failovers.ts';
-import { longJob, queueNearRetention, queueOnFullDisks, retentionWaitsForJobs } from './queue-limits.ts';
+import {
+  longJob,
+  queueNearRetention,
+  queueOnFullDisks,
+  retentionWaitsForFirstGroup,
+  retentionWaitsForJobs,
+} from './queue-limits.ts';
 import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
@@ -49,11 +55,13 @@ export const QUEUE_STORIES = {
   outdatedQueueSuccessor,
   queueNearRetention,
   queueOnFullDisks,
+  queueOpensPastFrozenBroker,
   rateLimitedJobs,
   realHandlers,
   replacementInFullGroup,
   resetQueue,
   restoredQueue,
+  retentionWaitsForFirstGroup,
   retentionWaitsForJobs,
   retriesAfterOutage,
   stalledWorker,
