@@ -30,6 +30,8 @@ export interface KafkaClientOptions {
   readonly login?: { readonly credentials: Credentials; readonly random: Random } | undefined;
   /** Per request, including all retries. */
   readonly timeoutMs: number;
+  /** After this long without a response, a lookup is also sent to the next broker. The default is a second. */
+  readonly hedgeMs?: number;
   /** Until the first broker has responded, called whenever one fails or is silent for a second. */
   readonly onUnanswered?: ((endpoint: Endpoint, reason: string) => void) | undefined;
   /** Called whenever a connection has ended. */
@@ -39,7 +41,6 @@ export interface KafkaClientOptions {
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
 
 const RETRY_MS = 100;
-/** After this long without a response, a lookup is also sent to the next broker. */
 const HEDGE_DELAY_MS = 1_000;
 const SILENT = `silent for ${HEDGE_DELAY_MS / 1000} s`;
 /** Keeps one unresponsive broker from using up the whole timeout. */
@@ -193,6 +194,11 @@ export class KafkaClient {
   /** Rejects in-flight requests. */
   close(): void {
     this.#isClosed = true;
+    this.disconnect();
+  }
+
+  /** Rejects in-flight requests. Later ones open new connections. */
+  disconnect(): void {
     for (const opening of this.#open.values()) {
       opening.then(
         ({ connection }) => connection.close(),
@@ -213,7 +219,7 @@ export class KafkaClient {
 
   /** Like `ask`, but hedged across brokers so that a frozen one cannot use up the timeout. For reads only. */
   #lookUp<A extends AnyApi>(question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
-    const { timers, timeoutMs } = this.#options;
+    const { timers, timeoutMs, hedgeMs = HEDGE_DELAY_MS } = this.#options;
     const waits: TimerHandle[] = [];
     return new Promise<DecodedResponseOf<A>>((resolve, reject) => {
       const askToo = async (server: Endpoint): Promise<void> => {
@@ -229,7 +235,7 @@ export class KafkaClient {
         askToo(servers[index]!).catch(() => undefined);
       };
       for (let index = 1; index < servers.length; index++) {
-        waits.push(timers.after(index * HEDGE_DELAY_MS, () => hedge(index)));
+        waits.push(timers.after(index * hedgeMs, () => hedge(index)));
       }
       this.ask(question).then(resolve, reject);
     }).finally(() => {

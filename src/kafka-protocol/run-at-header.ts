@@ -8,6 +8,11 @@ const NAME = Buffer.from(RUN_AT_HEADER);
 const DIGITS = 13;
 const ZERO = 0x30;
 
+/** A time before 1970 becomes 0. */
+export function runAtHeader(runAtMs: number): RecordHeader {
+  return { key: RUN_AT_HEADER, value: Buffer.from(`${Math.max(0, runAtMs)}`.padStart(DIGITS, '0')) };
+}
+
 /** Undefined without the header, and NaN if it is malformed. Of several, the last one counts. */
 export function runAtOf(record: RecordCursor): number | undefined {
   if (record.headerCount === 0) return undefined;

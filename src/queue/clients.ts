@@ -7,7 +7,8 @@ import { Secret } from '../std/secret.ts';
 import type { NewClient } from './leader-link.ts';
 import type { ClientOptions } from './queue.d.cts';
 
-const TIMEOUT_MS = 15_000;
+/** A process may open a queue for a single job, so it asks the next broker early if the first is silent. */
+const TIMES = { timeoutMs: 15_000, hedgeMs: 200 };
 
 export interface ClientMachine extends Pick<KafkaClientOptions, 'clock' | 'timers' | 'connect'> {
   readonly random: Random;
@@ -27,7 +28,7 @@ export function clientsFor(options: ClientOptions, { clock, timers, connect, ran
   };
   const login = credentials && { credentials, random };
   return (onDisconnected) =>
-    new KafkaClient({ clock, timers, connect, bootstrap, clientId, login, timeoutMs: TIMEOUT_MS, onDisconnected });
+    new KafkaClient({ clock, timers, connect, bootstrap, clientId, login, ...TIMES, onDisconnected });
 }
 
 /** A listener closes the connection of a client without TLS or SASL, and says nothing. */

@@ -29,7 +29,7 @@ export interface DeadLetterTopic {
 /** Undefined if the worker may not see it. */
 export async function clusterPrefix(client: KafkaClient): Promise<string | undefined> {
   const { brokers } = await client.metadata([]);
-  // Any one of them may be silent.
+  // Several brokers are asked, because one may be silent.
   const own = client.fork();
   const asked = brokers
     .slice(0, 3)
@@ -66,7 +66,7 @@ export async function prepareDeadLetterTopic(client: KafkaClient, topic: DeadLet
   await alterConfigs(client, resource, changes).catch(needs(`AlterConfigs on topic ${name}`, changes));
 }
 
-/** Letters stay a month longer than jobs, and another month if a share group has yet to read them. */
+/** Letters stay a month longer than jobs, and another month if a share group has started on them and not finished. */
 async function create(client: KafkaClient, { name, source }: DeadLetterTopic): Promise<void> {
   const jobsMs = Number((await visibleTopicConfigs(client, source)).get('retention.ms') ?? 0);
   const retentionMs = jobsMs >= 0 && Number.isSafeInteger(jobsMs + MONTH_MS) ? jobsMs + MONTH_MS : -1;

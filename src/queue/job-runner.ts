@@ -1,11 +1,13 @@
 /** Runs the handler for each acquired record, and gives its lock an outcome. */
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
+import { assert } from '../std/assert.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import { judge } from './job-errors.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
+import type { Fate } from './reporter.ts';
 
 /** Handlers that block the event loop for longer are followed by a pause, for acknowledgements and renewals. */
 const TURN_MS = 50;
@@ -19,7 +21,8 @@ export interface JobMachine {
 }
 
 export interface RunnerHost {
-  readonly reportFailure: (error: Error, job: Job, isGivenUp: boolean) => void;
+  readonly reportFailure: (error: Error, job: Job, fate: Fate) => void;
+  readonly onStart: (job: Job) => void;
   readonly report: (error: Error) => void;
   /** A slot has become vacant. */
   readonly wake: () => void;
@@ -32,7 +35,7 @@ export class JobRunner {
   readonly #host: RunnerHost;
   readonly #concurrency: number;
   #unstarted: (readonly [Lock, LogRecord])[] = [];
-  /** With a function that ends the attempt although its handler has not returned. */
+  /** The running jobs. Each has a function that ends its attempt without waiting for the handler. */
   readonly #running = new Map<Lock, (error: Error) => void>();
   #isStarting = false;
 
@@ -58,7 +61,7 @@ export class JobRunner {
     this.#startSoon();
   }
 
-  /** Without a lease, that would cost the job an attempt, so it is run. */
+  /** A job without a lease is still run, because handing it back would cost it an attempt. */
   handBackUnstarted(): void {
     for (const [lock] of this.#unstarted) if (lock.isLease) handBack(lock);
     this.#unstarted = this.#unstarted.filter(([lock]) => !lock.isLease);
@@ -85,7 +88,10 @@ export class JobRunner {
     return this.#unstarted.findIndex(([{ isLost, times }]) => isLost || nowMs < times.startByMs);
   }
 
-  /** Each job starts in a callback of its own, which lasts until its handler really waits for something. */
+  /**
+   * Starts the waiting jobs, each in a callback of its own. The clock between two callbacks shows how long a handler has
+   * blocked the event loop, even after an `await` of something that was ready.
+   */
   #startSoon(): void {
     const { clock, timers } = this.#machine;
     if (this.#isStarting || this.#nextIndex < 0) return;
@@ -105,7 +111,7 @@ export class JobRunner {
       if (turnMs < TURN_MS) finish();
       else timers.after(Math.min(PAUSE.share * turnMs, PAUSE.maxMs), finish);
     };
-    // By then, all jobs of the response have been added.
+    // The jobs are counted in a microtask, when all those of the response have been added.
     void Promise.resolve().then(() => {
       for (let left = Math.max(1, this.#unstarted.length); left > 0; left--) timers.soon(startOne);
       timers.soon(endTurn);
@@ -118,8 +124,10 @@ export class JobRunner {
     if (index < 0) return;
     const [lock, record] = this.#unstarted.splice(index, 1)[0]!;
     if (lock.isLost) return this.#host.wake();
+    assert(!lock.hasStarted && lock.outcome === undefined, 'A job would start twice, or after its outcome');
     lock.hasStarted = true;
     const job = jobOf(this.#options, lock, record);
+    this.#host.onStart(job);
     const vacate = (): void => {
       this.#running.delete(lock);
       this.#startSoon();
@@ -155,12 +163,13 @@ export class JobRunner {
 
   #fail(lock: Lock, job: Job, thrown: unknown): void {
     const { error, failure, isRejected } = judge(thrown, this.#machine.clock.wallMs());
-    if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, false);
+    if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, 'failed');
     lock.failure = failure;
     const isAttempt = lock.failure.isAttempt || !lock.isLease;
-    // Brokers allow no limit below two attempts.
+    // A group's limit cannot be below two attempts, so with one the worker rejects the job itself.
     lock.outcome = isRejected || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';
-    this.#host.reportFailure(error, job, lock.outcome === 'reject' || (isAttempt && job.isLastAttempt));
+    if (lock.outcome === 'reject' || (isAttempt && job.isLastAttempt)) this.#host.reportFailure(error, job, 'given-up');
+    else this.#host.reportFailure(error, job, isAttempt ? 'failed' : 'postponed');
     if (lock.failure.delayMs >= 0 && !lock.isLease)
       this.#host.report(
         new Error('A RetryJobError is an ordinary failure here. It needs Flotilla at feature level 16'),
@@ -191,7 +200,7 @@ function jobOf(
     partition,
     offset,
     timestamp,
-    runAt: runAtMs ? new Date(runAtMs) : undefined,
+    runAt: runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs),
     attempt,
     isLastAttempt: isLastAttempt || attempts === 1,
     key: key && Buffer.from(key),

@@ -51,7 +51,7 @@ export class LeaderLink {
   }
 
   async connect(): Promise<void> {
-    // If the probes' connection were the younger one, it could reach the broker at a new address.
+    // The prober connects first. Otherwise it could reach the broker at a new address, and vouch for a dead session.
     for (const client of [this.#prober, this.#client]) await client.askOnce(this.#leader, PROBE, CONNECT_TIMEOUT_MS);
   }
 

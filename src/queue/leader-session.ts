@@ -14,6 +14,7 @@ import {
   shareFetchApi,
 } from '../kafka-protocol/messages/share-fetch.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import { assert } from '../std/assert.ts';
 import type { Clock } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import { LeaderLink, type NewClient } from './leader-link.ts';
@@ -82,6 +83,7 @@ export class LeaderSession {
   #epoch: number = SHARE_SESSION_EPOCH.open;
   #lockMs: number;
   #deliveryLimit: number;
+  /** When the request in flight was sent. Undefined if there is none. */
   #sentMs: number | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #hasOpened = false;
@@ -180,7 +182,7 @@ export class LeaderSession {
     return this.targets.map(this.#host.locksOf).filter(({ owner }) => owner !== this);
   }
 
-  /** It leaves time to claim the leases on another connection. */
+  /** A request may take almost as long as a lock. The rest is needed to claim the leases on another connection. */
   get #timeoutMs(): number {
     return Math.max(REQUEST_TIMEOUT_MS, this.#lockMs - 2 * RENEWAL_MS_MAX);
   }
@@ -196,6 +198,7 @@ export class LeaderSession {
   }
 
   async #request(exchange: () => Promise<unknown>): Promise<void> {
+    assert(this.#sentMs === undefined, 'A share session would have two requests in flight');
     this.#sentMs = this.#nowMs;
     await exchange().catch((error: Error) => this.#fail(error));
     this.#sentMs = undefined;
@@ -306,7 +309,7 @@ export class LeaderSession {
     return { groupId: this.#host.groupId, memberId: this.#host.memberId, shareSessionEpoch: this.#epoch, topics };
   }
 
-  /** Only those that the session still owns. Also advances the session, or throws if it has ended. */
+  /** Returns the results of the partitions that the session still owns. It advances the epoch, or throws if the session has ended. */
   #partitionsOf<Result extends { partitionIndex: number }>(
     response: Verdict & {
       throttleTimeMs: number;
@@ -338,7 +341,7 @@ export class LeaderSession {
   #fail(error: Error): void {
     if (this.isClosed) return;
     if (isFinalError(error)) this.#pausedUntilMs = this.#nowMs + REJECTED_PAUSE_MS;
-    // The report of lost locks has the cause too.
+    // Locks that are no leases end with the session, and their report has the cause.
     if (this.givesLeases || !this.hasLocks)
       this.#host.report(
         new Error(`Fetching from ${this.#address} failed, and is retried. ${error.message}`, { cause: error }),

@@ -30,6 +30,11 @@ test('offsets without a record are gaps, but those of a corrupt batch are releas
   expect(errors).toEqual(['Offsets 2 to 3 of jobs-0 cannot be read. Their checksum is wrong']);
 });
 
+test('a response that has an offset twice gives one job, even if the second copy is corrupt', () => {
+  const { jobs } = acquire(Buffer.concat([batch(0, 2), batch(0, 2), batch(0, 2).fill(9, 70)]), 1);
+  expect(jobs.map(([{ offset, outcome }]) => `${offset} ${outcome}`)).toEqual(['0 undefined', '1 undefined']);
+});
+
 test('one expired lock does not cost the other acknowledgements', () => {
   const { locks, jobs } = acquire(batch(0, 100), 99);
   for (const [lock] of jobs) lock.outcome = 'accept';

@@ -5,13 +5,14 @@ import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { ACKNOWLEDGE_TYPE, type Failure, type LockedRange } from '../kafka-protocol/messages/share-fetch.ts';
 import { iterateBatches, type RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
+import { assert } from '../std/assert.ts';
 import { counted } from '../std/counted.ts';
 import { messageOf } from '../std/message-of.ts';
 import { deliveredTimes, type Grant, type LockTimes, renewedTimes } from './lock-times.ts';
 import type { Member } from './membership.ts';
 import type { Target } from './routes.ts';
 
-/** Kafka sends a batch whole with each of its records. One batch has the new records, and one the retries. */
+/** Kafka sends the whole batch again with each of its records, so two stay decoded: one for new jobs, and one for retries. */
 const CACHED_BATCHES = 2;
 /** A leader that returns after an outage still has the leases, so the outcome of a finished job is worth keeping. */
 const OUTCOME_KEPT_MS = 3_600_000;
@@ -43,7 +44,7 @@ export interface Lock {
   isOutcomeSent: boolean;
   isLost: boolean;
   times: LockTimes;
-  /** The most acknowledgements that a request with this one may have for the partition. */
+  /** A request that acknowledges this lock has at most this many acknowledgements for the partition. See `confirm`. */
   lotSize: number;
 }
 
@@ -77,6 +78,7 @@ export class PartitionLocks {
   readonly #holder: LockHolder;
   readonly #locks = new Map<number, Lock>();
   #isClaiming = false;
+  /** The locks in the request in flight, each with the outcome that was sent. Without one, it is a renewal. */
   #sent: (readonly [Lock, Lock['outcome']])[] = [];
   #decoded: { readonly bytes: Uint8Array; readonly records: readonly LogRecord[] }[] = [];
 
@@ -124,7 +126,8 @@ export class PartitionLocks {
       try {
         for (const record of this.#decode(batch)) {
           const lock = acquired.get(record.offset);
-          if (lock === undefined) continue;
+          // A faulty batch can have an offset twice.
+          if (lock?.outcome !== 'gap') continue;
           lock.outcome = undefined;
           jobs.push([lock, record]);
         }
@@ -132,7 +135,10 @@ export class PartitionLocks {
         this.#releaseUnreadable(batch, [...acquired.values()], error);
       }
     }
-    for (const [offset, lock] of acquired) this.#locks.set(offset, lock);
+    for (const [offset, lock] of acquired) {
+      assert(!this.#locks.has(offset), 'An offset would have two locks');
+      this.#locks.set(offset, lock);
+    }
     return jobs;
   }
 
@@ -157,7 +163,7 @@ export class PartitionLocks {
     for (const lock of this.#locks.values()) {
       if (offsets.has(lock.offset)) lock.times = renewedTimes(lock.times, grant);
       // The acknowledgement was stored, and only its response was lost.
-      else if (lock.isOutcomeSent && nowMs < lock.times.expiresMs) this.#locks.delete(lock.offset);
+      else if (lock.isOutcomeSent && nowMs < lock.times.expiresMs) this.#forget(lock);
     }
     this.lose('The leader no longer has it', ({ offset }) => !offsets.has(offset));
   }
@@ -193,12 +199,15 @@ export class PartitionLocks {
     return batches;
   }
 
-  /** One lost lock fails all acknowledgements of its partition, so they are sent again in halves. */
+  /**
+   * Takes the leader's verdict on the acknowledgements that were sent. One lost lock fails all those of its partition, so
+   * they are sent again in halves until it is found.
+   */
   confirm(code: number, message: string | null, grant: Grant): void {
     const sent = this.#sent.splice(0);
     if (code === ErrorCode.NONE) {
       for (const [lock, outcome] of sent) {
-        if (outcome !== undefined) this.#locks.delete(lock.offset);
+        if (outcome !== undefined) this.#forget(lock);
         else {
           lock.times = renewedTimes(lock.times, grant);
           lock.lotSize = Infinity;
@@ -223,8 +232,8 @@ export class PartitionLocks {
       `The worker lost the lock of ${counted(lost.length, 'job')} in ${this.#name}, which may run again. ${reason}`,
     );
     for (const lock of lost) {
-      this.#locks.delete(lock.offset);
       lock.isLost = true;
+      this.#forget(lock);
       if (lock.outcome === undefined) lock.controller.abort(error);
     }
     this.#holder.report(error);
@@ -232,6 +241,12 @@ export class PartitionLocks {
 
   forgetBatches(): void {
     this.#decoded = [];
+  }
+
+  /** Nothing renews the lock afterwards, so its handler must have ended, or be told by its signal. */
+  #forget(lock: Lock): void {
+    assert(lock.isLost || lock.isOutcomeSent, 'The lock of a running job would end without its signal');
+    this.#locks.delete(lock.offset);
   }
 
   #decode(batch: RecordBatch): readonly LogRecord[] {
@@ -247,7 +262,8 @@ export class PartitionLocks {
   #releaseUnreadable({ baseOffset, lastOffset, codec }: RecordBatch, acquired: readonly Lock[], error: unknown): void {
     const lacksCodec = codec === Codec.zstd && !canDecompress(codec);
     const reason = `Offsets ${baseOffset} to ${lastOffset} of ${this.#name} cannot be read. ${messageOf(error)}`;
-    for (const lock of acquired.filter(({ offset }) => offset >= baseOffset && offset <= lastOffset)) {
+    for (const lock of acquired) {
+      if (lock.outcome !== 'gap' || lock.offset < baseOffset || lock.offset > lastOffset) continue;
       lock.outcome = 'release';
       lock.failure = lacksCodec ? NOT_AN_ATTEMPT : { reason, delayMs: -1, isAttempt: true };
     }

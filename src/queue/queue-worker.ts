@@ -13,11 +13,12 @@ import { Membership } from './membership.ts';
 import { handBack, type Lock, PartitionLocks } from './partition-locks.ts';
 import { needs } from './permissions.ts';
 import { type GroupRules, QueueSetup } from './prepare-queue.ts';
-import type { Handler, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
+import type { Handler, Job, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
 import { type Print, Reporter } from './reporter.ts';
 import { Routes } from './routes.ts';
+import { TopicWarnings } from './topic-warnings.ts';
 
-/** Longer than a failover. */
+/** A worker counts as disconnected after this many ticks without a leader, which is longer than a failover. */
 const DISCONNECTED_TICKS = 50;
 /** How long a stopping worker looks for a leader that takes its last acknowledgements. */
 const STOP_TICKS = { withoutLeader: 30, afterDeadline: 10 };
@@ -39,6 +40,7 @@ export class QueueWorker {
   readonly #host: SessionHost;
   readonly #runner: JobRunner;
   readonly #setup: QueueSetup;
+  readonly #reporter: Reporter;
   /** By the leader's address. */
   readonly #sessions = new Map<string, LeaderSession>();
   readonly #locks = new Map<string, PartitionLocks>();
@@ -46,11 +48,12 @@ export class QueueWorker {
   #timer: TimerHandle | undefined;
   #isAwake = false;
   #ticks = 0;
-  /** When the worker last had a leader that it needed. */
+  /** The last tick in which a leader served the worker. While it stops, only a leader with its jobs counts. */
   #servedTick = 0;
   #stopped: Promise<void> | undefined;
   #onDrained: ((isConnected: boolean) => void) | undefined;
   readonly #deadlines: TimerHandle[] = [];
+  /** The tick at which a stop whose deadline has passed no longer waits for the leaders. */
   #lastTick = Number.POSITIVE_INFINITY;
 
   /** The options must be valid. */
@@ -83,7 +86,10 @@ export class QueueWorker {
     const wake = (): void => this.#wake();
     this.#machine = machine;
     this.#setup = setup;
-    this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, wake });
+    this.#reporter = reporter;
+    const warnings = new TopicWarnings(client, options.topic, report);
+    const onStart = (job: Job): void => warnings.note(job);
+    this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, onStart, wake });
     this.#host = {
       ...member,
       clock: machine.clock,
@@ -129,7 +135,7 @@ export class QueueWorker {
     this.#wake();
   }
 
-  /** Without a lease, handing the job back would cost it an attempt. */
+  /** An unwanted job without a lease is run anyway, because handing it back would cost it an attempt. */
   #run(lock: Lock, record: LogRecord): void {
     const isWanted = this.#phase === 'running' && this.#runner.vacant > 0;
     const isOverdue = Number.isFinite(this.#lastTick);
@@ -159,6 +165,7 @@ export class QueueWorker {
     for (const timer of [this.#timer, ...this.#deadlines]) timer?.cancel();
     for (const locks of this.#locks.values()) locks.lose('No leader responded before the worker stopped');
     for (const session of this.#sessions.values()) session.close();
+    this.#reporter.sumUp();
     this.#setup.close();
     routes.close();
     if (isConnected) await membership.leave();
@@ -175,6 +182,7 @@ export class QueueWorker {
       this.#tick();
     });
     this.#ticks++;
+    this.#reporter.sumUpIfDue();
     for (const [key, locks] of this.#locks) {
       locks.expire(nowMs);
       if (locks.size === 0 && locks.owner === undefined && this.#host.routes.isReplaced(locks.target))
@@ -233,7 +241,7 @@ export class QueueWorker {
       routes.byLeader.get(address)?.some((route) => this.#phase === 'running' || locksOf(route).size > 0) === true;
     for (const [address, session] of this.#sessions) {
       const isUnused = !isNeeded(address) && session.expected.slots === 0 && !session.hasLocks;
-      // Its broker may turn out to have the leases still, and would end them with the connection.
+      // While the leader of some leases is unknown, it may be this broker, and closing the session would end them.
       if (isUnused && !this.#isInDoubt) session.close();
       if (session.isClosed && (this.#phase === 'stopping' || !session.isPaused)) this.#sessions.delete(address);
     }

@@ -7,7 +7,7 @@ export interface Job {
   readonly partition: number;
   readonly offset: number;
   readonly timestamp: number;
-  /** The time until which the job was delayed. Undefined if it was not. */
+  /** The time that the job was added for, even if that had passed. Undefined without a `runAt` or a delay. */
   readonly runAt: Date | undefined;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
@@ -88,7 +88,7 @@ export interface RetryOptions {
   delayMs?: number | undefined;
   /** The time of the next attempt, if there is no `delayMs`. */
   retryAt?: Date | undefined;
-  /** With `false`, the job keeps its attempt, as suits a rate limit. Default: `true`. */
+  /** With `false`, the job keeps its attempt. Default: `true`. */
   countsAsAttempt?: boolean | undefined;
   cause?: unknown;
 }

@@ -91,6 +91,38 @@ describe.concurrent('a worker', () => {
     await until(() => done > 1, 20_000);
   });
 
+  test('warns of a job that the topic did not delay, and of one that it would soon have deleted', async (t) => {
+    await fill('careless', [
+      { value: 'early', headers: { 'flotilla-run-at': `${Date.now() + 3_600_000}` } },
+      { value: 'old', timestamp: Date.now() - 6 * 86_400_000 },
+    ]);
+    const { errors } = await work(t, 'careless');
+    await until(() => errors.length === 2);
+    expect(errors.sort()).toEqual([
+      expect.stringMatching(/before its runAt.*topics alter careless delayed.delivery.enable=true/),
+      expect.stringMatching(/has waited.*topics alter careless retention.unfinished.ms=MS/),
+    ]);
+  });
+
+  test('sums up the waits of jobs that keep their attempts, but passes each to onError', async (t) => {
+    await fill('postponed', many(1));
+    const postpone = (): Handler => {
+      let left = 20;
+      return () => left-- > 0 && Promise.reject(new RetryJobError('Later', { delayMs: 1, countsAsAttempt: false }));
+    };
+    const printed: string[] = [];
+    const print = (line: string) => printed.push(line);
+    const machine = { clock: nodeClock, timers: nodeTimers, random: nodeRandom, connect: connectSocket, print };
+    const options = { brokers: cluster.brokers, topic: 'postponed', group: 'printing' };
+    const { stop } = await QueueWorker.start(options, postpone(), machine);
+    t.onTestFinished(stop);
+    const { errors } = await work(t, 'postponed', {}, postpone());
+    await Promise.all(['printing', 'postponed'].map((group) => cluster.waitForLag(group, 0, PATIENTLY)));
+    await stop();
+    const counts = printed.map((line) => Number(/postponed (\d+) time.*Later/.exec(line)?.[1]));
+    expect([counts.length <= 2, counts.reduce((sum, each) => sum + each), errors.length]).toEqual([true, 20, 20]);
+  });
+
   test('accepts, retries and rejects jobs, also when ten start at once', async (t) => {
     await fill(
       'mixed',

@@ -6,12 +6,13 @@ import { kafkaOf, PATIENT, startCluster } from '../../../test/support/testing-pa
 import { until } from '../../../test/support/until.ts';
 import { createClient, parseEndpoints } from '../../cli/connection-options.ts';
 import { alterConfigs, ownConfigs } from '../../client/configs.ts';
-import type { KafkaClient } from '../../client/kafka-client.ts';
+import type { Endpoint, KafkaClient } from '../../client/kafka-client.ts';
 import { deleteTopics, setPartitionCount } from '../../client/topics.ts';
 import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { connectSocket } from '../../node/net/node-network.ts';
 import { nodeRandom } from '../../node/node-random.ts';
 import { nodeTimers } from '../../node/node-time.ts';
+import type { Socket } from '../../std/network.ts';
 import type { Cluster } from '../../testing/testing.d.cts';
 import type { Job, NewJob, QueueOptions } from '../queue.d.cts';
 import { openQueue, startWorker } from '../queue.ts';
@@ -30,10 +31,15 @@ afterAll(() => {
 });
 
 /** The queue's wall clock stands still, and the test can move both clocks. */
-async function open(t: TestContext, topic: string, options: Partial<QueueOptions> = {}) {
+async function open(t: TestContext, topic: string, options: Partial<QueueOptions> = {}, sockets: Socket[] = []) {
   const time = { wallMs: Date.now(), skippedMs: 0 };
   const clock = { wallMs: () => time.wallMs, monotonicMs: () => performance.now() + time.skippedMs };
-  const machine = { clock, timers: nodeTimers, random: nodeRandom, connect: connectSocket };
+  const connect = async (endpoint: Endpoint, timeoutMs: number) => {
+    const socket = await connectSocket(endpoint, timeoutMs);
+    sockets.push(socket);
+    return socket;
+  };
+  const machine = { clock, timers: nodeTimers, random: nodeRandom, connect };
   const queue = await QueueWriter.open({ brokers: cluster.brokers, topic, ...options }, machine);
   t.onTestFinished(queue.close);
   return { ...queue, time };
@@ -62,17 +68,17 @@ describe.concurrent('a queue', () => {
     });
   });
 
-  test('sends a time only if it is ahead, and keeps the order when the clock steps back', async (t) => {
+  test('sends a time even if it has passed, and keeps the order when the clock steps back', async (t) => {
     const { add, time } = await open(t, 'times');
     const nowMs = time.wallMs;
     const header = (ms: number) => ({ headers: { [RUN_AT_HEADER]: `${nowMs + ms}` } });
-    const due = [{ delayMs: -1 }, { runAt: new Date(0) }, header(-1), { ...header(9), delayMs: 0 }];
+    const due = [{ delayMs: -1 }, { ...header(9), delayMs: 0 }, { runAt: new Date(-5) }, header(-1)];
     const ahead = [{ delayMs: 0.1 }, { runAt: new Date(nowMs + 2) }, header(3), { ...header(9), delayMs: 4 }];
     await add([...due, ...ahead].map((job) => ({ ...job, value: null })));
     time.wallMs -= 1000;
     await add({ value: null, delayMs: 4 });
     const times = (await cluster.records('times')).map(({ headers }) => headers[RUN_AT_HEADER]);
-    expect(times).toEqual([...due.map(() => undefined), ...[1, 2, 3, 4, 4].map((ms) => `${nowMs + ms}`)]);
+    expect(times).toEqual([undefined, undefined, '0'.repeat(13), ...[-1, 1, 2, 3, 4, 4].map((ms) => `${nowMs + ms}`)]);
   });
 
   test('stores nothing of an array with a bad job', async (t) => {
@@ -113,6 +119,7 @@ describe.concurrent('a queue', () => {
     await expect(Reflect.apply(add, undefined, [{ value: 'x' }, { delay: 1 }])).rejects.toThrow('one argument');
     const advice = 'Run flotilla topics alter plain delayed.delivery.enable=true';
     await expect(delayed()).rejects.toThrow(advice);
+    await add({ value: 'overdue', runAt: new Date(Date.now() - 60_000) });
     await alterConfigs(client, { kind: 'topic', name: 'plain' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
     await until(() => delayed().then(Boolean, () => false));
     await deleteTopics(client, ['plain']);
@@ -167,6 +174,17 @@ describe.concurrent('a queue', () => {
     await close();
     await expect(add({ value: 'late' })).rejects.toThrow('The queue is closed');
     expect(await valuesIn('full')).toHaveLength(202);
+  });
+
+  test('does not trust its connections after a long pause', async (t) => {
+    const sockets: Socket[] = [];
+    const { add, time } = await open(t, 'thawed', {}, sockets);
+    await add({ value: 'before' });
+    let droppedWrites = 0;
+    for (const socket of sockets) socket.write = () => void droppedWrites++;
+    time.wallMs += 60_000;
+    await add({ value: 'after' });
+    expect(droppedWrites).toBe(0);
   });
 
   test('keeps its process alive only until the jobs are stored', async () => {

@@ -1,7 +1,7 @@
 /** Validates the jobs that a caller adds, and copies them into records. */
 import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
-import { RUN_AT_HEADER, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
+import { RUN_AT_HEADER, runAtHeader, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { NewJob } from '../queue.d.cts';
 
@@ -10,13 +10,13 @@ const RUN_AT_MS_MAX = 10 ** 13 - 1;
 const NO_HEADERS: readonly RecordHeader[] = [];
 
 export interface JobRecord extends OutgoingRecord {
-  /** Undefined if the job is due at once. */
+  /** Undefined if the job is due by the caller's clock. It then needs no topic with delays. */
   readonly runAtMs: number | undefined;
 }
 
 export interface AddTime {
   readonly wallMs: number;
-  /** Where a `delayMs` starts. It does not follow the wall clock's small steps back. */
+  /** The time at which a `delayMs` starts. It is the wall clock, but stands still after a small step back. */
   readonly steadyMs: number;
 }
 
@@ -38,21 +38,27 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
     if (!FIELDS.includes(name)) throw new TypeError(`Unknown field ${name}. A job has ${FIELDS.join(', ')}`);
   let headers = job.headers === undefined ? NO_HEADERS : headersOf(job.headers);
   const dueMs = dueMsOf(job, headers, time);
-  const runAtMs = dueMs > time.wallMs ? dueMs : undefined;
-  if (dueMs > RUN_AT_MS_MAX) throw new TypeError('The fields delayMs and runAt must give a time before the year 2286');
+  const runAtMs = dueMs !== undefined && dueMs > time.wallMs ? dueMs : undefined;
+  if ((runAtMs ?? 0) > RUN_AT_MS_MAX)
+    throw new TypeError('The fields delayMs and runAt must give a time before the year 2286');
   if (headers.length > 0) headers = headers.filter(({ key }) => key !== RUN_AT_HEADER);
-  if (runAtMs !== undefined) headers = [...headers, { key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) }];
+  // A past time is stored too: the handler may need it, and the caller's clock may be fast.
+  if (dueMs !== undefined) headers = [...headers, runAtHeader(dueMs)];
   const key = copyOf(job.key ?? null, 'field key');
   const record = { timestamp: time.wallMs, key, value: copyOf(job.value, 'field value'), headers, runAtMs };
   if (sizeOf(record) > BATCH_BYTES_MAX) throw new TypeError(`A job must have less than ${BATCH_BYTES_MAX} bytes`);
   return record;
 }
 
-function dueMsOf({ delayMs, runAt }: NewJob, headers: readonly RecordHeader[], { steadyMs }: AddTime): number {
+function dueMsOf(
+  { delayMs, runAt }: NewJob,
+  headers: readonly RecordHeader[],
+  { steadyMs }: AddTime,
+): number | undefined {
   if (delayMs !== undefined) {
     if (runAt !== undefined) throw new TypeError('A job can have delayMs or runAt, but not both');
     if (!Number.isFinite(delayMs)) throw new TypeError('The field delayMs must be a finite number');
-    return delayMs > 0 ? steadyMs + Math.ceil(delayMs) : 0;
+    return delayMs > 0 ? steadyMs + Math.ceil(delayMs) : undefined;
   }
   if (runAt !== undefined) {
     if (!isA('Date', runAt) || Number.isNaN(+runAt)) throw new TypeError('The field runAt must be a valid Date');
@@ -61,7 +67,7 @@ function dueMsOf({ delayMs, runAt }: NewJob, headers: readonly RecordHeader[], {
   const runAtMs = runAtIn(headers);
   const problem = runAtProblem(runAtMs, RUN_AT_MS_MAX);
   if (problem !== undefined) throw new TypeError(problem);
-  return runAtMs ?? 0;
+  return runAtMs;
 }
 
 function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {

@@ -17,9 +17,14 @@ import { TopicLayout } from './topic-layout.ts';
 import { problemOf, readRules, type TopicRules } from './topic-rules.ts';
 
 const DEFAULTS = { timeoutMs: 30_000, maxBufferBytes: 256 * 2 ** 20 };
-/** A wall clock that steps back further was wrong before. */
+/**
+ * After the wall clock has stepped back by up to this much, delays still start at its earlier reading, so that jobs with
+ * equal delays keep their order. A larger step is taken for the correction of a wrong clock, and is followed.
+ */
 const STEP_BACK_MS_MAX = 10_000;
-/** After these, a partition may have another leader. */
+/** A firewall may have silently dropped a connection that was idle for this long, and a new one is faster than a timeout. */
+const IDLE_MS_MAX = 30_000;
+/** When jobs have waited for this many ticks, the queue checks whether their partition has another leader. */
 const LATE_TICKS = 3;
 
 export interface QueueMachine extends ClientMachine {
@@ -31,24 +36,29 @@ export class QueueWriter {
   readonly #machine: QueueMachine;
   readonly #timeoutMs: number;
   readonly #bufferBytesMax: number;
-  /** Its requests do not wait behind batches. */
+  /** The client for metadata and configs. It has its own connections, so that its requests do not wait for batches. */
   readonly #lookups: KafkaClient;
   readonly #layout: TopicLayout;
   readonly #host: WriterHost;
   readonly #writers = new Map<number, PartitionWriter>();
   /** The calls that have not ended, in order. */
   readonly #calls = new Set<AddCall>();
-  /** The last of these, which no partition has yet. */
+  /** The latest calls, whose jobs have not been handed to the partitions yet. */
   #unplaced: AddCall[] = [];
   #unplacedTicks = 0;
   /** The topic that the writers and the rules belong to. */
   #topicId: string | undefined;
   #rules: TopicRules | undefined;
-  /** The calls that are older than the rules. Others may follow a change of the configs, and are not rejected yet. */
+  /**
+   * The calls that were made before the rules were read. Only these are rejected for breaking a rule. For a later call,
+   * the rules are read again, because the topic's configs may just have been fixed.
+   */
   #judged = new WeakSet<AddCall>();
   #isReadingRules = false;
   #bufferBytes = 0;
   #steadyMs = 0;
+  /** The wall clock's time when the queue last had work. The monotonic clock may stop while a process is frozen. */
+  #usedMs: number;
   #isAwake = false;
   #timer: TimerHandle | undefined;
   #keepAlive: TimerHandle | undefined;
@@ -78,6 +88,7 @@ export class QueueWriter {
     const wake = (): void => this.#wake();
     const firstTurn = Buffer.from(machine.random.bytes(2)).readUInt16BE();
     this.#machine = machine;
+    this.#usedMs = machine.clock.wallMs();
     this.#timeoutMs = options.timeoutMs ?? DEFAULTS.timeoutMs;
     this.#bufferBytesMax = options.maxBufferBytes ?? DEFAULTS.maxBufferBytes;
     this.#lookups = newClient();
@@ -105,18 +116,25 @@ export class QueueWriter {
         if (this.#calls.delete(call)) this.#bufferBytes -= chargedBytes;
         if (this.#calls.size === 0) this.#onDrained?.();
       });
-      // One huge array leaves room for other callers.
+      // A call counts as half the limit at most, so that one huge array does not make the others fail.
       const chargedBytes = Math.min(call.sizeBytes, Math.ceil(this.#bufferBytesMax / 2));
       if (this.#closed !== undefined) return call.reject(new Error('The queue is closed'));
       if (this.#bufferBytes >= this.#bufferBytesMax) {
         const advice = `Await earlier calls of add, or raise maxBufferBytes=${this.#bufferBytesMax}`;
         return call.reject(new Error(`The queue's buffer is full. ${advice}`));
       }
+      if (this.#calls.size === 0) this.#dropIdleConnections();
       this.#bufferBytes += chargedBytes;
       this.#calls.add(call);
       this.#unplaced.push(call);
       this.#wake();
     });
+  }
+
+  #dropIdleConnections(): void {
+    if (this.#machine.clock.wallMs() - this.#usedMs < IDLE_MS_MAX) return;
+    this.#lookups.disconnect();
+    this.#host.client.disconnect();
   }
 
   #now(): AddTime {
@@ -154,6 +172,7 @@ export class QueueWriter {
   }
 
   #advance(): void {
+    this.#usedMs = this.#machine.clock.wallMs();
     this.#keepAlive ??= this.#machine.keepAlive?.();
     this.#timer ??= this.#machine.timers.after(TICK_MS, () => this.#tick());
     if (this.#topicId !== this.#layout.topicId) {
@@ -229,7 +248,7 @@ export class QueueWriter {
 
   async #readRules(): Promise<void> {
     const [topicId, calls] = [this.#topicId, [...this.#unplaced]];
-    // Any one of them may be silent.
+    // Several leaders are asked, because one may be silent.
     const routes = Array.from(this.#layout.routes.byLeader.values(), ([route]) => route!).slice(0, 3);
     this.#isReadingRules = true;
     const asked = routes.map((route) =>

@@ -123,7 +123,7 @@ export async function jobArrivesAfterLease(seed: number): Promise<void> {
   await rivals.start();
   await rivals.untilRuns(1);
   await stage.cluster.step(unblocked);
-  await stage.cluster.time.runFor(2_000);
+  await stage.cluster.step(stage.cluster.client.sleep(2_000));
 }
 
 /** Another kind of client has no signal, and may be working for as long as its lock lasts. */

@@ -59,7 +59,7 @@ export async function blockedWorker(seed: number): Promise<void> {
   await stage.setLock(33_000);
   const { problems } = await stage.start({ concurrency: 60 }, async ({ value }, process) => {
     runs++;
-    if (`${value}` === 'short') return process.block(500);
+    if (`${value}` === 'short') return process.block(1_100);
     await process.sleep(300);
     await process.block(38_000);
     // The worker could not reconnect during this one.
@@ -69,9 +69,9 @@ export async function blockedWorker(seed: number): Promise<void> {
   await stage.add(1, 'long');
   await stage.untilFinished(60_000);
   await stage.setLock(2_000);
-  await stage.add(20, 'short', 0);
+  await stage.add(12, 'short', 0);
   await stage.untilFinished();
-  expectSame('The runs and retries', [runs, stage.total('retried')], [21, 0]);
+  expectSame('The runs and retries', [runs, stage.total('retried')], [13, 0]);
   expectSame('The reports of the long block', problems.filter((each) => each.includes('blocked for 38 s')).length, 1);
 }
 
