@@ -7,7 +7,8 @@ export function welcome(queue, to) {
   ]);
 }
 
-export function startMailer(brokers, send) {
+// Ten attempts last over eight minutes, and so outlast a short outage of the mail server.
+export function startMailer(brokers, send, retries = { attempts: 10, backoffMs: 1000 }) {
   return startWorker(
     {
       brokers,
@@ -15,8 +16,7 @@ export function startMailer(brokers, send) {
       group: 'mailer',
       concurrency: 20,
       orderByKey: true,
-      attempts: 3,
-      backoffMs: 100,
+      ...retries,
       timeoutMs: 60_000,
       deadLetterTopic: 'dlq.emails',
     },

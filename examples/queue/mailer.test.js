@@ -15,10 +15,11 @@ test('each email is sent, or ends in the dead-letter topic', async (t) => {
   );
 
   const attempts = {};
-  const mailer = await startMailer(cluster.brokers, async ({ to }) => {
+  const send = async ({ to }) => {
     attempts[to] = (attempts[to] ?? 0) + 1;
     if (to === 'full@example.com') throw new Error('The mailbox is full');
-  });
+  };
+  const mailer = await startMailer(cluster.brokers, send, { attempts: 3, backoffMs: 100 });
   const dead = await cluster
     .waitForRecords('dlq.emails', 2, { decode: JSON.parse, timeout: '30s' })
     .finally(mailer.stop);
