@@ -43,6 +43,7 @@ class Queue {
   fetches: { delivery: Delivery; isReady: boolean }[] = [];
   readonly log = {
     logStartOffset: 0,
+    retention: {},
     highWatermark: 0,
     group: { readBarrier: (done: (isLeader: boolean) => void) => done(true) },
     prepareRead: () => false,

@@ -61,6 +61,7 @@ class Queue {
     partition: 0,
     hasDelays: true,
     logStartOffset: 0,
+    retention: {},
     localStartOffset: 0,
     highWatermark: 0,
     prepareRead: (offset: number) => offset < this.log.localStartOffset,
