@@ -3,19 +3,37 @@
  * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts).
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { type BuildOptions, build } from 'esbuild';
-import { build as buildSite } from 'vite';
+import { build as buildSite, normalizePath, type Rolldown } from 'vite';
 import { buildStamp, builtProgram, LAZY_LIBRARIES, PACKAGE_ROOT as root } from '../src/node/built-program.ts';
+import { packedMapOf } from '../src/node/source-maps.ts';
+import { billOfMaterials } from './bill-of-materials.ts';
 import { buildCommit } from './build-commit.ts';
+import { bundledLibraries } from './bundled-libraries.ts';
 import { bundledLicenses } from './bundled-licenses.ts';
 
-const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-  version: string;
-  dependencies: Record<string, string>;
-  peerDependencies: Record<string, string>;
-};
+const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { name: string; version: string };
+const { version } = manifest;
 const commit = buildCommit(root, process.env.FLOTILLA_COMMIT);
+
+/** Every other library is bundled, in whichever section of package.json it is. */
+const EXTERNALS = [
+  // Native code.
+  '@node-rs/crc32',
+  '@toondepauw/node-zstd',
+  // flotilla/kafkajs extends the installed copy.
+  'kafkajs',
+  // Optional peers.
+  '@azure/identity',
+  '@azure/storage-blob',
+  'google-auth-library',
+  // grpc-js needs it only for channelz and load reports, which are off.
+  '@grpc/proto-loader',
+  // An unused option of the proxy agents.
+  'kerberos',
+];
 
 // The directive counts only at the top of the file.
 const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
@@ -35,9 +53,7 @@ const options: BuildOptions = {
   minifyWhitespace: true,
   legalComments: 'inline',
   logLevel: 'warning',
-  // Libraries in devDependencies are bundled. grpc-js needs proto-loader only for channelz and load reports, which are
-  // off. Kerberos is an unused option of the proxy agents.
-  external: [...Object.keys({ ...dependencies, ...peerDependencies }), '@grpc/proto-loader', 'kerberos'],
+  external: EXTERNALS,
   plugins: [
     {
       name: 'lazy-libraries',
@@ -66,7 +82,7 @@ const options: BuildOptions = {
 const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
 /** CommonJS serves both import and require. Applications may bundle it again. */
-const LIBRARY: BuildOptions = { banner: { js: PORTABLE_BANNER }, minifyWhitespace: false, sourcemap: false };
+const LIBRARY: BuildOptions = { banner: { js: PORTABLE_BANNER }, minifyWhitespace: false, sourcemap: 'external' };
 /** For bundles that mostly hold libraries, and for the second copy of the broker, which only tests run. */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 
@@ -128,11 +144,13 @@ const FORWARDERS: Readonly<Record<string, string>> = {
   'dist/scripts/demo/demo.js': "import '../../src/local-demo.js';",
 };
 
-const inputs: string[] = [];
+const inputs = new Map<string, readonly string[]>();
 for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
   const outfile = builtProgram(name);
   const { metafile } = await build({ ...options, ...kind, entryPoints: [source], outfile, metafile: true });
-  inputs.push(...Object.keys(metafile.inputs));
+  inputs.set(name, Object.keys(metafile.inputs));
+  const { sourcesContent: _, ...map } = JSON.parse(readFileSync(`${outfile}.map`, 'utf8'));
+  writeFileSync(packedMapOf(name), gzipSync(JSON.stringify(map)));
   if (kind?.banner === COMMAND.banner) chmodSync(outfile, 0o755);
   if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
 }
@@ -140,11 +158,11 @@ for (const [path, code] of Object.entries(FORWARDERS)) {
   mkdirSync(dirname(join(root, path)), { recursive: true });
   writeFileSync(join(root, path), `${code}\n`);
 }
-writeFileSync(builtProgram('licenses.md'), bundledLicenses(root, inputs));
+writeFileSync(builtProgram('licenses.md'), bundledLicenses(bundledLibraries(root, inputs)));
 
 // Tests set NODE_ENV=test, with which Vite builds larger pages.
 process.env.NODE_ENV = 'production';
-await buildSite({
+const site = (await buildSite({
   configFile: false,
   root: join(root, 'src/console/web'),
   logLevel: 'warn',
@@ -158,4 +176,10 @@ await buildSite({
     // The first versions that support light-dark() in CSS.
     target: ['chrome123', 'firefox120', 'safari17.5'],
   },
-});
+})) as Rolldown.RolldownOutput;
+const siteInputs = site.output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+inputs.set(
+  'console-site',
+  siteInputs.map((path) => normalizePath(relative(root, path))),
+);
+writeFileSync(builtProgram('bom.cdx.json'), billOfMaterials(manifest, bundledLibraries(root, inputs)));

@@ -30,6 +30,8 @@ const { scripts, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'package.jso
 const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
 /** The package itself, whose path is empty, and what is installed with it. */
 const PRODUCTION = Object.keys(packages).filter((path) => !packages[path].dev);
+/** What `bundleDependencies` puts into the tarball. */
+const SHIPPED = PRODUCTION.filter((path) => packages[path].inBundle);
 let project: string;
 let installed: string;
 let tarball: string;
@@ -47,6 +49,8 @@ function filesIn(folder: string): string[] {
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)));
 }
 
+const ownFiles = (): string[] => filesIn(installed).filter((file) => !file.startsWith('node_modules'));
+
 beforeAll(async () => {
   cluster = await ScriptCluster.create();
   await cluster.command('help');
@@ -58,6 +62,7 @@ beforeAll(async () => {
   writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
   const shipped = new Set<string>(manifest.files.flatMap((pattern: string) => /^[^!/]+/.exec(pattern) ?? []));
   await run('cp', ['-R', ...shipped, 'README.md', 'LICENSE', source], { cwd: ROOT });
+  for (const path of SHIPPED) cpSync(join(ROOT, path), join(source, path), { recursive: true });
   tarball = join(source, (await run('npm', ['pack', '--silent'], { cwd: source })).stdout.trim());
   mkdirSync(installed, { recursive: true });
   await run('tar', ['-xzf', tarball, '-C', installed, '--strip-components=1']);
@@ -74,17 +79,21 @@ afterAll(async () => {
 });
 
 describe('the contents of the package', () => {
-  it('fit 5 MB packed and 25 MB installed, without benchmarks or source maps', () => {
-    expect(statSync(tarball).size).toBeLessThanOrEqual(5e6);
-    const folders = PRODUCTION.map((path) => (path === '' ? installed : join(ROOT, path))).filter(existsSync);
+  it('fit 9 MB packed and 70 MB installed, without benchmarks or the text of its source', () => {
+    expect(statSync(tarball).size).toBeLessThanOrEqual(9e6);
+    const folders = PRODUCTION.filter((path) => !SHIPPED.includes(path))
+      .map((path) => (path === '' ? installed : join(ROOT, path)))
+      .filter(existsSync);
     const sizes = folders.flatMap((folder) => filesIn(folder).map((file) => 512 * statSync(join(folder, file)).blocks));
-    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(25e6);
-    expect(filesIn(installed).filter((file) => /\.map$|\/(bench|soak)\//.test(file))).toEqual([]);
+    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(70e6);
+    expect(ownFiles().filter((file) => /\.map$|\/(bench|soak)\//.test(file))).toEqual([]);
   });
 
-  it('have no install script, and neither has any dependency', () => {
+  it('have no install script, and neither has any dependency that a package manager fetches', () => {
     expect(Object.keys(scripts).filter((name) => name.endsWith('install'))).toEqual([]);
-    expect(PRODUCTION.filter((path) => packages[path].hasInstallScript)).toEqual([]);
+    const fetched = PRODUCTION.filter((path) => !existsSync(join(installed, path)));
+    expect(fetched).toContain('node_modules/pino');
+    expect(fetched.filter((path) => packages[path].hasInstallScript)).toEqual([]);
   });
 
   it('have commands for which a package manager can write a Windows shim', () => {
@@ -107,6 +116,40 @@ describe('the contents of the package', () => {
     const licenses = read('dist/src/licenses.md');
     for (const name of ['@grpc/grpc-js', 'sonic-boom', 'hono']) expect(licenses).toContain(`## ${name} `);
     expect(licenses).toContain('Copyright 2008 Google Inc.');
+  });
+});
+
+describe('the bill of materials', () => {
+  interface Component {
+    readonly name: string;
+    readonly version: string;
+    readonly purl: string;
+    readonly properties: readonly { readonly value: string }[];
+  }
+  const components = (): Component[] => JSON.parse(read('dist/src/bom.cdx.json')).components;
+  const bundlesOf = ({ properties }: Component): string[] => properties.map(({ value }) => value);
+
+  it('names the libraries of the broker and of the console, with their bundles', () => {
+    const named = (name: string): Component => components().find((each) => each.name === name)!;
+    for (const name of ['@grpc/grpc-js', '@bufbuild/protobuf', 'prom-client', 'pino', 'sonic-boom'])
+      expect(bundlesOf(named(name))).toContain('main.cjs');
+    expect(bundlesOf(named('preact'))).toEqual(['console-site']);
+    expect(named('@grpc/grpc-js').purl).toBe(`pkg:npm/%40grpc/grpc-js@${manifest.dependencies['@grpc/grpc-js']}`);
+  });
+
+  it('has each dependency in exactly the declared version, unless it is loaded from node_modules', () => {
+    const bundled = components().map(({ name, version }) => `${name}@${version}`);
+    const others = Object.keys(manifest.dependencies).filter(
+      (name) => !bundled.includes(`${name}@${manifest.dependencies[name]}`),
+    );
+    expect(others).toEqual(['@node-rs/crc32', '@toondepauw/node-zstd', 'kafkajs']);
+  });
+
+  it("has only libraries that are installed with the package, but for the architecture's exceptions", () => {
+    const declared = PRODUCTION.map((path) => `${path.split('node_modules/').at(-1)}@${packages[path].version}`);
+    const undeclared = components().filter(({ name, version }) => !declared.includes(`${name}@${version}`));
+    const outsideAwsSdk = undeclared.filter((each) => bundlesOf(each).join() !== 'aws-sdk.cjs');
+    expect(outsideAwsSdk.map(({ name }) => name)).toEqual(['valibot']);
   });
 });
 
@@ -356,7 +399,7 @@ describe('the packed package', () => {
 
   it('keeps every file importable by its path, and by the short forms that require() knows', () => {
     const { resolve } = createRequire(join(project, 'app.cjs'));
-    const files = filesIn(installed).filter((file) => !file.endsWith('.bytecode'));
+    const files = ownFiles().filter((file) => !file.endsWith('.bytecode'));
     expect(files).toContain('dist/scripts/cluster.js');
     for (const file of files) {
       const forms = [
