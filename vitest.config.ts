@@ -14,6 +14,7 @@ export const PROJECTS = {
   /** Real processes, threads, sockets and disks. */
   cluster: [
     'test/compat/**/*',
+    'test/chaos/cascade',
     'test/chaos/faults/*',
     'src/{kafkajs,queue,raft/grpc,testing}/**/*',
     'src/**/node/**/*',

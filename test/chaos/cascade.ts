@@ -20,8 +20,8 @@ import { KafkajsLoad } from './workload/kafkajs-load.ts';
 
 export interface CascadeOptions {
   readonly sizes: readonly number[];
-  /** Runs only the first case, in which the brokers die one after the other. */
-  readonly isShort: boolean;
+  /** `short` is the first case, in which the brokers die one after the other. `rest` is one of each other kind. */
+  readonly cases: 'all' | 'short' | 'rest';
   readonly outDirectory: string;
   readonly port: number;
   /** cluster.sh of what is tested. */
@@ -69,7 +69,8 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
     });
     await cluster.wipe().catch(() => undefined);
     await cluster.start();
-    const cases = casesFor(cluster.ids).slice(0, options.isShort ? 1 : undefined);
+    const all = casesFor(cluster.ids, options.cases === 'all' ? Number.POSITIVE_INFINITY : 1);
+    const cases = { all, short: all.slice(0, 1), rest: all.slice(1) }[options.cases];
     for (const [i, experiment] of cases.entries()) {
       const row = await runCase(options, cluster, experiment, `cascade-${brokers}-${i}`);
       rows.push(row);
@@ -85,7 +86,7 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
   return rows;
 }
 
-function casesFor(ids: readonly number[]): Case[] {
+function casesFor(ids: readonly number[], ordersMax: number): Case[] {
   const orders = ids.length <= 3 ? permutations(ids) : [ids, [...ids].reverse(), [...ids.slice(2), ...ids.slice(0, 2)]];
   const restartInOrder = async (cluster: ChaosCluster, order: readonly number[], mark: (f: string) => void) => {
     mark(RESTARTED);
@@ -111,7 +112,7 @@ function casesFor(ids: readonly number[]): Case[] {
         await restartInOrder(cluster, ids, mark);
       },
     },
-    ...orders.map(
+    ...orders.slice(0, ordersMax).map(
       (order): Case => ({
         name: `all at once, restarted in the order ${order.join(' ')}`,
         act: async (cluster, mark) => {

@@ -1,10 +1,10 @@
 /** Short runs of `npm run chaos`, with real brokers and kafkajs. */
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ScriptCluster } from '../support/script-cluster.ts';
 import { compileShim } from './faults/compile.ts';
+import { runChaos } from './run-chaos.ts';
 import type { RunResult } from './run-scenario.ts';
 
 const SEED = 1;
@@ -17,26 +17,16 @@ beforeEach(async ({ task }) => {
   return () => (task.result?.state === 'fail' ? undefined : place.close());
 });
 
-function chaos(...args: string[]): Promise<string> {
-  const program = ['--import', 'tsx', join(import.meta.dirname, 'chaos.ts')];
-  const options = ['--port', `${place.port}`, '--out', place.directory];
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, [...program, ...options, ...args], (error, output) =>
-      error === null ? resolve(output) : reject(new Error(`${error.message}\n${output}`)),
-    );
-  });
-}
-
 describe.runIf(process.platform === 'linux')('no acknowledged record is lost', { timeout: 600_000 }, () => {
   test('when brokers are killed one after the other until none is left', async () => {
-    const output = await chaos('--cascade', '--nodes', '3', '--short');
+    const output = await runChaos(place, '--cascade', '--nodes', '3', '--short');
     expect(output).toMatch(/kept: ([1-9]\d*) of \d+ acknowledged, \1 read back/);
   });
 
   test('when all brokers lose power, and with it their unflushed writes', async ({ skip }) => {
     const shim = compileShim(place.directory);
     if ('missing' in shim) skip(shim.missing);
-    await chaos('--scenario', 'power-loss-small-files', '--seconds', '5', '--seed', `${SEED}`);
+    await runChaos(place, '--scenario', 'power-loss-small-files', '--seconds', '5', '--seed', `${SEED}`);
     const file = join(place.directory, `power-loss-small-files-${SEED}`, 'result.json');
     const { faults, failures }: RunResult = JSON.parse(readFileSync(file, 'utf8'));
     expect(faults[0]).toMatchObject({

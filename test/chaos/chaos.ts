@@ -23,6 +23,7 @@ interface Options {
   readonly cascade: boolean;
   readonly nodes: readonly number[];
   readonly short: boolean;
+  readonly rest: boolean;
   readonly seconds: number;
   readonly seed?: number;
   readonly runs: number;
@@ -42,6 +43,7 @@ const command = new Command('npm run chaos --')
   .option('--cascade', 'run the cascading failures instead', false)
   .option('--nodes <N,…>', 'cluster sizes for --cascade', nodeCounts, [3, 5, 7])
   .option('--short', 'with --cascade, only kill the brokers one after the other', false)
+  .option('--rest', 'with --cascade, only what --short leaves out, with one order of restart', false)
   .option('--seconds <S>', 'length of a run', wholeNumber(1), 60)
   .option('--seed <N>', 'seed of the first run (default: from the clock)', wholeNumber(0))
   .option('--runs <N>', 'runs per scenario', wholeNumber(1), 1)
@@ -132,7 +134,7 @@ async function main(): Promise<number> {
 async function cascade(outDirectory: string, port: number, program: string, commit: string): Promise<number> {
   const rows = await runCascade({
     sizes: options.nodes,
-    isShort: options.short,
+    cases: options.short ? 'short' : options.rest ? 'rest' : 'all',
     outDirectory,
     port,
     program,
