@@ -153,6 +153,65 @@ describe('the bill of materials', () => {
   });
 });
 
+describe('flotilla resolve-trace', () => {
+  /** Makes a program print its stack as a JSON line and exit, when it first calls this method. */
+  const stopAt = (method: string): string => `${method} = () => {
+    require('node:fs').writeSync(1, JSON.stringify({ stack: new Error('Here').stack }) + '\\n');
+    process.exit();
+  }`;
+  const LISTEN = stopAt("require('node:net').Server.prototype.listen");
+  const CONNECT = stopAt("require('node:net').Socket.prototype.connect");
+  const OPEN_QUEUE = "require('flotilla/queue').openQueue({ brokers: [process.argv[1]], topic: 'a' })";
+
+  /** The source from the first resolved position to the end of its line. */
+  async function sourceOfStop(hook: string, ...args: string[]): Promise<string> {
+    writeFileSync(join(project, 'hook.cjs'), hook);
+    const { stdout: trace } = await run(process.execPath, ['-r', './hook.cjs', ...args], { env, cwd: project });
+    expect(trace).toMatch(/dist\/src\/[a-z]+\.cjs:/);
+    writeFileSync(join(project, 'trace.log'), trace);
+    const { stack } = JSON.parse((await flotilla('resolve-trace', 'trace.log')).stdout);
+    expect(stack).not.toContain('dist/src');
+    const [, file, line, column] = /node_modules\/flotilla\/(.*):(\d+):(\d+)/.exec(stack)!;
+    return readFileSync(join(ROOT, file!), 'utf8')
+      .split('\n')
+      [Number(line) - 1]!.slice(Number(column) - 1);
+  }
+
+  it("finds the line and the column of a broker's trace", async () => {
+    const [kafka, raft, http] = [1, 101, 201].map((step) => `127.0.0.1:${cluster.port + step}`);
+    const properties = `node.id=1
+      log.dirs=traced
+      log.level=error
+      listeners=PLAINTEXT://${kafka}
+      raft.listener=${raft}
+      http.listener=${http}
+      controller.quorum.voters=1@${raft}`;
+    writeFileSync(join(project, 'traced.properties'), properties);
+    const broker = join(installed, manifest.bin['flotilla-broker']);
+    expect(await sourceOfStop(LISTEN, broker, 'traced.properties')).toMatch(/^listen\(/);
+  });
+
+  it('does so for the command line and for a library', async () => {
+    const command = join(installed, manifest.bin.flotilla);
+    expect(await sourceOfStop(CONNECT, command, 'topics', 'list')).toMatch(/^\w*connect\w*\(/i);
+    expect(await sourceOfStop(CONNECT, '-e', OPEN_QUEUE, cluster.bootstrap[0]!)).toMatch(/^\w*connect\w*\(/i);
+  });
+
+  it('has a map for every bundle', () => {
+    const bundles = ownFiles().filter((file) => /^dist.*\.cjs$/.test(file));
+    expect(bundles).toContain('dist/src/encoder-thread.cjs');
+    expect(bundles.filter((file) => !existsSync(join(installed, `${file}.map.gz`)))).toEqual([]);
+  });
+
+  it("reads paths of Windows in JSON, and leaves other programs' positions alone", async () => {
+    const others = 'at /app/dist/src/orders.js:1:2\nat /app/main.cjs:30:4\n';
+    writeFileSync(join(project, 'mixed.log'), `${others}${JSON.stringify('C:\\dist\\src\\main.cjs:30:4')}\r\n`);
+    const { stdout } = await flotilla('resolve-trace', 'mixed.log');
+    expect(stdout.slice(0, others.length)).toBe(others);
+    expect(JSON.parse(stdout.slice(others.length))).toMatch(/^C:\\(src|node_modules)\/.*:\d+:\d+$/);
+  });
+});
+
 describe('the installed commands', () => {
   it('keep the local cluster outside node_modules, where cluster.sh finds it too', async () => {
     expect(existsSync(join(project, 'home/flotilla/broker-1/data'))).toBe(true);

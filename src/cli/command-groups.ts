@@ -11,7 +11,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'configs',
     'lake',
   ],
-  'Watch the cluster:': ['cluster', 'console', 'doctor'],
+  'Watch the cluster:': ['cluster', 'console', 'doctor', 'resolve-trace'],
   'Change the cluster:': ['drain', 'undrain', 'decommission', 'rebalance', 'partitions', 'upgrade'],
   'Control access:': ['acls', 'users'],
   'Back up and repair:': ['backup', 'restore', 'recover', 'storage'],

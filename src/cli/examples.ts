@@ -75,6 +75,7 @@ export const EXAMPLES: readonly string[] = [
   'flotilla partitions move orders 0 --to 2,3,4',
   'flotilla console --port 8080 --read-only',
   'flotilla doctor -b broker-1:9092',
+  'flotilla resolve-trace broker.log',
   "flotilla upgrade --restart-command 'ssh {host} sudo systemctl restart flotilla'",
   'flotilla acls list --user alice',
   'flotilla acls add --user alice --producer --topic orders',

@@ -27,6 +27,7 @@ import { printError } from './terminal.ts';
 import { addClusterCommands } from './watch/cluster.ts';
 import { addConsoleCommand } from './watch/console.ts';
 import { addDoctorCommand } from './watch/doctor.ts';
+import { addResolveTraceCommand } from './watch/resolve-trace.ts';
 
 /** `runBroker` gets the arguments of flotilla-broker. */
 export function createProgram(runBroker: (...args: readonly string[]) => void): Command {
@@ -49,6 +50,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addClusterCommands(program);
   addConsoleCommand(program);
   addDoctorCommand(program);
+  addResolveTraceCommand(program);
   addUpgradeCommand(program);
   addAclCommands(program);
   addUserCommands(program);
