@@ -14,12 +14,12 @@ const HOT_SHARE = 0.1;
 
 export function* intakeFindings(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(shares.filter(isHeldUpByKey))) {
-    const { heldBy, parked } = first.intake!.longestLine!;
+    const { heldBy, blockedCount } = first.intake!.longestLine!;
     yield {
       code: 'queue-held-up-by-key',
       severity: 'warning',
       ...about('is held up by one key'),
-      cause: `One key has ${counted(parked, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records. The record at that offset has the key`,
+      cause: `One key has ${counted(blockedCount, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records. The record at that offset has the key`,
       consequence: 'Later jobs of other keys start only as fast as this key moves on',
       ...adviseDescribing(
         'Fix that job if it fails or hangs, or spread the jobs over more keys. To see the failures',
@@ -65,7 +65,7 @@ export function* delayHoldFindings(logs: readonly Partition[]): Generator<Findin
 function isHeldUpByKey(share: SharePartition): boolean {
   const { intake } = share;
   if (!intake?.isHeldUp || share.available(false) > 1 / HOT_SHARE) return false;
-  return (intake.longestLine?.parked ?? 0) >= HOT_SHARE * share.heldCount;
+  return (intake.longestLine?.blockedCount ?? 0) >= HOT_SHARE * share.heldCount;
 }
 
 function isStalled({ intake, host }: SharePartition): boolean {

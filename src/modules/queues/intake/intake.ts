@@ -10,9 +10,10 @@ import { endOffsetOf, isolationOf, type NewJobs, type Supply } from '../new-jobs
 import type { Settler } from '../settler.ts';
 import type { ShareHost } from '../share-host.ts';
 import { SweepTimer } from '../sweep-timer.ts';
+import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
 import type { JobsRead, Origin, SchedulerEffect, SchedulerEvent, Situation } from './core/types.ts';
-import { type IntakeMode, JobReader, keyBytes, type ReadStall, ReadsEndedError } from './job-reader.ts';
+import { type IntakeMode, JobReader, type ReadStall, ReadsEndedError } from './job-reader.ts';
 
 const WINDOWS = 64;
 
@@ -28,13 +29,6 @@ export interface IntakeOwner {
   skipRetries(ranges: readonly OffsetRange[]): void;
   /** Calls {@link Intake.review}, and then wakes the fetches. */
   review(): void;
-}
-
-export interface LongestLine {
-  /** At most the first 128 bytes. */
-  readonly key: Buffer;
-  readonly heldBy: number;
-  readonly parked: number;
 }
 
 export class Intake implements NewJobs {
@@ -118,9 +112,8 @@ export class Intake implements NewJobs {
     return this.#reader.stall;
   }
 
-  get longestLine(): LongestLine | undefined {
-    const busiest = this.#core.ready.busiestKey;
-    return busiest && { key: keyBytes(busiest.key), heldBy: busiest.heldBy, parked: busiest.blockedCount };
+  get longestLine(): BusiestKey | undefined {
+    return this.#core.ready.busiestKey;
   }
 
   /** Whether jobs wait in the log because the group holds too many. */

@@ -131,11 +131,6 @@ export class JobReader {
   }
 }
 
-/** At most the first 128 bytes of a job's key. */
-export function keyBytes(key: string): Buffer {
-  return Buffer.from(key.slice(0, KEY_BYTES_MAX), 'latin1');
-}
-
 function keyText(key: Uint8Array): string {
   const text = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1', 0, KEY_BYTES_MAX);
   return key.length > KEY_BYTES_MAX ? `${text}${crc32c(key)}` : text;

@@ -23,7 +23,7 @@ interface KeyQueue {
 }
 
 export interface BusiestKey {
-  readonly key: string;
+  /** The offset of the job that holds it. */
   readonly heldBy: number;
   readonly blockedCount: number;
 }
@@ -55,9 +55,9 @@ export class ReadyJobs {
   /** The key with the most blocked jobs. */
   get busiestKey(): BusiestKey | undefined {
     let busiest: BusiestKey | undefined;
-    for (const { key, holder, blocked } of this.#keys.values()) {
+    for (const { holder, blocked } of this.#keys.values()) {
       const blockedCount = blocked?.length ?? 0;
-      if (blockedCount > (busiest?.blockedCount ?? 0)) busiest = { key, heldBy: holder, blockedCount };
+      if (blockedCount > (busiest?.blockedCount ?? 0)) busiest = { heldBy: holder, blockedCount };
     }
     return busiest;
   }
