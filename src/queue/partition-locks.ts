@@ -45,7 +45,7 @@ export interface Lock {
   isLost: boolean;
   times: LockTimes;
   /** A request that acknowledges this lock has at most this many acknowledgements for the partition. See `confirm`. */
-  lotSize: number;
+  perRequestMax: number;
 }
 
 export interface Batch {
@@ -117,7 +117,7 @@ export class PartitionLocks {
           isOutcomeSent: false,
           isLost: false,
           times,
-          lotSize: Infinity,
+          perRequestMax: Infinity,
         });
     }
     this.lose('The broker delivered the same offsets again', ({ offset }) => acquired.has(offset));
@@ -180,13 +180,13 @@ export class PartitionLocks {
     const due = [...this.#locks.values()].filter(
       ({ outcome, times }) => outcome !== undefined || times.renewAtMs <= renewUpToMs,
     );
-    const lot = due.slice(
+    const chosen = due.slice(
       0,
-      due.reduce((least, { lotSize }) => Math.min(least, lotSize), due.length),
+      due.reduce((least, { perRequestMax }) => Math.min(least, perRequestMax), due.length),
     );
-    this.#sent = lot.sort((a, b) => a.offset - b.offset).map((lock) => [lock, lock.outcome]);
+    this.#sent = chosen.sort((a, b) => a.offset - b.offset).map((lock) => [lock, lock.outcome]);
     const batches: Batch[] = [];
-    for (const lock of lot) {
+    for (const lock of chosen) {
       const { offset, outcome } = lock;
       const last = batches.at(-1);
       const type = ACKNOWLEDGE_TYPE[outcome ?? 'renew'];
@@ -210,11 +210,11 @@ export class PartitionLocks {
         if (outcome !== undefined) this.#forget(lock);
         else {
           lock.times = renewedTimes(lock.times, grant);
-          lock.lotSize = Infinity;
+          lock.perRequestMax = Infinity;
         }
       }
     } else if (code === ErrorCode.INVALID_RECORD_STATE && sent.length > 1) {
-      for (const [lock] of sent) lock.lotSize = Math.ceil(sent.length / 2);
+      for (const [lock] of sent) lock.perRequestMax = Math.ceil(sent.length / 2);
     } else {
       const failed = new Map(sent);
       this.lose(new RequestError('The acknowledgement failed', code, message).message, (lock) => failed.has(lock));

@@ -11,7 +11,6 @@ import { CONFIG_CANARIES } from './config-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
-import { INTAKE_CANARIES } from './intake-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
@@ -19,6 +18,7 @@ import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
+import { SCHEDULER_CANARIES } from './scheduler-canaries.ts';
 import { SCHEMA_CANARIES } from './schema-canaries.ts';
 import { SLOW_CANARIES } from './slow-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
@@ -1834,7 +1834,7 @@ export const CANARIES: readonly Canary[] = [
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
   ...LEASE_CANARIES,
-  ...INTAKE_CANARIES,
+  ...SCHEDULER_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,

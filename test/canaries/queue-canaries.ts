@@ -11,8 +11,8 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'deposedQueueLeader',
     file: PARTITION,
-    find: '{ errorCode: await this.#settler.settle(settlements) }',
-    replace: '{ errorCode: (void this.#settler.settle(settlements), ErrorCode.NONE) }',
+    find: '{ errorCode: await this.#proposer.settle(settlements) }',
+    replace: '{ errorCode: (void this.#proposer.settle(settlements), ErrorCode.NONE) }',
   },
   {
     name: 'deposed-leader-delivers',
@@ -125,7 +125,7 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     file: PARTITION,
     find: 'this.#sweep.within(SWEEP_MS.max);',
     replace:
-      'this.#sweep.within(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#ready.offsets.set(range, range.value);',
+      'this.#sweep.within(SWEEP_MS.max); for (const range of delivery.ranges) if (range.value > 0) this.#retries.offsets.set(range, range.value);',
   },
   {
     name: 'lease-not-inherited',
@@ -259,7 +259,7 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'rateLimitedJobs',
     file: PARTITION,
-    find: 'this.#firstOf(this.#ready, this.#nextRetryOffset) === undefined',
+    find: 'this.#firstOf(this.#retries, this.#nextRetryOffset) === undefined',
     replace: 'true',
   },
 ];

@@ -28,7 +28,7 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
     budgets: budgetsOf({}),
     ...broker.services,
     stampMs: () => 0,
-    reachedMs: () => 0,
+    jobClockMs: () => 0,
     coordinatorOf: unused,
     onDeadRecords: unused,
     fail: unused,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { type BatchOptions, encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
-import { Allowance, Delivery } from './delivery.ts';
+import { Delivery, FetchLimit } from './delivery.ts';
 import { UnpackedBatch } from './unpacked-batch.ts';
 
 const RECORDS = Array.from({ length: 100 }, (_, at) => ({ timestamp: 7 * at, value: Buffer.alloc(3 * at, at) }));
@@ -48,5 +48,7 @@ it('gives a corrupt batch no valid checksum', () => {
 });
 
 it('takes a batch whole, unless its records have failed often', () => {
-  expect([Infinity, 128, 1].map((lotSize) => new Allowance(10, 1, false).take(500, 0, lotSize))).toEqual([500, 10, 1]);
+  expect(
+    [Infinity, 128, 1].map((recordsPerFetch) => new FetchLimit(10, 1, false).take(500, 0, recordsPerFetch)),
+  ).toEqual([500, 10, 1]);
 });

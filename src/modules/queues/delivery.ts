@@ -8,7 +8,7 @@ import { UNPACKED_BYTES_MAX } from './unpacked-batch.ts';
 type Unpacker = Pick<BatchSource, 'unpack'>;
 
 /** What one fetch may still take, from all of its partitions. */
-export class Allowance {
+export class FetchLimit {
   /** The fetch waits for a read from the local disk, and starts no other. */
   isReading = false;
   #recordsMax: number;
@@ -28,9 +28,9 @@ export class Allowance {
   }
 
   /** Returns how many of the `wanted` records fit. The first batch fits whatever its size. */
-  take(wanted: number, bytes: number, lotSize: number): number {
-    this.#recordsMax = Math.min(this.#recordsMax, lotSize);
-    this.#isExact ||= Number.isFinite(lotSize);
+  take(wanted: number, bytes: number, recordsPerFetch: number): number {
+    this.#recordsMax = Math.min(this.#recordsMax, recordsPerFetch);
+    this.#isExact ||= Number.isFinite(recordsPerFetch);
     if (this.#taken > 0 && bytes > this.#bytesLeft) this.#recordsMax = 0;
     if (!this.isOpen) return 0;
     const count = this.#isExact ? Math.min(wanted, this.#recordsMax - this.#taken) : wanted;

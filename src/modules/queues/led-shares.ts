@@ -48,7 +48,7 @@ export interface LedSharesOptions {
   readonly dueTimes: DueTimes;
   readonly budgets: WorkBudgets;
   readonly log: Log;
-  readonly reachedMs: () => number;
+  readonly jobClockMs: () => number;
   readonly coordinatorOf: (groupId: string) => BrokerId | undefined;
   readonly onDeadRecords: (share: SharePartition) => void;
   readonly fail: (error: unknown) => void;
@@ -67,7 +67,7 @@ export class LedShares {
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
   /** Those with delays or order by key, which divide the lookahead among them. */
-  readonly #intakes = new Set<Running>();
+  readonly #schedulers = new Set<Running>();
   readonly #starting = new Set<string>();
   /** The groups that start again once their earlier proposals have ended. */
   readonly #restarting = new Map<ShareState | undefined, Promise<SharePartition | undefined>>();
@@ -178,13 +178,13 @@ export class LedShares {
       errorCode,
       progress: share?.progress(),
       ...(share?.health.dying && { isDying: true }),
-      ...(share?.intake?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
+      ...(share?.scheduler?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
       ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),
     };
   }
 
   #run(log: Partition, groupId: string, state: ShareState): SharePartition {
-    const { clock, timers, stampMs, reachedMs, dueTimes, budgets, onDeadRecords, fail } = this.#options;
+    const { clock, timers, stampMs, jobClockMs, dueTimes, budgets, onDeadRecords, fail } = this.#options;
     const term = log.leaderEpoch;
     const isCurrent = (): boolean =>
       this.#running.get(state) === running &&
@@ -198,7 +198,7 @@ export class LedShares {
       clock,
       timers,
       stampMs,
-      reachedMs,
+      jobClockMs,
       isCurrent,
       fail,
       budget: this.budget,
@@ -207,7 +207,7 @@ export class LedShares {
       restart: () => this.#restart(running),
       waitingMax: () => this.#waitingMaxOf(share),
       lookahead: () =>
-        Math.min(Math.max(Math.ceil(LOOKAHEAD.broker / this.#intakes.size), LOOKAHEAD.min), budgets.jobsReadAhead),
+        Math.min(Math.max(Math.ceil(LOOKAHEAD.broker / this.#schedulers.size), LOOKAHEAD.min), budgets.jobsReadAhead),
       hasLeases: () => this.hasLeases,
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
@@ -220,7 +220,7 @@ export class LedShares {
       unsubscribe: log.onChange(() => (isCurrent() ? this.find(log, groupId)?.review() : this.#close(running))),
     };
     this.#running.set(state, running);
-    if (share.intake !== undefined) this.#intakes.add(running);
+    if (share.scheduler !== undefined) this.#schedulers.add(running);
     share.start();
     this.#confirmConfigs(share).catch(fail);
     return share;
@@ -271,7 +271,7 @@ export class LedShares {
     running.unsubscribe();
     running.share.close();
     if (this.#running.get(state) === running) this.#running.delete(state);
-    this.#intakes.delete(running);
+    this.#schedulers.delete(running);
     this.fetches.wake(log, groupId);
   }
 

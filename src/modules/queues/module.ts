@@ -6,8 +6,8 @@ import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';
 import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter-topic.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
-import { delayHoldFindings } from './health/intake-findings.ts';
 import { unreadJobFindings } from './health/retention-findings.ts';
+import { delayHoldFindings } from './health/scheduler-findings.ts';
 import { LedShares } from './led-shares.ts';
 import { queueFindings } from './queue-findings.ts';
 import { QUEUE_METRICS } from './queue-metrics.ts';
@@ -34,7 +34,7 @@ export function queuesModule(
     clock: environment.clock,
     timers: environment.timers,
     stampMs: () => time.stampNowMs(),
-    reachedMs: () => time.reachedMs(),
+    jobClockMs: () => time.jobClockMs(),
     dueTimes: core.dueTimes ?? (() => storedTime),
     budgets: budgetsOf(environment),
     log: core.log,

@@ -6,7 +6,7 @@ import { BatchSource } from './batch-source.ts';
 import type { ShareHost } from './share-host.ts';
 
 /** Records that a fetch may take, each with the number of its deliveries so far. */
-export interface Supply {
+export interface ReadyQueue {
   readonly offsets: {
     readonly size: number;
     firstFrom(offset: number): ValuedRange<number> | undefined;
@@ -15,14 +15,14 @@ export interface Supply {
   readonly source: BatchSource;
 }
 
-/** A supply that offsets are added to. */
-export interface ListedSupply extends Supply {
+/** Records that are due for another attempt. */
+export interface RetryQueue extends ReadyQueue {
   readonly offsets: OffsetRanges<number>;
 }
 
 export interface NewJobs {
   /** In the order in which a fetch takes from them. */
-  readonly supplies: readonly Supply[];
+  readonly queues: readonly ReadyQueue[];
   /** This leader has touched no record from here on. */
   readonly nextOffset: number;
   /** The oldest job that waits for its key, or has never been in a block and waits for a member. */
@@ -36,7 +36,7 @@ export interface NewJobs {
 }
 
 /** Whether deliveries depend on the records' headers or keys. */
-export function needsIntake({ log, state, configs }: ShareHost): boolean {
+export function needsScheduler({ log, state, configs }: ShareHost): boolean {
   return log.hasDelays || state.blocks.size > 0 || configs()['share.key.ordering.enable'];
 }
 
@@ -50,16 +50,14 @@ export function endOffsetOf(host: ShareHost): number {
 
 /** Without delays and order by key, the new jobs are the rest of the log, and no record has to be parsed. */
 export class RestOfLog implements NewJobs {
-  readonly supplies: readonly [Supply];
+  readonly queues: readonly [ReadyQueue];
   nextOffset: number;
   readonly #host: ShareHost;
 
   constructor(host: ShareHost) {
     this.#host = host;
     this.nextOffset = host.state.nextOffset;
-    this.supplies = [
-      { offsets: this, source: new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: 1 }) },
-    ];
+    this.queues = [{ offsets: this, source: new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: 1 }) }];
   }
 
   get backlogOffset(): number {
@@ -67,7 +65,7 @@ export class RestOfLog implements NewJobs {
   }
 
   get isOutdated(): boolean {
-    return needsIntake(this.#host);
+    return needsScheduler(this.#host);
   }
 
   get size(): number {
@@ -93,6 +91,6 @@ export class RestOfLog implements NewJobs {
   }
 
   close(): void {
-    this.supplies[0].source.clear();
+    this.queues[0].source.clear();
   }
 }

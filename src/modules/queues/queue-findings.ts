@@ -4,9 +4,9 @@ import { sizeOf } from '../../broker/partition/shares/offset-ranges.ts';
 import { counted } from '../../std/counted.ts';
 import type { DeadLetters } from './dead-letters/dead-letters.ts';
 import { byGroup } from './health/affected-groups.ts';
-import { intakeFindings } from './health/intake-findings.ts';
 import { adviseDescribing, jobFindings } from './health/job-findings.ts';
 import { retentionFindings } from './health/retention-findings.ts';
+import { schedulerFindings } from './health/scheduler-findings.ts';
 import type { LedShares } from './led-shares.ts';
 import type { SharePartition } from './share-partition.ts';
 
@@ -41,7 +41,7 @@ export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Gen
     };
   }
   yield* jobFindings(all);
-  yield* intakeFindings(all);
+  yield* schedulerFindings(all);
   yield* retentionFindings(all);
 }
 

@@ -38,7 +38,7 @@ function register(registry: Registry, sources: Sources): void {
       name: 'share_group_scheduled_records',
       help: 'Delayed jobs that are not due. They are no backlog, so share_group_records leaves them out',
     },
-    () => perShare((share) => share.intake?.scheduledCount ?? 0),
+    () => perShare((share) => share.scheduler?.scheduledCount ?? 0),
   );
   registerCounter(
     registry,

@@ -7,8 +7,8 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { ACQUIRE_MODE, type ShareFetchRequest } from '../../kafka-protocol/messages/share-fetch.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
-import { Allowance, type Delivery } from './delivery.ts';
-import type { SharePartition, Taker } from './share-partition.ts';
+import { type Delivery, FetchLimit } from './delivery.ts';
+import type { FetchingMember, SharePartition } from './share-partition.ts';
 import type { ShareServices } from './share-services.ts';
 import type { ShareSession } from './share-sessions.ts';
 
@@ -145,10 +145,10 @@ export class RecordSearch {
     const { maxRecords, maxBytes, shareAcquireMode } = this.#request;
     const isExact = shareAcquireMode === ACQUIRE_MODE.recordLimit;
     const recordsMax = isExact && rivals > 1 ? Math.min(maxRecords, this.#equalPart(rivals)) : maxRecords;
-    const allowance = new Allowance(recordsMax, responseLimit(this.#services, this.#context, maxBytes), isExact);
+    const limit = new FetchLimit(recordsMax, responseLimit(this.#services, this.#context, maxBytes), isExact);
     for (const share of this.#shares) {
-      if (!allowance.isOpen) break;
-      const delivery = share.acquire(this.#takerAt(share), allowance);
+      if (!limit.isOpen) break;
+      const delivery = share.acquire(this.#memberAt(share), limit);
       if (delivery === undefined) continue;
       if (delivery.ranges.some(({ value }) => value > 0))
         this.#session.streak.retriedMs = share.host.clock.monotonicMs();
@@ -158,7 +158,7 @@ export class RecordSearch {
       this.#services.responseMemory.take(sizeBytes);
     }
     if (this.#acquired.length > 0) return 'done';
-    return allowance.isReading ? 'reading' : 'empty';
+    return limit.isReading ? 'reading' : 'empty';
   }
 
   #equalPart(rivals: number): number {
@@ -170,7 +170,7 @@ export class RecordSearch {
     return share.available(this.#takesRetries(share));
   }
 
-  #takerAt(share: SharePartition): Taker {
+  #memberAt(share: SharePartition): FetchingMember {
     const { memberId, isWorker } = this.#session;
     const takesRetries = this.#takesRetries(share);
     return {

@@ -1,7 +1,7 @@
 /** What happens to a record after `deliveries` failed attempts. */
 import { DELIVERIES_MAX, type ShareConfigs } from '../../broker/config/share-configs.ts';
 
-const FIRST_SUSPECT_LOT = 128;
+const FIRST_SUSPECT_RECORDS = 128;
 /** A longer jitter would shuffle the retries of a large backlog, and each would need its own read from the disk. */
 const JITTER = { share: 0.25, maxMs: 2000, steps: 101 };
 
@@ -26,12 +26,12 @@ export function jitterMs(delayMs: number, offset: number): number {
 
 /**
  * The most records that a share consumer gets together with this one. It may fail them all because of one bad record,
- * so the lots shrink once half of the attempts are gone, and the last attempt is made alone.
+ * so it gets fewer once half of the attempts are gone, and the last attempt is made alone.
  */
-export function lotSize(deliveries: number, configs: ShareConfigs): number {
+export function recordsPerFetch(deliveries: number, configs: ShareConfigs): number {
   const suspectFrom = Math.max(2, Math.ceil(configs['share.delivery.count.limit'] / 2));
   if (deliveries < suspectFrom) return Number.POSITIVE_INFINITY;
   return isExhausted(deliveries + 1, configs)
     ? 1
-    : Math.ceil(FIRST_SUSPECT_LOT / 2 ** Math.min(deliveries - suspectFrom, 7));
+    : Math.ceil(FIRST_SUSPECT_RECORDS / 2 ** Math.min(deliveries - suspectFrom, 7));
 }

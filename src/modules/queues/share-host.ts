@@ -18,7 +18,7 @@ export interface ShareHost {
   readonly budgets: Pick<WorkBudgets, 'jobsPerBlock' | 'filled'>;
   /** group.share.partition.max.waiting.records, or less if many records wait in the broker's other partitions. */
   readonly waitingMax: () => number;
-  /** How many jobs an intake reads before members need them. Delayed ones that lie further back count as backlog. */
+  /** How many jobs a scheduler reads before members need them. Delayed ones that lie further back count as backlog. */
   readonly lookahead: () => number;
   /** Whether the feature level allows leases, and details in settlements. */
   readonly hasLeases: () => boolean;
@@ -28,7 +28,7 @@ export interface ShareHost {
   /** The cluster's time. */
   readonly stampMs: () => number;
   /** The time by which jobs are due. No minority of clocks can advance it. It is -Infinity while it is unknown. */
-  readonly reachedMs: () => number;
+  readonly jobClockMs: () => number;
   /** When a delay or a backoff ends. That is its `runAtMs`, unless a test cluster has skipped time since it began. */
   readonly dueMsOf: DueTime;
   /** False for good once the term has ended, or the group's offsets have been reset or deleted. */

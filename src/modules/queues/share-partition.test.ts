@@ -11,7 +11,7 @@ import { InvariantError } from '../../std/assert.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
 import { budgetsOf } from '../../std/work-budgets.ts';
 import { WindowBudget } from './batch-source.ts';
-import { Allowance, type Delivery } from './delivery.ts';
+import { type Delivery, FetchLimit } from './delivery.ts';
 import type { ShareHost } from './share-host.ts';
 import { SharePartition } from './share-partition.ts';
 
@@ -78,7 +78,7 @@ class Queue {
   acquire(member: string, count: number) {
     const taken = offsetsOf([...this.share.locks.all, ...this.fetches.flatMap(({ delivery }) => delivery.ranges)]);
     const taker = { memberId: member, isWorker: member === 'worker', takesRetries: true, takesSuspect: true };
-    const delivery = this.share.acquire(taker, new Allowance(count, 1e6, true));
+    const delivery = this.share.acquire(taker, new FetchLimit(count, 1e6, true));
     if (delivery === undefined) return;
     expect(delivery.size).toBeLessThanOrEqual(Math.min(count, LOCKS - taken.length));
     expect(offsetsOf(delivery.ranges).filter((offset) => taken.includes(offset) || !this.open.has(offset))).toEqual([]);
@@ -180,7 +180,7 @@ class Queue {
       configs: () => CONFIGS,
       metadataIndex: () => 0,
       stampMs: () => this.time.now,
-      reachedMs: () => this.time.now,
+      jobClockMs: () => this.time.now,
       restart: expect.unreachable,
       isCurrent: () => true,
       wake: () => undefined,

@@ -1,7 +1,7 @@
 /**
  * Hands a partition's records to the members of one share group, on its leader.
  *
- *     new or ready ─► delivery ─► locked ─► settlement ─► finished, ready, delayed or dead
+ *     new or retry ─► delivery ─► locked ─► settlement ─► finished, retry, backoff or dead
  *
  * A record is in one place at a time. After a settlement, and in a new term, the replicated state says where.
  */
@@ -20,29 +20,29 @@ import type { ShareProgress } from '../groups/share/share-calls.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
 import { Backoffs } from './backoffs.ts';
 import { BatchSource } from './batch-source.ts';
-import { type Allowance, Delivery } from './delivery.ts';
+import { Delivery, type FetchLimit } from './delivery.ts';
 import { ShareHealth } from './health/share-health.ts';
-import { Intake } from './intake/intake.ts';
 import {
   endOffsetOf,
   isolationOf,
-  type ListedSupply,
   type NewJobs,
-  needsIntake,
+  needsScheduler,
+  type ReadyQueue,
   RestOfLog,
-  type Supply,
+  type RetryQueue,
 } from './new-jobs.ts';
 import { type Departure, inherited, type NewLock, RecordLocks, returned } from './record-locks.ts';
-import { lotSize } from './retry-rules.ts';
-import { Settler } from './settler.ts';
+import { recordsPerFetch } from './retry-rules.ts';
+import { Scheduler } from './scheduler/scheduler.ts';
 import type { ShareHost } from './share-host.ts';
+import { ShareProposer } from './share-proposer.ts';
 import { SWEEP_MS, SweepTimer } from './sweep-timer.ts';
 
 /** Each round of retries is at its own place in the log. */
 const RETRY_WINDOWS = 8;
 
 /** The member that fetches. */
-export interface Taker {
+export interface FetchingMember {
   readonly memberId: string;
   /** It gets leases, and acknowledges each record by itself. */
   readonly isWorker: boolean;
@@ -55,18 +55,18 @@ export class SharePartition {
   readonly locks: RecordLocks;
   readonly health: ShareHealth;
   readonly newJobs: NewJobs;
-  /** The same, if the group has delays or order by key. */
-  readonly intake: Intake | undefined;
+  /** It is also `newJobs`. A group has one only with delays or order by key. */
+  readonly scheduler: Scheduler | undefined;
   /** The records that are due for another attempt, with the number of deliveries so far. */
-  readonly #ready: ListedSupply;
+  readonly #retries: RetryQueue;
   /** The same for suspects, which a member gets one at a time. */
-  readonly #suspects: ListedSupply;
+  readonly #suspects: RetryQueue;
   /** The records that a fetch has acquired, and has neither delivered nor given back. */
   readonly #inDelivery = new OffsetRanges<true>();
-  readonly #delayed: Backoffs;
+  readonly #backoffs: Backoffs;
   readonly #dead = new OffsetRanges<LastAttempt>();
   readonly #places: readonly { overlaps(span: OffsetRange): boolean }[];
-  readonly #settler: Settler;
+  readonly #proposer: ShareProposer;
   readonly #sweep: SweepTimer;
   #retriesSinceMs = 0;
   /** Workers get the retries in rotation, and in turn with new records, because a rate limit can repeat jobs forever. */
@@ -79,61 +79,62 @@ export class SharePartition {
     this.host = host;
     this.locks = new RecordLocks(host);
     this.health = new ShareHealth(host);
-    this.#delayed = new Backoffs(host, (range) =>
+    this.#backoffs = new Backoffs(host, (range) =>
       this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
     );
-    this.#ready = { offsets: new OffsetRanges(), source };
+    this.#retries = { offsets: new OffsetRanges(), source };
     this.#suspects = { offsets: new OffsetRanges(), source };
-    this.#settler = new Settler(host, (settlements) => this.#didSettle(settlements));
+    this.#proposer = new ShareProposer(host, (settlements) => this.#didSettle(settlements));
     this.#sweep = new SweepTimer(host, () => this.#endLocksAndDelays());
-    this.intake = needsIntake(host) ? this.#createIntake() : undefined;
-    this.newJobs = this.intake ?? new RestOfLog(host);
+    this.scheduler = needsScheduler(host) ? this.#createScheduler() : undefined;
+    this.newJobs = this.scheduler ?? new RestOfLog(host);
     this.#places = [
-      this.#ready.offsets,
+      this.#retries.offsets,
       this.#suspects.offsets,
       this.#inDelivery,
       this.locks,
-      this.#delayed,
+      this.#backoffs,
       this.#dead,
     ];
   }
 
   start(): void {
-    this.#load(this.intake?.started() ?? this.host.state.unfinished.all);
+    this.#load(this.scheduler?.started() ?? this.host.state.unfinished.all);
   }
 
   /** Nothing is delivered before this call. */
   didConfirmConfigs(): void {
     if (this.newJobs.isOutdated) return this.host.restart();
     this.#hasCurrentConfigs = true;
-    this.intake?.start();
+    this.scheduler?.start();
     this.review();
   }
 
   close(): void {
     this.#sweep.cancel();
-    this.#settler.close();
+    this.#proposer.close();
     this.newJobs.close();
-    this.#ready.source.clear();
+    this.#retries.source.clear();
   }
 
-  /** See {@link Settler.drained}. */
+  /** See {@link ShareProposer.drained}. */
   drained(): Promise<void> {
-    return this.#settler.drained();
+    return this.#proposer.drained();
   }
 
   /** So many records wait for another attempt or a dead letter that no new ones are delivered. */
   get isFull(): boolean {
-    return this.waitingCount > 0 && this.waitingCount >= this.waitingMax;
+    return this.failedCount > 0 && this.failedCount >= this.waitingMax;
   }
 
-  get waitingCount(): number {
-    return this.#retryCount + this.#delayed.size + this.#dead.size;
+  /** The records that wait for another attempt or a dead letter. */
+  get failedCount(): number {
+    return this.#retryCount + this.#backoffs.size + this.#dead.size;
   }
 
-  /** Also counts the jobs that wait for their keys. */
+  /** The failed records, and the jobs that wait for their keys. */
   get heldCount(): number {
-    return this.waitingCount + (this.intake?.parkedCount ?? 0);
+    return this.failedCount + (this.scheduler?.blockedCount ?? 0);
   }
 
   /** Fewer may wait for their dead letters, because each is stored with its reason. */
@@ -163,18 +164,18 @@ export class SharePartition {
 
   /** How many offsets fetches would get, not counting suspects. */
   available(withRetries: boolean): number {
-    const fresh = this.#newSupplies.reduce((sum, supply) => sum + this.#countOf(supply), 0);
-    const count = fresh + (withRetries ? this.#countOf(this.#ready) : 0);
+    const fresh = this.#newQueues.reduce((sum, queue) => sum + this.#countOf(queue), 0);
+    const count = fresh + (withRetries ? this.#countOf(this.#retries) : 0);
     return Math.max(0, Math.min(count, this.#lockRoom));
   }
 
   progress(): ShareProgress {
     const { log, state } = this.host;
-    const scheduled = this.intake?.scheduledCount ?? 0;
+    const scheduled = this.scheduler?.scheduledCount ?? 0;
     const owed = state.unfinished.size + state.deferredCount + Math.max(0, endOffsetOf(this.host) - state.nextOffset);
     const lag = Math.max(0, owed - scheduled);
     const running = this.locks.size;
-    const delayed = this.#delayed.size;
+    const delayed = this.#backoffs.size;
     const archiving = this.#dead.size;
     const waiting = Math.max(0, lag - running - delayed - archiving);
     const counts = { waiting, running, delayed, archiving, ...state.totals };
@@ -190,35 +191,37 @@ export class SharePartition {
   /** To be called when a test has skipped time. */
   sweepNow(): void {
     this.#sweep.cancel();
-    this.#delayed.reschedule();
+    this.#backoffs.reschedule();
     this.#endLocksAndDelays();
   }
 
   /** To be called when the log's start or end has moved. */
   review(): void {
     this.#dropDeleted();
-    const isIdle = this.#retryCount + this.#delayed.size + this.locks.size === 0;
-    if (isIdle) this.#ready.source.clear();
+    const isIdle = this.#retryCount + this.#backoffs.size + this.locks.size === 0;
+    if (isIdle) this.#retries.source.clear();
     this.newJobs.review();
     this.health.noteBacklog({ from: this.newJobs.backlogOffset, to: endOffsetOf(this.host) });
     this.host.wake(() => this.available(true) + Number(this.hasSuspects));
   }
 
   /** Takes available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
-  acquire({ memberId, isWorker, takesRetries, takesSuspect }: Taker, allowance: Allowance): Delivery | undefined {
+  acquire({ memberId, isWorker, takesRetries, takesSuspect }: FetchingMember, limit: FetchLimit): Delivery | undefined {
     const delivery = new Delivery(memberId, isWorker);
-    const lotOf = (deliveries: number): number => lotSize(deliveries, this.host.configs());
+    const recordsMaxOf = (deliveries: number): number => recordsPerFetch(deliveries, this.host.configs());
     this.#dropDeleted();
-    if (takesSuspect) this.#collect(this.#suspects, () => 1, allowance, delivery);
+    if (takesSuspect) this.#collect(this.#suspects, () => 1, limit, delivery);
     delivery.isSuspect = delivery.size > 0;
-    if (!isWorker) this.#collect(this.#ready, lotOf, allowance, delivery);
-    else if (takesRetries && allowance.isOpen) this.#collectRetriesInTurn(allowance, delivery);
-    for (const supply of this.#newSupplies) this.#collect(supply, lotOf, allowance, delivery);
+    if (!isWorker) this.#collect(this.#retries, recordsMaxOf, limit, delivery);
+    else if (takesRetries && limit.isOpen) this.#collectRetriesInTurn(limit, delivery);
+    for (const queue of this.#newQueues) this.#collect(queue, recordsMaxOf, limit, delivery);
     this.newJobs.review();
     if (delivery.size === 0) return undefined;
     // Without a lease, the next leader could pass on a key whose job is still running.
-    if (isWorker || this.intake?.mode.isOrdered)
-      delivery.lease = this.#settler.settle(this.#locksFor(delivery, 'lease').map((range) => this.locks.leased(range)));
+    if (isWorker || this.scheduler?.mode.isOrdered)
+      delivery.lease = this.#proposer.settle(
+        this.#locksFor(delivery, 'lease').map((range) => this.locks.leased(range)),
+      );
     return delivery;
   }
 
@@ -235,7 +238,7 @@ export class SharePartition {
     if (delivery.lease === undefined) {
       for (const range of delivery.ranges) this.#makeReady(range, range.value, delivery.isSuspect);
       this.review();
-    } else void this.#settler.settle(this.#locksFor(delivery, 'lease').map((range) => returned(range)));
+    } else void this.#proposer.settle(this.#locksFor(delivery, 'lease').map((range) => returned(range)));
   }
 
   /** Takes all of the acknowledgements or none, and resolves once they are applied. */
@@ -245,22 +248,22 @@ export class SharePartition {
       if (refusal !== undefined) return refusal;
     }
     const settlements = acknowledgements.flatMap((each) => this.locks.acknowledge(memberId, each));
-    if (settlements.length > 0) return { errorCode: await this.#settler.settle(settlements) };
+    if (settlements.length > 0) return { errorCode: await this.#proposer.settle(settlements) };
     return { errorCode: await this.#confirm() };
   }
 
   /** Returns the claimed leases that the member holds. Its other leases end, and cost no attempt. */
   async claim(memberId: string, claimed: readonly LockedRange[]): Promise<LockedRange[] | ErrorCode> {
     const { kept, settlements } = this.locks.claim(memberId, claimed);
-    void this.#settler.settle(settlements);
+    void this.#proposer.settle(settlements);
     if (claimed.length === 0) return kept;
     // A lease is also missing while its acknowledgement is being stored, which could still fail.
-    const errorCodes = await Promise.all([this.#settler.settled(), this.#confirm()]);
+    const errorCodes = await Promise.all([this.#proposer.settled(), this.#confirm()]);
     return errorCodes.every((errorCode) => errorCode === ErrorCode.NONE) ? kept : ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
   releaseAll(memberId: string, cause: Departure): Promise<ErrorCode> {
-    return this.#settler.settle(this.locks.releaseAll(memberId, cause));
+    return this.#proposer.settle(this.locks.releaseAll(memberId, cause));
   }
 
   /** For records whose dead letters are committed. */
@@ -272,23 +275,23 @@ export class SharePartition {
   }
 
   get #retryCount(): number {
-    return this.#ready.offsets.size + this.#suspects.offsets.size;
+    return this.#retries.offsets.size + this.#suspects.offsets.size;
   }
 
   /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
     if (!this.#hasCurrentConfigs) return 0;
-    return this.#settler.isBlocked ? 0 : this.locksMax - this.locks.size - this.#inDelivery.size;
+    return this.#proposer.isRetrying ? 0 : this.locksMax - this.locks.size - this.#inDelivery.size;
   }
 
-  get #newSupplies(): readonly Supply[] {
-    return this.isFull ? [] : this.newJobs.supplies;
+  get #newQueues(): readonly ReadyQueue[] {
+    return this.isFull ? [] : this.newJobs.queues;
   }
 
-  #createIntake(): Intake {
-    return new Intake(this.host, {
-      settler: this.#settler,
-      blockedMax: () => this.waitingMax - this.waitingCount,
+  #createScheduler(): Scheduler {
+    return new Scheduler(this.host, {
+      proposer: this.#proposer,
+      blockedMax: () => this.waitingMax - this.failedCount,
       holds: (range) => this.#isInPlace(range),
       skip: (spans) => void this.#finish(spans, 'skipped'),
       skipRetries: (spans) => void this.#finish(this.#takeRetries(spans), 'skipped'),
@@ -296,39 +299,39 @@ export class SharePartition {
     });
   }
 
-  #countOf(supply: Supply): number {
-    return this.#firstOf(supply, supply.source.availableFrom) === undefined ? 0 : supply.offsets.size;
+  #countOf(queue: ReadyQueue): number {
+    return this.#firstOf(queue, queue.source.availableFrom) === undefined ? 0 : queue.offsets.size;
   }
 
-  #firstOf({ offsets }: Supply, offsetMin = 0): ValuedRange<number> | undefined {
+  #firstOf({ offsets }: ReadyQueue, offsetMin = 0): ValuedRange<number> | undefined {
     const first = offsets.firstFrom(offsetMin);
     return first !== undefined && first.from < endOffsetOf(this.host) ? first : undefined;
   }
 
-  #collectRetriesInTurn(allowance: Allowance, delivery: Delivery): void {
+  #collectRetriesInTurn(limit: FetchLimit, delivery: Delivery): void {
     if (this.#isTurnOfNew && this.available(false) > 0) return;
-    if (this.#firstOf(this.#ready, this.#nextRetryOffset) === undefined) this.#nextRetryOffset = 0;
-    this.#collect(this.#ready, () => Infinity, allowance, delivery, this.#nextRetryOffset);
+    if (this.#firstOf(this.#retries, this.#nextRetryOffset) === undefined) this.#nextRetryOffset = 0;
+    this.#collect(this.#retries, () => Infinity, limit, delivery, this.#nextRetryOffset);
     // The rotation waits for a read from the bucket, or the retries on the disk would displace its window.
-    if (this.#ready.source.availableFrom <= this.#nextRetryOffset)
+    if (this.#retries.source.availableFrom <= this.#nextRetryOffset)
       this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
   }
 
   #collect(
-    supply: Supply,
-    lotOf: (deliveries: number) => number,
-    allowance: Allowance,
+    queue: ReadyQueue,
+    recordsMaxOf: (deliveries: number) => number,
+    limit: FetchLimit,
     delivery: Delivery,
     offsetMin = 0,
   ): void {
-    const { offsets, source } = supply;
+    const { offsets, source } = queue;
     const skipped = new OffsetRanges<true>();
-    for (let next = offsetMin; allowance.isOpen && this.#lockRoom > 0; ) {
-      const range = this.#firstOf(supply, next);
+    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0; ) {
+      const range = this.#firstOf(queue, next);
       if (range === undefined) break;
       const { from, value: deliveries } = range;
       const batch = source.batchAt(from, isolationOf(this.host));
-      allowance.isReading = batch === 'reading';
+      limit.isReading = batch === 'reading';
       if (typeof batch === 'string') {
         if (source.availableFrom <= from) break;
         next = source.availableFrom;
@@ -340,10 +343,10 @@ export class SharePartition {
       const isSkipped = isGap || batch.isControl || batch.recordCount === 0;
       if (!isSkipped) {
         const bytes = delivery.has(batch) ? 0 : batch.sizeBytes;
-        span.to = from + allowance.take(Math.min(span.to - from, this.#lockRoom), bytes, lotOf(deliveries));
+        span.to = from + limit.take(Math.min(span.to - from, this.#lockRoom), bytes, recordsMaxOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
-        this.#isTurnOfNew = source === this.#ready.source;
+        this.#isTurnOfNew = source === this.#retries.source;
       }
       offsets.take(span);
       this.#put(isSkipped ? skipped : this.#inDelivery, span, true);
@@ -356,7 +359,7 @@ export class SharePartition {
   }
 
   #put<Value>(place: { set(span: OffsetRange, value: Value): void }, span: OffsetRange, value: Value): void {
-    if (span.to > this.newJobs.nextOffset || this.#isInPlace(span) || this.intake?.overlaps(span)) {
+    if (span.to > this.newJobs.nextOffset || this.#isInPlace(span) || this.scheduler?.overlaps(span)) {
       violated(`Share group ${this.host.groupId} would have offsets ${span.from} to ${span.to - 1} in two places`);
     }
     place.set(span, value);
@@ -364,7 +367,7 @@ export class SharePartition {
 
   #makeReady(span: OffsetRange, deliveries: number, isSuspect: boolean): void {
     if (this.#retryCount === 0) this.#retriesSinceMs = this.host.clock.monotonicMs();
-    this.#put((isSuspect ? this.#suspects : this.#ready).offsets, span, deliveries);
+    this.#put((isSuspect ? this.#suspects : this.#retries).offsets, span, deliveries);
   }
 
   #locksFor({ ranges, memberId, isSuspect }: Delivery, kind: NewLock['kind']): ValuedRange<NewLock>[] {
@@ -382,7 +385,7 @@ export class SharePartition {
   }
 
   #finish(spans: readonly OffsetRange[], outcome: 'skipped' | 'archived'): Promise<ErrorCode> {
-    return this.#settler.settle(
+    return this.#proposer.settle(
       spans.map(({ from, to }) => ({ from, to, outcome, deliveries: 0, details: NO_DETAILS })),
     );
   }
@@ -399,9 +402,9 @@ export class SharePartition {
 
   #takeRetries(spans: readonly OffsetRange[]): OffsetRange[] {
     return spans.flatMap((span) => [
-      ...this.#ready.offsets.take(span),
+      ...this.#retries.offsets.take(span),
       ...this.#suspects.offsets.take(span),
-      ...this.#delayed.drop(span),
+      ...this.#backoffs.drop(span),
     ]);
   }
 
@@ -422,7 +425,7 @@ export class SharePartition {
   #didSettle(settlements: readonly Settlement[]): void {
     const ended = settlements.filter(({ outcome }) => outcome !== 'leased');
     this.health.noteSettled(ended);
-    this.intake?.didSettle(ended);
+    this.scheduler?.didSettle(ended);
     this.#load(
       ended.flatMap(({ from, to, details }) => {
         const ranges = this.host.state.unfinished.within({ from, to });
@@ -435,18 +438,18 @@ export class SharePartition {
   #load(ranges: readonly ValuedRange<LastAttempt>[]): void {
     for (const range of ranges) {
       const { outcome } = range.value;
-      if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#delayed : this.#dead, range, range.value);
+      if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#backoffs : this.#dead, range, range.value);
       else this.#put(this.locks, range, inherited(range.value));
     }
-    if (ranges.length > 0) this.#sweep.within(this.#delayed.leftMs);
+    if (ranges.length > 0) this.#sweep.within(this.#backoffs.leftMs);
     if (this.#dead.size > 0) this.host.onDeadRecords();
     this.review();
   }
 
   #endLocksAndDelays(): void {
-    void this.#settler.settle(this.locks.takeExpired());
-    this.#delayed.passDue();
-    const leftMs = Math.min(this.locks.leftMs, this.#delayed.leftMs);
+    void this.#proposer.settle(this.locks.takeExpired());
+    this.#backoffs.passDue();
+    const leftMs = Math.min(this.locks.leftMs, this.#backoffs.leftMs);
     if (Number.isFinite(leftMs)) this.#sweep.within(leftMs);
     this.review();
   }

@@ -158,9 +158,9 @@ export class ShareRequest {
     return (await this.#verdicts.get(share))?.errorCode === ErrorCode.NONE || confirmed(share.host.log);
   }
 
-  #mayDeliver({ share: { host, intake }, delivery }: Acquired): boolean {
+  #mayDeliver({ share: { host, scheduler }, delivery }: Acquired): boolean {
     // A job that was deleted before its lease was stored no longer holds its key.
-    if (intake?.mode.isOrdered && delivery.ranges[0]!.from < host.log.logStartOffset) return false;
+    if (scheduler?.mode.isOrdered && delivery.ranges[0]!.from < host.log.logStartOffset) return false;
     return host.isCurrent() && !this.#context.isClosed && this.#services.sessions.isOpen(this.#session);
   }
 

@@ -41,7 +41,7 @@ export function lockUsage(share: SharePartition): Usage {
 }
 
 export function waitingUsage(share: SharePartition): Usage {
-  return { used: share.waitingCount, max: share.waitingMax, subject: subjectOf(share) };
+  return { used: share.failedCount, max: share.waitingMax, subject: subjectOf(share) };
 }
 
 function heaviestGroup({ shares }: Partition): Holder | undefined {

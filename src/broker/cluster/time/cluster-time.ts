@@ -48,10 +48,10 @@ export class ClusterTime {
   }
 
   /**
-   * A time that has been reached even if one clock is wrong, for work that must be neither early nor paused for long.
+   * The time by which delayed jobs are due. It has been reached even if one clock is wrong, and never pauses for long.
    * It is -Infinity while this broker has only its own clock, unless a recovery has left it alone.
    */
-  reachedMs(): number {
+  jobClockMs(): number {
     const agreedMs = this.agreedMs();
     if (agreedMs !== undefined) return agreedMs;
     const clocks = this.#clocks();

@@ -3,9 +3,9 @@ import type { Lock } from '../record-locks.ts';
 import type { SharePartition } from '../share-partition.ts';
 
 /** How long the oldest available job has waited for a worker. A backoff or a delay does not count. */
-export function waitingMs({ host, health, intake, retriesSinceMs }: SharePartition): number {
+export function waitingMs({ host, health, scheduler, retriesSinceMs }: SharePartition): number {
   const nowMs = host.clock.monotonicMs();
-  return nowMs - Math.min(health.backlogSinceMs ?? nowMs, retriesSinceMs ?? nowMs, intake?.dueSinceMs ?? nowMs);
+  return nowMs - Math.min(health.backlogSinceMs ?? nowMs, retriesSinceMs ?? nowMs, scheduler?.dueSinceMs ?? nowMs);
 }
 
 /** How long the oldest lock has been held. */

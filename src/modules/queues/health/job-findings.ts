@@ -67,7 +67,7 @@ function* oldJobs(shares: readonly SharePartition[]): Generator<Finding> {
       code: 'queue-jobs-old',
       severity: 'warning',
       ...about('has jobs that have waited for over an hour'),
-      cause: `Its workers are stopped, paused or too slow${first.intake?.longestLine ? ', or a job holds its key for long' : ''}. Jobs in ${partitionName(first)} have waited for ${ageText(waitingMs(first))}`,
+      cause: `Its workers are stopped, paused or too slow${first.scheduler?.busiestKey ? ', or a job holds its key for long' : ''}. Jobs in ${partitionName(first)} have waited for ${ageText(waitingMs(first))}`,
       consequence: 'The jobs run late, and retention may delete them first',
       ...adviseDescribing('Start more workers, or delete the group if it is no longer used. To see its workers', first),
     };

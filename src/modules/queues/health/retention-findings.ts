@@ -77,8 +77,8 @@ export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): G
 }
 
 /** Delayed jobs can be old without being at risk. */
-function isNearRetention({ host: { log, state, stampMs }, intake }: SharePartition): boolean {
-  const oldest = intake?.mode.hasDelays ? intake.oldestImmediateOffset : state.startOffset;
+function isNearRetention({ host: { log, state, stampMs }, scheduler }: SharePartition): boolean {
+  const oldest = scheduler?.mode.hasDelays ? scheduler.oldestImmediateOffset : state.startOffset;
   return Math.max(oldest, log.logStartOffset) < log.retention.startAt(RETENTION_USED, stampMs());
 }
 

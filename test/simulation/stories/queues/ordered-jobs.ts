@@ -30,7 +30,7 @@ export async function keyHeldByConsumer(seed: number): Promise<void> {
   for (const offset of [0, 1]) await stage.work([offset], 'accept');
 }
 
-/** A job runs through a failover. A delayed job becomes due meanwhile, and goes ahead of the one that is parked. */
+/** A job runs through a failover. A delayed job becomes due meanwhile, and goes ahead of the one that is blocked. */
 export async function keyHeldByWorker(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();

@@ -14,7 +14,7 @@ type Proposal =
   | { readonly kind: 'settle'; readonly settlements: readonly Settlement[] }
   | ({ readonly kind: 'reschedule'; readonly logStartOffset: number } & Rescheduling);
 
-export class Settler {
+export class ShareProposer {
   readonly #host: ShareHost;
   readonly #onApplied: (settlements: readonly Settlement[]) => void;
   readonly #refused = new Set<(errorCode: ErrorCode) => void>();
@@ -30,7 +30,8 @@ export class Settler {
     this.#onApplied = onApplied;
   }
 
-  get isBlocked(): boolean {
+  /** Raft has rejected a proposal, which waits to be made again. */
+  get isRetrying(): boolean {
     return this.#refused.size > 0;
   }
 

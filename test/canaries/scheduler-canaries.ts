@@ -1,19 +1,19 @@
 import type { Canary } from './canaries.ts';
 
 const FOLDER = 'src/modules/queues';
-const INTAKE = `${FOLDER}/intake`;
-const CORE = `${INTAKE}/core`;
+const SCHEDULER = `${FOLDER}/scheduler`;
+const CORE = `${SCHEDULER}/core`;
 const SHARES = 'src/broker/partition/shares';
 
 /** Bugs in delayed jobs and in order by key. */
-export const INTAKE_CANARIES: readonly Canary[] = [
+export const SCHEDULER_CANARIES: readonly Canary[] = [
   {
     name: 'due-by-own-clock',
     bug: 'A leader delivers delayed jobs by its own clock',
     harness: 'story',
     story: 'delaysWithFastClock',
     file: `${FOLDER}/module.ts`,
-    find: 'time.reachedMs()',
+    find: 'time.jobClockMs()',
     replace: 'time.stampNowMs()',
   },
   {
@@ -84,7 +84,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A delayed job is dropped if the bucket is down when it is due',
     harness: 'story',
     story: 'delayedJobInBucket',
-    file: `${INTAKE}/job-reader.ts`,
+    file: `${SCHEDULER}/job-reader.ts`,
     find: 'await sleep(timers, RETRY_MS);',
     replace: 'return { to: range.to, sizeBytes: 0 };',
   },
@@ -120,7 +120,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A delayed job of an aborted transaction is delivered',
     harness: 'story',
     story: 'abortedDelays',
-    file: `${INTAKE}/job-reader.ts`,
+    file: `${SCHEDULER}/job-reader.ts`,
     find: 'isolation: this.#mode.isolation',
     replace: "isolation: 'uncommitted'",
   },
@@ -130,7 +130,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'delaysTurnedOn',
     file: `${FOLDER}/new-jobs.ts`,
-    find: 'return needsIntake(this.#host);',
+    find: 'return needsScheduler(this.#host);',
     replace: 'return false;',
   },
   {
@@ -156,7 +156,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A job gives up its key while it waits for another attempt',
     harness: 'story',
     story: 'keyHeldInBackoff',
-    file: `${INTAKE}/intake.ts`,
+    file: `${SCHEDULER}/scheduler.ts`,
     find: ' || awaitsAttempt(last)',
     replace: '',
   },
@@ -175,7 +175,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'keyHeldByConsumer',
     file: `${FOLDER}/share-partition.ts`,
-    find: 'isWorker || this.intake?.mode.isOrdered',
+    find: 'isWorker || this.scheduler?.mode.isOrdered',
     replace: 'isWorker',
   },
   {
@@ -183,7 +183,7 @@ export const INTAKE_CANARIES: readonly Canary[] = [
     bug: 'A dead job holds its key until its letter is written',
     harness: 'story',
     story: 'deadJobFreesKey',
-    file: `${INTAKE}/intake.ts`,
+    file: `${SCHEDULER}/scheduler.ts`,
     find: "last.outcome === 'leased' || awaitsAttempt(last)",
     replace: 'true',
   },

@@ -9,12 +9,12 @@ import { byGroup, partitionName } from './affected-groups.ts';
 import { adviseDescribing } from './job-findings.ts';
 
 const STALLED_MS = 10_000;
-/** A key with a smaller share of the parked jobs is only part of an ordinary backlog. */
+/** A key with a smaller share of the blocked jobs is only part of an ordinary backlog. */
 const HOT_SHARE = 0.1;
 
-export function* intakeFindings(shares: readonly SharePartition[]): Generator<Finding> {
+export function* schedulerFindings(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(shares.filter(isHeldUpByKey))) {
-    const { heldBy, blockedCount } = first.intake!.longestLine!;
+    const { heldBy, blockedCount } = first.scheduler!.busiestKey!;
     yield {
       code: 'queue-held-up-by-key',
       severity: 'warning',
@@ -28,7 +28,7 @@ export function* intakeFindings(shares: readonly SharePartition[]): Generator<Fi
     };
   }
   for (const { first, about } of byGroup(shares.filter(isStalled))) {
-    const { offset, reason } = first.intake!.stall!;
+    const { offset, reason } = first.scheduler!.stall!;
     yield {
       code: 'queue-jobs-unreadable',
       severity: 'warning',
@@ -63,11 +63,11 @@ export function* delayHoldFindings(logs: readonly Partition[]): Generator<Findin
 
 /** While other keys have deliverable jobs, the group lacks workers instead. */
 function isHeldUpByKey(share: SharePartition): boolean {
-  const { intake } = share;
-  if (!intake?.isHeldUp || share.available(false) > 1 / HOT_SHARE) return false;
-  return (intake.longestLine?.blockedCount ?? 0) >= HOT_SHARE * share.heldCount;
+  const { scheduler } = share;
+  if (!scheduler?.isHeldUp || share.available(false) > 1 / HOT_SHARE) return false;
+  return (scheduler.busiestKey?.blockedCount ?? 0) >= HOT_SHARE * share.heldCount;
 }
 
-function isStalled({ intake, host }: SharePartition): boolean {
-  return intake?.stall !== undefined && host.clock.monotonicMs() - intake.stall.sinceMs > STALLED_MS;
+function isStalled({ scheduler, host }: SharePartition): boolean {
+  return scheduler?.stall !== undefined && host.clock.monotonicMs() - scheduler.stall.sinceMs > STALLED_MS;
 }

@@ -18,9 +18,9 @@ import { SeededRandom } from '../../../std/seeded-random.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { budgetsOf } from '../../../std/work-budgets.ts';
 import { WindowBudget } from '../batch-source.ts';
-import { Allowance, type Delivery } from '../delivery.ts';
-import { intakeFindings } from '../health/intake-findings.ts';
+import { type Delivery, FetchLimit } from '../delivery.ts';
 import { waitingMs } from '../health/job-ages.ts';
+import { schedulerFindings } from '../health/scheduler-findings.ts';
 import { SharePartition } from '../share-partition.ts';
 
 const DAY_MS = 86_400_000;
@@ -115,7 +115,7 @@ class Queue {
 
   fetch(count = 2_000): number[] {
     const { share } = this;
-    const delivery = share.acquire(WORKER, new Allowance(count, 1e9, true));
+    const delivery = share.acquire(WORKER, new FetchLimit(count, 1e9, true));
     void delivery?.lease?.then(() => share === this.share && share.deliver(delivery));
     return delivery === undefined ? [] : this.#check(delivery);
   }
@@ -178,7 +178,7 @@ class Queue {
       configs: () => this.configs as never,
       metadataIndex: () => 0,
       stampMs: () => time.wallMs(),
-      reachedMs: () => (this.knowsTime ? time.wallMs() : Number.NEGATIVE_INFINITY),
+      jobClockMs: () => (this.knowsTime ? time.wallMs() : Number.NEGATIVE_INFINITY),
       isCurrent: () => state === this.state,
       restart: () => expect(state).not.toBe(this.state),
       wake: () => undefined,
@@ -287,18 +287,18 @@ test('doctor names the job that holds up a partition, and a dead job frees its k
   const queue = new Queue({ isOrdered: true, waitingMax: 10 });
   queue.add(30, (at) => ({ key: at < 29 ? 'user\n7' : 'other' }));
   expect(await queue.work(500, false)).toEqual([0]);
-  expect([...intakeFindings([queue.share])]).toMatchObject([
+  expect([...schedulerFindings([queue.share])]).toMatchObject([
     {
       code: 'queue-held-up-by-key',
       cause: expect.stringContaining('One key has 19 jobs waiting for the one at offset 0'),
     },
   ]);
-  expect(JSON.stringify([...intakeFindings([queue.share])])).not.toContain('user');
+  expect(JSON.stringify([...schedulerFindings([queue.share])])).not.toContain('user');
   expect(waitingMs(queue.share)).toBe(500);
   void queue.share.acknowledge('worker', [{ ...spanOf(0), value: 'reject', failure: FAILURE }]);
   expect(await queue.work(500, false)).toEqual([1]);
   expect(await queue.work(5_000)).toHaveLength(28);
-  expect([...intakeFindings([queue.share])]).toEqual([]);
+  expect([...schedulerFindings([queue.share])]).toEqual([]);
 });
 
 test('a key that fills the limit does not hold up an earlier delayed job', async () => {
@@ -353,12 +353,12 @@ test('doctor reports due jobs that cannot be read, and they are delivered afterw
   await queue.time.runFor(1_000);
   queue.isReadable = false;
   await queue.time.runFor(20_000);
-  expect([...intakeFindings([queue.share])]).toMatchObject([
+  expect([...schedulerFindings([queue.share])]).toMatchObject([
     { cause: 'Offset 0 of jobs-0 cannot be read: The bucket is away' },
   ]);
   queue.isReadable = true;
   expect(await queue.work(1_000)).toEqual([0]);
-  expect([...intakeFindings([queue.share])]).toEqual([]);
+  expect([...schedulerFindings([queue.share])]).toEqual([]);
 });
 
 test.each([

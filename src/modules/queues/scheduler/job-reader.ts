@@ -24,8 +24,8 @@ const KEY_BYTES_MAX = 128;
 /** Ends the reads of a leader whose term is over. */
 export class ReadsEndedError extends Error {}
 
-/** What is fixed for the life of an intake. */
-export interface IntakeMode {
+/** What is fixed for the life of a scheduler. */
+export interface SchedulerMode {
   readonly hasDelays: boolean;
   readonly isOrdered: boolean;
   readonly isolation: Isolation;
@@ -40,10 +40,10 @@ export interface ReadStall {
 
 export class JobReader {
   readonly #host: ShareHost;
-  readonly #mode: IntakeMode;
+  readonly #mode: SchedulerMode;
   readonly #stalls = new Map<OffsetRange, ReadStall>();
 
-  constructor(host: ShareHost, mode: IntakeMode) {
+  constructor(host: ShareHost, mode: SchedulerMode) {
     this.#host = host;
     this.#mode = mode;
   }

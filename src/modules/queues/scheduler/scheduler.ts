@@ -6,19 +6,19 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert, unreachable, violated } from '../../../std/assert.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { BatchSource } from '../batch-source.ts';
-import { endOffsetOf, isolationOf, type NewJobs, type Supply } from '../new-jobs.ts';
-import type { Settler } from '../settler.ts';
+import { endOffsetOf, isolationOf, type NewJobs, type ReadyQueue } from '../new-jobs.ts';
 import type { ShareHost } from '../share-host.ts';
+import type { ShareProposer } from '../share-proposer.ts';
 import { SweepTimer } from '../sweep-timer.ts';
 import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
 import type { JobsRead, Origin, SchedulerEffect, SchedulerEvent, Situation } from './core/types.ts';
-import { type IntakeMode, JobReader, type ReadStall, ReadsEndedError } from './job-reader.ts';
+import { JobReader, type ReadStall, ReadsEndedError, type SchedulerMode } from './job-reader.ts';
 
 const WINDOWS = 64;
 
-export interface IntakeOwner {
-  readonly settler: Pick<Settler, 'reschedule'>;
+export interface SchedulerOwner {
+  readonly proposer: Pick<ShareProposer, 'reschedule'>;
   /** How many jobs may wait for their keys. */
   blockedMax(): number;
   /** Whether a job in the range is being delivered, is locked, or has failed. */
@@ -27,22 +27,22 @@ export interface IntakeOwner {
   skip(ranges: readonly OffsetRange[]): void;
   /** Finishes those of these offsets that wait for another attempt. */
   skipRetries(ranges: readonly OffsetRange[]): void;
-  /** Calls {@link Intake.review}, and then wakes the fetches. */
+  /** Calls {@link Scheduler.review}, and then wakes the fetches. */
   review(): void;
 }
 
-export class Intake implements NewJobs {
-  readonly mode: IntakeMode;
+export class Scheduler implements NewJobs {
+  readonly mode: SchedulerMode;
   readonly #host: ShareHost;
-  readonly #owner: IntakeOwner;
+  readonly #owner: SchedulerOwner;
   readonly #core: SchedulerCore;
   readonly #reader: JobReader;
   /** Each has its own windows, because the two are at different places in the log. */
-  readonly #supplies: Readonly<Record<Origin, Supply>>;
+  readonly #queues: Readonly<Record<Origin, ReadyQueue>>;
   readonly #timer: SweepTimer;
   #deletedTo: number;
 
-  constructor(host: ShareHost, owner: IntakeOwner) {
+  constructor(host: ShareHost, owner: SchedulerOwner) {
     const { log, state, configs, budgets, dueMsOf } = host;
     this.#host = host;
     this.#owner = owner;
@@ -61,13 +61,13 @@ export class Intake implements NewJobs {
       },
     );
     this.#reader = new JobReader(host, this.mode);
-    this.#supplies = { log: this.#createSupply('log'), block: this.#createSupply('block') };
+    this.#queues = { log: this.#createQueue('log'), block: this.#createQueue('block') };
     this.#timer = new SweepTimer(host, () => owner.review());
     this.#deletedTo = log.logStartOffset;
   }
 
-  get supplies(): readonly Supply[] {
-    return this.#core.turns.map((origin) => this.#supplies[origin]);
+  get queues(): readonly ReadyQueue[] {
+    return this.#core.turns.map((origin) => this.#queues[origin]);
   }
 
   get nextOffset(): number {
@@ -94,13 +94,13 @@ export class Intake implements NewJobs {
   }
 
   /** The jobs that wait for their keys. */
-  get parkedCount(): number {
+  get blockedCount(): number {
     return this.#core.ready.blocked.size;
   }
 
   /** The jobs that are known not to be due. */
   get scheduledCount(): number {
-    return this.#core.scheduledCount(this.#host.reachedMs());
+    return this.#core.scheduledCount(this.#host.jobClockMs());
   }
 
   /** The monotonic time since which jobs from blocks have been ready without a break. */
@@ -112,21 +112,21 @@ export class Intake implements NewJobs {
     return this.#reader.stall;
   }
 
-  get longestLine(): BusiestKey | undefined {
+  get busiestKey(): BusiestKey | undefined {
     return this.#core.ready.busiestKey;
   }
 
   /** Whether jobs wait in the log because the group holds too many. */
   get isHeldUp(): boolean {
-    const isOverdue = this.#core.firstDeferredMs <= this.#host.reachedMs();
-    return this.parkedCount >= this.#owner.blockedMax() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
+    const isOverdue = this.#core.firstDeferredMs <= this.#host.jobClockMs();
+    return this.blockedCount >= this.#owner.blockedMax() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
   }
 
   overlaps(range: OffsetRange): boolean {
     return this.#core.ready.overlaps(range);
   }
 
-  /** The unfinished records that are not the intake's, because a leader has delivered them. */
+  /** The unfinished records that are not the scheduler's, because a leader has delivered them. */
   started(): readonly ValuedRange<LastAttempt>[] {
     return this.#host.state.unfinished.all.filter(({ value }) => !isUnstarted(value));
   }
@@ -145,7 +145,7 @@ export class Intake implements NewJobs {
     const deleted = { from: 0, to: this.#host.log.logStartOffset };
     if (deleted.to === this.#deletedTo) return;
     this.#deletedTo = deleted.to;
-    for (const { source } of Object.values(this.#supplies)) source.dropCopiesBelow(deleted.to);
+    for (const { source } of Object.values(this.#queues)) source.dropCopiesBelow(deleted.to);
     this.#step({ kind: 'ended', ranges: this.#endedIn([deleted]) });
   }
 
@@ -157,24 +157,24 @@ export class Intake implements NewJobs {
     const blockedFrom = ready.blocked.first?.from ?? nextOffset;
     for (const origin of ['log', 'block'] as const) {
       const readyFrom = ready.queues[origin].first?.from ?? blockedFrom;
-      this.#supplies[origin].source.dropWindowsBelow(Math.min(blockedFrom, readyFrom));
+      this.#queues[origin].source.dropWindowsBelow(Math.min(blockedFrom, readyFrom));
     }
   }
 
   close(): void {
     this.#timer.cancel();
-    for (const { source } of Object.values(this.#supplies)) source.clear();
+    for (const { source } of Object.values(this.#queues)) source.clear();
   }
 
-  #createSupply(origin: Origin): Supply {
+  #createQueue(origin: Origin): ReadyQueue {
     const core = this.#core;
-    const queue = core.ready.queues[origin];
+    const offsets = core.ready.queues[origin];
     return {
       offsets: {
         get size(): number {
-          return queue.size;
+          return offsets.size;
         },
-        firstFrom: (offset) => queue.firstFrom(offset),
+        firstFrom: (offset) => offsets.firstFrom(offset),
         take: (range) => core.take(range, origin),
       },
       source: new BatchSource({
@@ -190,14 +190,14 @@ export class Intake implements NewJobs {
   #situation(): Situation {
     const host = this.#host;
     return {
-      nowMs: this.mode.hasDelays ? host.reachedMs() : Number.NEGATIVE_INFINITY,
+      nowMs: this.mode.hasDelays ? host.jobClockMs() : Number.NEGATIVE_INFINITY,
       monotonicMs: host.clock.monotonicMs(),
       logStartOffset: host.log.logStartOffset,
       localStartOffset: host.log.localStartOffset,
       endOffset: endOffsetOf(host),
       lookahead: host.lookahead(),
       blockedMax: this.#owner.blockedMax(),
-      hasRoomForCopies: this.#supplies.block.source.hasRoomForCopies,
+      hasRoomForCopies: this.#queues.block.source.hasRoomForCopies,
     };
   }
 
@@ -257,7 +257,7 @@ export class Intake implements NewJobs {
   }
 
   async #readJobs(read: JobsRead): Promise<SchedulerEvent> {
-    const source = read.purpose === 'started' ? undefined : this.#supplies.block.source;
+    const source = read.purpose === 'started' ? undefined : this.#queues.block.source;
     return { kind: 'didReadJobs', read, jobs: await this.#reader.readJobs(read.ranges, source) };
   }
 
@@ -268,7 +268,7 @@ export class Intake implements NewJobs {
   async #reschedule(change: Rescheduling): Promise<SchedulerEvent | undefined> {
     const { budgets } = this.#host;
     if (change.blocks.some(({ count }) => count >= budgets.jobsPerBlock)) budgets.filled('jobsPerBlock');
-    const errorCode = await this.#owner.settler.reschedule(change);
+    const errorCode = await this.#owner.proposer.reschedule(change);
     if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return undefined;
     return { kind: 'didReschedule', isApplied: errorCode === ErrorCode.NONE };
   }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { NO_DETAILS } from '../../broker/partition/shares/settlement.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { Settler } from './settler.ts';
 import type { ShareHost } from './share-host.ts';
+import { ShareProposer } from './share-proposer.ts';
 
 it('proposes again only when an overloaded partition has room', async () => {
   const waiting: (() => void)[] = [];
@@ -23,12 +23,12 @@ it('proposes again only when an overloaded partition has room', async () => {
     hasLeases: () => true,
     isCurrent: () => true,
   };
-  const settler = new Settler(host as unknown as ShareHost, () => undefined);
-  const settled = settler.settle([{ from: 0, to: 1, outcome: 'accepted', deliveries: 1, details: NO_DETAILS }]);
+  const proposer = new ShareProposer(host as unknown as ShareHost, () => undefined);
+  const settled = proposer.settle([{ from: 0, to: 1, outcome: 'accepted', deliveries: 1, details: NO_DETAILS }]);
   await Promise.resolve();
   for (let pass = 0; pass < 3; pass++) waiting.pop()!();
-  expect([proposals, settler.isBlocked]).toEqual([1, true]);
+  expect([proposals, proposer.isRetrying]).toEqual([1, true]);
   hasRoom = true;
   waiting.pop()!();
-  expect([await settled, proposals, settler.isBlocked]).toEqual([ErrorCode.NONE, 2, false]);
+  expect([await settled, proposals, proposer.isRetrying]).toEqual([ErrorCode.NONE, 2, false]);
 });
