@@ -70,8 +70,8 @@ export interface BatchSourceOptions {
   readonly windowsMax: number;
   /** The offsets may be far apart, so a window is large only while reads follow each other. */
   readonly isScattered?: boolean;
-  /** The offsets that will be asked for one by one after this one, in ascending order. */
-  readonly neededAfter?: (offset: number, countMax: number) => readonly number[];
+  /** The offsets below `to` that will be asked for one by one after this one, in ascending order. */
+  readonly neededAfter?: (offset: number, to: number, countMax: number) => readonly number[];
   /** A batch that was missing is worth asking for again. */
   readonly onReady: () => void;
   readonly fail: (error: unknown) => void;
@@ -175,8 +175,8 @@ export class BatchSource {
   #copyNeededAfter(offset: number, batch: RecordBatch): void {
     const { bytesMax } = COPIES;
     const untilBytes = this.#copiesBytes + COPIES_OF_A_KEY.share * (bytesMax - this.#copiesBytes);
-    for (const next of this.#options.neededAfter?.(offset, COPIES_OF_A_KEY.countMax) ?? []) {
-      if (next > batch.lastOffset || this.#copiesBytes >= untilBytes) break;
+    for (const next of this.#options.neededAfter?.(offset, batch.lastOffset + 1, COPIES_OF_A_KEY.countMax) ?? []) {
+      if (this.#copiesBytes >= untilBytes) break;
       const copy = this.#copies.has(next) ? undefined : this.unpack(batch)?.copyOf(next);
       if (copy !== undefined) this.keepCopy(copy);
     }

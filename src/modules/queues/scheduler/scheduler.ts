@@ -182,7 +182,7 @@ export class Scheduler implements NewJobs {
         onReady: () => this.#host.wake(),
         windowsMax: WINDOWS,
         isScattered: true,
-        neededAfter: (offset, countMax) => core.ready.nextOfKey(offset, origin, countMax),
+        neededAfter: (offset, to, countMax) => core.ready.nextOfKey(offset, origin, to, countMax),
       }),
     };
   }

@@ -66,11 +66,11 @@ export class ReadyJobs {
     return this.#blocked.overlaps(range) || this.#queues.log.overlaps(range) || this.#queues.block.overlaps(range);
   }
 
-  /** The next blocked jobs of the key that this job holds, as far as they have the same origin. */
-  nextOfKey(offset: number, origin: Origin, countMax: number): number[] {
+  /** The next blocked jobs of the key that this job holds, as far as they are below `to` and have the same origin. */
+  nextOfKey(offset: number, origin: Origin, to: number, countMax: number): number[] {
     const blocked = this.#holders.within(spanOf(offset))[0]?.value.blocked;
     const next: number[] = [];
-    while (blocked?.length && next.length < countMax) next.push(blocked.pop()!);
+    while (blocked?.length && blocked.peek()! < to && next.length < countMax) next.push(blocked.pop()!);
     for (const each of next) blocked!.push(each);
     return next.filter((each) => this.#blocked.within(spanOf(each))[0]?.value === origin);
   }

@@ -12,35 +12,35 @@ import type { Inherited, Job, JobsRead } from './types.ts';
 export class Takeover {
   /** The jobs for which no read has begun. */
   readonly #unread = { started: new OffsetRanges<true>(), unstarted: new OffsetRanges<true>() };
-  /** The started jobs that may run again, and whose keys are not known. */
-  readonly #unknownKeys = new OffsetRanges<'unread' | 'removed'>();
+  /** The started jobs that may run again, and whose records have not arrived. */
+  readonly #unknownKeys = new OffsetRanges<true>();
+  readonly #removed = new OffsetRanges<true>();
   readonly #blocks = new OffsetRanges<DelayBlock>();
   readonly #reads = new Set<JobsRead>();
 
   constructor({ started, unstarted, blocks }: Inherited) {
     for (const range of unstarted) this.#unread.unstarted.set(range, true);
     for (const range of started) this.#unread.started.set(range, true);
-    for (const range of started) this.#unknownKeys.set(range, 'unread');
+    for (const range of started) this.#unknownKeys.set(range, true);
     if (unstarted.length > 0) for (const block of blocks) this.#blocks.set(block, block);
   }
 
   get isDone(): boolean {
-    const { started, unstarted } = this.#unread;
-    return started.size + unstarted.size + this.#reads.size + this.#unknownKeys.size === 0;
+    return this.#knowsAllKeys && this.#unread.unstarted.size + this.#reads.size === 0;
   }
 
   /**
    * The started jobs whose records were compacted or deleted. Each could have any key, and another replica may still
    * have its record. So the takeover waits until they have ended.
    */
-  get removed(): OffsetRange[] {
-    return this.#unknownKeys.all.filter(({ value }) => value === 'removed');
+  get removed(): readonly OffsetRange[] {
+    return [...this.#removed.all];
   }
 
   /** Begins the next read among the offsets of one tier, which has one read at a time. */
   nextRead(tier: OffsetRange): JobsRead | undefined {
     if ([...this.#reads].some(({ ranges }) => contains(tier, ranges[0]!.from))) return undefined;
-    const purpose = this.#unread.started.size + this.#unknownKeys.size > 0 ? 'started' : 'unstarted';
+    const purpose = this.#knowsAllKeys ? 'unstarted' : 'started';
     const unread = this.#unread[purpose];
     const read: JobsRead = { purpose, ranges: clustersOf(rangesIn(unread, tier), READS_AT_ONCE).flat() };
     if (read.ranges.length === 0) return undefined;
@@ -53,8 +53,7 @@ export class Takeover {
   didReadStarted(read: JobsRead, jobs: readonly Job[]): Job[] {
     this.#reads.delete(read);
     const holders = jobs.filter(({ offset }) => this.#unknownKeys.take(spanOf(offset)).length > 0);
-    for (const rest of read.ranges.flatMap((range) => this.#unknownKeys.within(range)))
-      this.#unknownKeys.set(rest, 'removed');
+    for (const rest of read.ranges.flatMap((range) => this.#unknownKeys.take(range))) this.#removed.set(rest, true);
     return holders;
   }
 
@@ -70,7 +69,11 @@ export class Takeover {
   }
 
   end(range: OffsetRange): void {
-    this.#unknownKeys.take(range);
+    for (const offsets of [this.#unread.started, this.#unknownKeys, this.#removed]) offsets.take(range);
+  }
+
+  get #knowsAllKeys(): boolean {
+    return this.#unknownKeys.size + this.#removed.size === 0;
   }
 }
 
