@@ -1,13 +1,13 @@
 import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinator.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
-import { storedTime } from '../../src/broker/partition/shares/due-time.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
 import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
 import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
 import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
+import { storedTime } from '../../src/std/due-time.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { budgetsOf } from '../../src/std/work-budgets.ts';
 import { FakeBroker } from './fake-broker.ts';

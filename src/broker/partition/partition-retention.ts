@@ -1,6 +1,7 @@
 /** Enforces retention on the leader, except for records that wait for their time, a share group or the Iceberg export. */
 
 import { offset } from '../../std/brands.ts';
+import { type DueTime, storedTime } from '../../std/due-time.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
 import { withWriteTimes } from './future-timestamps.ts';
@@ -11,7 +12,6 @@ import { type RetainedSegment, type RetentionSettings, retentionLogStart } from 
 import type { RetentionHold } from './retention-hold.ts';
 import type { DelayedJob } from './shares/delay-block.ts';
 import { DelayHold } from './shares/delay-hold.ts';
-import { type DueTime, storedTime } from './shares/due-time.ts';
 import { type StoredPart, withEvenPieces } from './tier/stored-parts.ts';
 
 export interface PartitionRetentionOptions {

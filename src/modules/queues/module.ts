@@ -1,6 +1,6 @@
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import { Partition } from '../../broker/partition/partition.ts';
-import { storedTime } from '../../broker/partition/shares/due-time.ts';
+import { storedTime } from '../../std/due-time.ts';
 import { budgetsOf } from '../../std/work-budgets.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { SHARE_OFFSETS, START_SHARE } from '../groups/share/share-calls.ts';

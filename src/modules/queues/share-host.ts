@@ -1,8 +1,8 @@
 import type { ShareConfigs } from '../../broker/config/share-configs.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import type { DelayBlock } from '../../broker/partition/shares/delay-block.ts';
-import type { DueTime } from '../../broker/partition/shares/due-time.ts';
 import type { ShareState } from '../../broker/partition/shares/share-state.ts';
+import type { DueTime } from '../../std/due-time.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { WorkBudgets } from '../../std/work-budgets.ts';
 import type { WindowBudget } from './batch-source.ts';

@@ -1,5 +1,4 @@
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import type { DueTimes } from '../../broker/partition/shares/due-time.ts';
 import { NodeHttpServer } from '../../node/http/node-http.ts';
 import { readKeySet } from '../../node/http/read-key-set.ts';
 import { NodeNetwork } from '../../node/net/node-network.ts';
@@ -10,6 +9,7 @@ import type { BrokerMachine, ClosableMachine } from '../../server/broker-machine
 import { openModules } from '../../server/node/open-modules.ts';
 import { workerThread } from '../../server/node/worker-thread.ts';
 import type { Disk, DiskFile } from '../../std/disk.ts';
+import type { DueTimes } from '../../std/due-time.ts';
 import type { Network, Socket } from '../../std/network.ts';
 import { DiskFaults } from './disk-faults.ts';
 import { EventGate } from './event-gate.ts';

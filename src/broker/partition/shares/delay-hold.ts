@@ -3,10 +3,10 @@
  * and also protects the jobs of a group that has not started yet.
  */
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import type { DueTime } from '../../../std/due-time.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { scanRecords } from '../scan-records.ts';
 import type { DelayedJob } from './delay-block.ts';
-import type { DueTime } from './due-time.ts';
 
 /** However short the retention is, the workers get this long to run a job once it is due. */
 const DUE_KEPT_MIN_MS = 7 * 86_400_000;

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
-import { storedTime } from '../../../broker/partition/shares/due-time.ts';
 import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { PartitionShares } from '../../../broker/partition/shares/partition-shares.ts';
 import {
@@ -14,6 +13,7 @@ import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
 import { assert } from '../../../std/assert.ts';
+import { storedTime } from '../../../std/due-time.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { budgetsOf } from '../../../std/work-budgets.ts';

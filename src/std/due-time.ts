@@ -1,13 +1,9 @@
 /** When a job's wait ends. Only a test cluster, which can skip time, ever makes that earlier than its stored time. */
-import type { DelayedJob } from './delay-block.ts';
 
-/** The wait between two attempts. */
-export interface Backoff {
-  readonly sinceMs: number;
-  readonly runAtMs: number;
-}
+/** A delay begins when the record at `offset` is stored, and a backoff at `sinceMs`. */
+export type JobWait = { readonly runAtMs: number } & ({ readonly offset: number } | { readonly sinceMs: number });
 
-export type DueTime = (wait: DelayedJob | Backoff) => number;
+export type DueTime = (wait: JobWait) => number;
 
 /** The due times of each partition. */
 export type DueTimes = (topicId: string, partition: number) => DueTime;
