@@ -1,4 +1,5 @@
 /** The requests of an idempotent producer. */
+import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../kafka-protocol/messages/produce.ts';
@@ -10,6 +11,13 @@ export interface Identity {
   readonly producerEpoch: number;
 }
 
+export interface PartitionBatch {
+  readonly partition: number;
+  readonly bytes: Uint8Array;
+}
+
+export type ProduceResponse = DecodedResponseOf<typeof produceApi>;
+
 export const IDENTITY_REQUEST: ClientRequest<typeof initProducerIdApi> = {
   api: initProducerIdApi,
   body: { transactionalId: null, transactionTimeoutMs: 0 },
@@ -19,7 +27,7 @@ export const IDENTITY_REQUEST: ClientRequest<typeof initProducerIdApi> = {
 /** With a `topicId`, the batches cannot end up in a later topic of the same name. */
 export function produceRequest(
   topic: { readonly name: string; readonly topicId?: string },
-  batches: readonly { readonly partition: number; readonly bytes: Uint8Array }[],
+  batches: readonly PartitionBatch[],
   timeoutMs: number,
 ): ClientRequest<typeof produceApi> {
   const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));

@@ -1,5 +1,6 @@
 /** A worker from its start to its stop. It keeps a session with each leader that has its jobs or its locks. */
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { DISPOSE } from '../std/dispose.ts';
 import { entryOf } from '../std/entry-of.ts';
@@ -97,7 +98,13 @@ export class QueueWorker {
       newClient,
       wake,
       membership: new Membership(client, member),
-      routes: new Routes(newClient(), bootstrapOf(options), member),
+      routes: new Routes(newClient(), bootstrapOf(options), {
+        ...member,
+        onLearned: ({ name, errorCode }) => {
+          if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            report(new Error(`Topic ${name} does not exist. The worker waits for it`));
+        },
+      }),
       locksOf: (target) =>
         entryOf(this.#locks, `${target.topicId} ${target.partition}`, () => new PartitionLocks(target, this.#host)),
       run: (lock, record) => this.#run(lock, record),

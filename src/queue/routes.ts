@@ -91,8 +91,6 @@ export class Routes {
     const { errorCode, topicId, partitions } = topics[0]!;
     this.#servers = [...new Map([...this.#bootstrap, ...brokers].map((each) => [addressOf(each), each])).values()];
     if (errorCode === ErrorCode.NONE) this.#partitionCount = partitions.length;
-    else if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      report(new Error(`Topic ${topic} does not exist. The worker waits for it`));
     else if (!isRetriable(errorCode)) report(new RequestError(`Topic ${topic}`, errorCode));
     for (const { partitionIndex: partition, leaderId, leaderEpoch } of partitions) {
       const leader = brokers.find(({ nodeId }) => nodeId === leaderId);

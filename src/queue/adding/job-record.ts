@@ -14,6 +14,10 @@ export interface JobRecord extends OutgoingRecord {
   readonly runAtMs: number | undefined;
 }
 
+export function isDelayed({ runAtMs }: JobRecord): boolean {
+  return runAtMs !== undefined;
+}
+
 export interface AddTime {
   readonly wallMs: number;
   /** The time at which a `delayMs` starts. It is the wall clock, but stands still after a small step back. */

@@ -1,72 +1,94 @@
-/** Stores the jobs of one partition: it sends the batches of an outbox to the leader. */
+/** Stores records in one partition: it sends the batches of an outbox to the leader. Its host decides when. */
+
+import type { Compressor } from '../../client/compressor.ts';
 import { isConnectionRefused, TIMED_OUT } from '../../client/connection.ts';
-import { addressOf, isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
-import { sizeOf } from '../../client/outgoing-record.ts';
+import { addressOf, type Endpoint, isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
+import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from '../../client/partition-outbox.ts';
-import { IDENTITY_REQUEST, produceRequest } from '../../client/produce-requests.ts';
+import {
+  IDENTITY_REQUEST,
+  type Identity,
+  type PartitionBatch,
+  type ProduceResponse,
+} from '../../client/produce-requests.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
-import { hasCode } from '../permissions.ts';
-import type { AddOutcome } from '../queue.d.cts';
 import type { Route, Routes } from '../routes.ts';
-import type { AddCall } from './add-call.ts';
-import type { JobRecord } from './job-record.ts';
-import { readRules } from './topic-rules.ts';
 
-/** A broker reads a whole batch for each delayed job in it that becomes due. */
-const BATCH_BYTES = { immediate: 512 * 1024, delayed: 64 * 1024 };
-const ATTEMPT_MS = { first: 5000, max: 60_000 };
+export interface Stored {
+  readonly partition: number;
+  readonly offset: number;
+}
 
-export interface WriterHost {
+export type WriteOutcome = Stored | 'not-stored' | 'unknown';
+
+/** The records that a caller has passed together. They may go to several partitions. */
+export interface WriteCall<R> {
+  readonly records: readonly R[];
+  /** Its other records are then left out of new batches. */
+  readonly hasFailed: boolean;
+  settle(index: number, outcome: WriteOutcome, error?: Error): void;
+}
+
+export interface WriterHost<R> {
   readonly client: KafkaClient;
   readonly topic: string;
   readonly routes: Routes;
-  /** The topic's limit for a batch. */
-  readonly bytesMax: () => number;
-  readonly wake: () => void;
+  readonly compression?: Compressor;
+  /** The timeout of a request. It doubles each time that it expires. */
+  readonly attemptMs: { readonly first: number; readonly max: number };
+  /** What a leader must confirm before it gets certain records. */
+  readonly condition?: { appliesTo(record: R): boolean; confirm(leader: Endpoint): Promise<void> };
+  /** The limit for a batch that has this record, before compression. */
+  bytesMaxWith(record: R): number;
+  /** Sends one request, which may have the batches of other partitions too. */
+  produce(route: Route, batch: PartitionBatch, timeoutMs: number): Promise<ProduceResponse>;
+  /** Called whenever a request has ended. */
+  wake(): void;
 }
 
-interface WaitingJob {
-  readonly call: AddCall;
+interface Waiting<R> {
+  readonly call: WriteCall<R>;
   readonly index: number;
 }
 
-interface Batch extends OutboxBatch {
-  readonly partition: number;
-  readonly bytes: Uint8Array;
-  readonly hasDelays: boolean;
+interface Batch extends OutboxBatch, PartitionBatch {
+  readonly hasCondition: boolean;
 }
 
-export class PartitionWriter {
-  /** The ticks for which jobs have waited without progress. The owner counts them. */
+export class PartitionWriter<R extends OutgoingRecord> {
+  /** The ticks for which records have waited without progress. The owner counts them. */
   stalledTicks = 0;
   /** The latest failure since the last progress. */
   problem: Error | undefined;
   readonly name: string;
-  readonly #host: WriterHost;
+  readonly #host: WriterHost<R>;
   readonly #partition: number;
-  readonly #outbox = new PartitionOutbox<WaitingJob, Batch>({
+  readonly #outbox = new PartitionOutbox<Waiting<R>, Batch>({
     ownsEpoch: true,
-    pack: (jobs, header) => this.#pack(jobs, header),
+    pack: (entries, header) => this.#pack(entries, header),
     isAbandoned: ({ call }) => call.hasFailed,
-    fail: (job, outcome, error) => this.#settle(job, outcome, error),
+    fail: (entry, outcome, error) => this.#settle(entry, outcome, error),
   });
   /** The request whose response counts. */
   #request: { readonly route: Route } | undefined;
-  /** The route whose leader has confirmed that it obeys delays. */
+  /** The route whose leader has confirmed the host's condition. */
   #confirmed: Route | undefined;
-  #attemptMs = ATTEMPT_MS.first;
+  #attemptMs: number;
 
-  constructor(partition: number, host: WriterHost) {
+  /** Without an `identity`, it requests one. The partition must not have seen it before. */
+  constructor(partition: number, host: WriterHost<R>, identity?: Identity) {
     this.name = nameOf({ topic: host.topic, partition });
     this.#partition = partition;
     this.#host = host;
+    this.#attemptMs = host.attemptMs.first;
+    this.#outbox.identity = identity;
   }
 
-  get hasJobs(): boolean {
+  get hasRecords(): boolean {
     return !this.#outbox.isEmpty;
   }
 
@@ -74,23 +96,21 @@ export class PartitionWriter {
     return this.#request !== undefined;
   }
 
-  add(call: AddCall, index: number): void {
+  add(call: WriteCall<R>, index: number): void {
     this.#outbox.add({ call, index });
   }
 
   /** Sends the next request, unless one is under way to this leader. An earlier leader is not waited for. */
   advance(route: Route): void {
-    const { client, topic } = this.#host;
+    const { client, condition } = this.#host;
     if (this.#request && addressOf(this.#request.route.leader) === addressOf(route.leader)) return;
     this.#request = undefined;
     this.#outbox.review(client.clock.monotonicMs());
     if (this.#outbox.isEmpty) return;
     if (this.#outbox.identity === undefined) return this.#identify(route);
     const batch = this.#outbox.batch();
-    if (!batch.hasDelays || this.#confirmed === route) return this.#produce(route, batch);
-    this.#await(route, readRules(client, route.leader, topic), ({ delayProblem }) => {
-      // Another broker has said that the topic has delays, so either this one lags or the topic was replaced.
-      if (delayProblem !== undefined) throw new Error(delayProblem);
+    if (!batch.hasCondition || this.#confirmed === route) return this.#produce(route, batch);
+    this.#await(route, condition!.confirm(route.leader), () => {
       this.#confirmed = route;
     });
   }
@@ -113,42 +133,41 @@ export class PartitionWriter {
     });
   }
 
-  #pack(jobs: Iterable<WaitingJob>, header: BatchHeader): Batch {
-    const records: JobRecord[] = [];
-    const bytesMax = this.#host.bytesMax();
+  #pack(entries: Iterable<Waiting<R>>, header: BatchHeader): Batch {
+    const { compression, condition } = this.#host;
+    const records: R[] = [];
+    let bytesMax = Number.POSITIVE_INFINITY;
     let size = RECORD_BATCH_HEADER_BYTES;
-    let hasDelays = false;
-    for (const { call, index } of jobs) {
+    for (const { call, index } of entries) {
       const record = call.records[index]!;
-      const isDelayed: boolean = hasDelays || record.runAtMs !== undefined;
+      bytesMax = Math.min(bytesMax, this.#host.bytesMaxWith(record));
       size += sizeOf(record);
-      if (size > Math.min(bytesMax, isDelayed ? BATCH_BYTES.delayed : BATCH_BYTES.immediate) && records.length > 0)
-        break;
-      hasDelays = isDelayed;
+      if (size > bytesMax && records.length > 0) break;
       records.push(record);
     }
-    const [bytes, count] = [encodeRecordBatch(records, header), records.length];
-    return { partition: this.#partition, bytes, entryCount: count, recordCount: count, hasDelays, doubts: 0 };
+    const [bytes, count] = [encodeRecordBatch(records, { ...header, compression }), records.length];
+    const hasCondition = condition !== undefined && records.some(condition.appliesTo);
+    return { partition: this.#partition, bytes, entryCount: count, recordCount: count, hasCondition, doubts: 0 };
   }
 
   #produce(route: Route, batch: Batch): void {
-    const { client, topic } = this.#host;
-    const request = produceRequest({ name: topic, topicId: route.topicId }, [batch], this.#attemptMs);
     const send = async (): Promise<number> => {
       batch.doubts++;
       try {
-        const { responses } = await client.askOnce(route.leader, request, this.#attemptMs);
-        const { errorCode, errorMessage, baseOffset } = responses[0]!.partitionResponses[0]!;
-        expectNone(this.name, errorCode, errorMessage);
-        return baseOffset;
+        const { responses } = await this.#host.produce(route, batch, this.#attemptMs);
+        const own = responses[0]?.partitionResponses.find(({ index }) => index === this.#partition);
+        if (own === undefined) throw new Error(`The response of ${addressOf(route.leader)} omits ${this.name}`);
+        expectNone(this.name, own.errorCode, own.errorMessage);
+        return own.baseOffset;
       } catch (error) {
-        if (hasCode(error, ...NOT_STORED) || isConnectionRefused(error)) batch.doubts--;
+        if (error instanceof RequestError ? NOT_STORED.includes(error.code) : isConnectionRefused(error))
+          batch.doubts--;
         throw error;
       }
     };
     this.#await(route, send(), (baseOffset) => {
-      for (const [at, job] of this.#outbox.stored(client.clock.monotonicMs()).entries())
-        this.#settle(job, { partition: this.#partition, offset: baseOffset + at });
+      for (const [at, entry] of this.#outbox.stored(this.#host.client.clock.monotonicMs()).entries())
+        this.#settle(entry, { partition: this.#partition, offset: baseOffset + at });
     });
   }
 
@@ -166,14 +185,14 @@ export class PartitionWriter {
 
   #recover(route: Route, error: Error): void {
     this.problem = error;
-    if (error === TIMED_OUT) this.#attemptMs = Math.min(2 * this.#attemptMs, ATTEMPT_MS.max);
+    if (error === TIMED_OUT) this.#attemptMs = Math.min(2 * this.#attemptMs, this.#host.attemptMs.max);
     if (this.#outbox.recover(error instanceof RequestError ? error.code : ErrorCode.NETWORK_EXCEPTION, error)) return;
     if (error instanceof RequestError ? !isRetriable(error.code) : isFinalError(error)) this.failAll(error);
     else this.#host.routes.forget(route, addressOf(route.leader));
   }
 
-  #settle({ call, index }: WaitingJob, outcome: AddOutcome, error?: Error): void {
-    if (this.#outbox.isEmpty) this.#attemptMs = ATTEMPT_MS.first;
+  #settle({ call, index }: Waiting<R>, outcome: WriteOutcome, error?: Error): void {
+    if (this.#outbox.isEmpty) this.#attemptMs = this.#host.attemptMs.first;
     this.stalledTicks = 0;
     this.problem = undefined;
     call.settle(index, outcome, error);

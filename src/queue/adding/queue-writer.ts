@@ -3,6 +3,7 @@
  * From there on, no partition waits for another. A queue without jobs sends nothing.
  */
 import { addressOf, type KafkaClient } from '../../client/kafka-client.ts';
+import { produceRequest } from '../../client/produce-requests.ts';
 import { DISPOSE } from '../../std/dispose.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { TimerHandle } from '../../std/environment.ts';
@@ -10,13 +11,16 @@ import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from '..
 import { TICK_MS } from '../leader-link.ts';
 import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
-import { type AddTime, recordsOf } from './job-record.ts';
+import { type AddTime, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
 import { PartitionWriter, type WriterHost } from './partition-writer.ts';
 import { prepareTopic } from './prepare-topic.ts';
 import { TopicLayout } from './topic-layout.ts';
-import { problemOf, readRules, type TopicRules } from './topic-rules.ts';
+import { confirmDelays, problemOf, readRules, type TopicRules } from './topic-rules.ts';
 
 const DEFAULTS = { timeoutMs: 30_000, maxBufferBytes: 256 * 2 ** 20 };
+/** A broker reads a whole batch for each delayed job in it that becomes due. */
+const BATCH_BYTES = { immediate: 512 * 1024, delayed: 64 * 1024 };
+const ATTEMPT_MS = { first: 5000, max: 60_000 };
 /**
  * After the wall clock has stepped back by up to this much, delays still start at its earlier reading, so that jobs with
  * equal delays keep their order. A larger step is taken for the correction of a wrong clock, and is followed.
@@ -39,8 +43,8 @@ export class QueueWriter {
   /** The client for metadata and configs. It has its own connections, so that its requests do not wait for batches. */
   readonly #lookups: KafkaClient;
   readonly #layout: TopicLayout;
-  readonly #host: WriterHost;
-  readonly #writers = new Map<number, PartitionWriter>();
+  readonly #host: WriterHost<JobRecord>;
+  readonly #writers = new Map<number, PartitionWriter<JobRecord>>();
   /** The calls that have not ended, in order. */
   readonly #calls = new Set<AddCall>();
   /** The latest calls, whose jobs have not been handed to the partitions yet. */
@@ -93,11 +97,17 @@ export class QueueWriter {
     this.#bufferBytesMax = options.maxBufferBytes ?? DEFAULTS.maxBufferBytes;
     this.#lookups = newClient();
     this.#layout = new TopicLayout(this.#lookups, { topic, bootstrap: bootstrapOf(options), firstTurn, wake });
+    const client = newClient();
     this.#host = {
-      client: newClient(),
+      client,
       topic,
       routes: this.#layout.routes,
-      bytesMax: () => this.#rules!.bytesMax,
+      attemptMs: ATTEMPT_MS,
+      condition: { appliesTo: isDelayed, confirm: (leader) => confirmDelays(client, leader, topic) },
+      bytesMaxWith: (record) =>
+        Math.min(this.#rules!.bytesMax, BATCH_BYTES[isDelayed(record) ? 'delayed' : 'immediate']),
+      produce: ({ leader, topicId }, batch, timeoutMs) =>
+        client.askOnce(leader, produceRequest({ name: topic, topicId }, [batch], timeoutMs), timeoutMs),
       wake,
     };
   }
@@ -182,7 +192,7 @@ export class QueueWriter {
     if (this.#layout.isFresh) this.#place();
     let mayHaveMoved = this.#unplacedTicks >= LATE_TICKS;
     for (const [partition, writer] of this.#writers) {
-      if (!writer.hasJobs) continue;
+      if (!writer.hasRecords) continue;
       const route = this.#layout.routeOf(partition);
       if (route !== undefined) writer.advance(route);
       mayHaveMoved ||= route === undefined || writer.stalledTicks >= LATE_TICKS;
@@ -199,7 +209,7 @@ export class QueueWriter {
       return new Error(`${subject} was unavailable for timeoutMs=${this.#timeoutMs}: ${reason}`, { cause });
     };
     for (const writer of this.#writers.values()) {
-      if (writer.hasJobs && writer.stalledTicks++ >= ticksMax)
+      if (writer.hasRecords && writer.stalledTicks++ >= ticksMax)
         writer.failAll(timeout(`Partition ${writer.name}`, writer.problem));
     }
     if (this.#unplaced.length > 0 && this.#unplacedTicks++ >= ticksMax) {

@@ -34,6 +34,12 @@ export async function readRules(client: KafkaClient, broker: Endpoint, topic: st
   };
 }
 
+/** Another broker has said that the topic has delays. If this one disagrees, it lags or the topic was replaced. */
+export async function confirmDelays(client: KafkaClient, leader: Endpoint, topic: string): Promise<void> {
+  const { delayProblem } = await readRules(client, leader, topic);
+  if (delayProblem !== undefined) throw new Error(delayProblem);
+}
+
 export function problemOf(
   records: readonly JobRecord[],
   rules: TopicRules,
