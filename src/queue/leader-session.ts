@@ -4,6 +4,7 @@
  */
 import { addressOf, type Endpoint, isFinalError } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
+import type { Routes, Target } from '../client/routes.ts';
 import type { DecodedResponseOf, EncodableRequestOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import {
@@ -22,7 +23,6 @@ import { RENEWAL_MS_MAX, renewalIntervalMs } from './lock-times.ts';
 import type { Membership } from './membership.ts';
 import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
-import type { Routes, Target } from './routes.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;
 const REJECTED_PAUSE_MS = 1000;

@@ -1,5 +1,6 @@
 /** The records of one partition that the worker has acquired, until their acknowledgements are confirmed. */
 import { RequestError } from '../client/request-error.ts';
+import type { Target } from '../client/routes.ts';
 import { Codec, canDecompress } from '../kafka-protocol/compression.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { ACKNOWLEDGE_TYPE, type Failure, type LockedRange } from '../kafka-protocol/messages/share-fetch.ts';
@@ -10,7 +11,6 @@ import { counted } from '../std/counted.ts';
 import { messageOf } from '../std/message-of.ts';
 import { deliveredTimes, type Grant, type LockTimes, renewedTimes } from './lock-times.ts';
 import type { Member } from './membership.ts';
-import type { Target } from './routes.ts';
 
 /** Kafka sends the whole batch again with each of its records, so two stay decoded: one for new jobs, and one for retries. */
 const CACHED_BATCHES = 2;

@@ -1,5 +1,6 @@
 /** A worker from its start to its stop. It keeps a session with each leader that has its jobs or its locks. */
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { Routes } from '../client/routes.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { DISPOSE } from '../std/dispose.ts';
@@ -16,7 +17,6 @@ import { needs } from './permissions.ts';
 import { type GroupRules, QueueSetup } from './prepare-queue.ts';
 import type { Handler, Job, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
 import { type Print, Reporter } from './reporter.ts';
-import { Routes } from './routes.ts';
 import { TopicWarnings } from './topic-warnings.ts';
 
 /** A worker counts as disconnected after this many ticks without a leader, which is longer than a failover. */

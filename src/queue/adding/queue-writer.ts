@@ -3,6 +3,7 @@
  * From there on, no partition waits for another. A queue without jobs sends nothing.
  */
 import { addressOf, type KafkaClient } from '../../client/kafka-client.ts';
+import { PartitionWriter, type WriterHost } from '../../client/partition-writer.ts';
 import { produceRequest } from '../../client/produce-requests.ts';
 import { DISPOSE } from '../../std/dispose.ts';
 import { entryOf } from '../../std/entry-of.ts';
@@ -12,7 +13,6 @@ import { TICK_MS } from '../leader-link.ts';
 import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
 import { type AddTime, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
-import { PartitionWriter, type WriterHost } from './partition-writer.ts';
 import { prepareTopic } from './prepare-topic.ts';
 import { TopicLayout } from './topic-layout.ts';
 import { confirmDelays, problemOf, readRules, type TopicRules } from './topic-rules.ts';

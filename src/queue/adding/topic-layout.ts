@@ -1,8 +1,8 @@
 /** The id, the partitions and the leaders of a queue's topic, while it grows or is deleted and created again. */
 import { addressOf, type Endpoint, type KafkaClient, type Metadata } from '../../client/kafka-client.ts';
 import { partitionForKey } from '../../client/partition-for-key.ts';
+import { type Route, Routes } from '../../client/routes.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { type Route, Routes } from '../routes.ts';
 
 const AGE_MS = { refreshed: 3000, max: 10_000 };
 

@@ -1,22 +1,17 @@
 /** Stores records in one partition: it sends the batches of an outbox to the leader. Its host decides when. */
 
-import type { Compressor } from '../../client/compressor.ts';
-import { isConnectionRefused, TIMED_OUT } from '../../client/connection.ts';
-import { addressOf, type Endpoint, isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
-import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
-import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from '../../client/partition-outbox.ts';
-import {
-  IDENTITY_REQUEST,
-  type Identity,
-  type PartitionBatch,
-  type ProduceResponse,
-} from '../../client/produce-requests.ts';
-import { expectNone, RequestError } from '../../client/request-error.ts';
-import { nameOf } from '../../client/topic-partition.ts';
-import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';
-import { RECORD_BATCH_HEADER_BYTES } from '../../kafka-protocol/record-batch.ts';
-import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
-import type { Route, Routes } from '../routes.ts';
+import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch } from '../kafka-protocol/records.ts';
+import type { Compressor } from './compressor.ts';
+import { isConnectionRefused, TIMED_OUT } from './connection.ts';
+import { addressOf, type Endpoint, isFinalError, type KafkaClient } from './kafka-client.ts';
+import { type OutgoingRecord, sizeOf } from './outgoing-record.ts';
+import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from './partition-outbox.ts';
+import { IDENTITY_REQUEST, type Identity, type PartitionBatch, type ProduceResponse } from './produce-requests.ts';
+import { expectNone, RequestError } from './request-error.ts';
+import type { Route, Routes } from './routes.ts';
+import { nameOf } from './topic-partition.ts';
 
 export interface Stored {
   readonly partition: number;

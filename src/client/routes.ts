@@ -2,11 +2,12 @@
  * The leaders of the topic's partitions. Brokers are asked in turn without waiting for each other, because one may be
  * silent. One may also be cut off and out of date, so a route that works gives way only to a higher leader epoch.
  */
-import { addressOf, type Endpoint, isFinalError, type KafkaClient, type Metadata } from '../client/kafka-client.ts';
-import { RequestError } from '../client/request-error.ts';
+
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { groupBy } from '../std/group-by.ts';
+import { addressOf, type Endpoint, isFinalError, type KafkaClient, type Metadata } from './kafka-client.ts';
+import { RequestError } from './request-error.ts';
 
 const REFRESH_MS = { urgent: 200, usual: 3000 };
 const TIMEOUT_MS = 2000;
