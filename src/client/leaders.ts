@@ -8,35 +8,20 @@ export interface Leader extends Endpoint {
   readonly nodeId: number;
 }
 
-/** After a longer pause, a lookup costs less than waiting for a leader that has gone silent meanwhile. */
-const REUSE_WITHIN_MS = 1_000;
-
-/** The last lookup of each client's {@link askLeaders}, and when its leaders last responded without an error. */
-const lastLookups = new WeakMap<KafkaClient, Lookup>();
-
-interface Lookup {
-  readonly metadata: Metadata;
-  confirmedMs: number;
-}
-
 /** How long to wait for a leader before checking whether leadership has moved. */
 export function attemptMs(client: KafkaClient): number {
   return client.timeoutMs / 3;
 }
 
-/** Results are in the order of `partitions`. `isRefusal` tells which errors are final. */
+/** Results are in the order of `partitions`. `isFinalError` tells which errors are final. */
 export async function findLeaders(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<(Leader | Error)[]> {
-  return leadersIn(await metadataOf(client, partitions), partitions);
+  return leadersIn(await client.metadata([...new Set(partitions.map(({ topic }) => topic))]), partitions);
 }
 
-function metadataOf(client: KafkaClient, partitions: readonly TopicPartition[]): Promise<Metadata> {
-  return client.metadata([...new Set(partitions.map(({ topic }) => topic))]);
-}
-
-function leadersIn(metadata: Metadata, partitions: readonly TopicPartition[]): (Leader | Error)[] {
+export function leadersIn(metadata: Metadata, partitions: readonly TopicPartition[]): (Leader | Error)[] {
   const brokers = new Map(metadata.brokers.map((broker) => [broker.nodeId, broker]));
   const topics = new Map(
     metadata.topics.map((topic) => [
@@ -63,15 +48,13 @@ export interface LeaderRequest<P, Answer> {
   /** Sends one request. The results are keyed by `nameOf`. */
   ask(leader: Leader, share: readonly P[], timeoutMs: number): Promise<ReadonlyMap<string, Answer | Error>>;
   readonly timeoutMs?: number | undefined;
-  /** For a stream of requests: while the leaders keep responding, they are not looked up again. */
-  readonly reusesLeaders?: boolean;
 }
 
 /** Retries until each partition has a result or a final error, or the timeout expires. Keeps the input order. */
 export async function askLeaders<P extends TopicPartition, Answer>(
   client: KafkaClient,
   partitions: readonly P[],
-  { ask, timeoutMs = client.timeoutMs, reusesLeaders = false }: LeaderRequest<P, Answer>,
+  { ask, timeoutMs = client.timeoutMs }: LeaderRequest<P, Answer>,
 ): Promise<(Answer | Error)[]> {
   const deadlineMs = client.clock.monotonicMs() + timeoutMs;
   const outcomes = new Map<P, Answer | Error>();
@@ -82,32 +65,17 @@ export async function askLeaders<P extends TopicPartition, Answer>(
       outcomes.set(each, answer ?? new Error(`The response of broker ${leader.nodeId} omits ${nameOf(each)}`));
     }
   };
-  let reused = reusesLeaders ? recentLookup(client, partitions) : undefined;
-  for (let open = partitions; open.length > 0; reused = undefined) {
-    const lookup = reused ?? { metadata: await metadataOf(client, open), confirmedMs: client.clock.monotonicMs() };
-    if (reusesLeaders) lastLookups.set(client, lookup);
+  for (let open = partitions; open.length > 0; ) {
     const shares = new Map<Leader, P[]>();
-    for (const [index, leader] of leadersIn(lookup.metadata, open).entries()) {
+    for (const [index, leader] of (await findLeaders(client, open)).entries()) {
       if (leader instanceof Error) outcomes.set(open[index]!, leader);
       else if (shares.has(leader)) shares.get(leader)!.push(open[index]!);
       else shares.set(leader, [open[index]!]);
     }
     await Promise.all([...shares].map(askShare));
     open = open.filter((each) => outcomes.get(each) instanceof Error && !isFinalError(outcomes.get(each)));
-    if (open.length === 0) lookup.confirmedMs = client.clock.monotonicMs();
     if (open.length === 0 || client.clock.monotonicMs() >= deadlineMs) break;
-    if (reused === undefined) await client.pause();
+    await client.pause();
   }
   return partitions.map((each) => outcomes.get(each)!);
-}
-
-/** Makes the client's next request look its leaders up. */
-export function forgetLeaders(client: KafkaClient): void {
-  lastLookups.delete(client);
-}
-
-function recentLookup(client: KafkaClient, partitions: readonly TopicPartition[]): Lookup | undefined {
-  const lookup = lastLookups.get(client);
-  if (lookup === undefined || client.clock.monotonicMs() - lookup.confirmedMs > REUSE_WITHIN_MS) return undefined;
-  return leadersIn(lookup.metadata, partitions).some((leader) => leader instanceof Error) ? undefined : lookup;
 }

@@ -60,8 +60,8 @@ export class PartitionWriter<R extends OutgoingRecord> {
   /** The latest failure since the last progress. */
   problem: Error | undefined;
   readonly name: string;
+  readonly partition: number;
   readonly #host: WriterHost<R>;
-  readonly #partition: number;
   readonly #outbox = new PartitionOutbox<Waiting<R>, Batch>({
     ownsEpoch: true,
     pack: (entries, header) => this.#pack(entries, header),
@@ -77,7 +77,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
   /** Without an `identity`, it requests one. The partition must not have seen it before. */
   constructor(partition: number, host: WriterHost<R>, identity?: Identity) {
     this.name = nameOf({ topic: host.topic, partition });
-    this.#partition = partition;
+    this.partition = partition;
     this.#host = host;
     this.#attemptMs = host.attemptMs.first;
     this.#outbox.identity = identity;
@@ -142,7 +142,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
     }
     const [bytes, count] = [encodeRecordBatch(records, { ...header, compression }), records.length];
     const hasCondition = condition !== undefined && records.some(condition.appliesTo);
-    return { partition: this.#partition, bytes, entryCount: count, recordCount: count, hasCondition, doubts: 0 };
+    return { partition: this.partition, bytes, entryCount: count, recordCount: count, hasCondition, doubts: 0 };
   }
 
   #produce(route: Route, batch: Batch): void {
@@ -150,7 +150,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
       batch.doubts++;
       try {
         const { responses } = await this.#host.produce(route, batch, this.#attemptMs);
-        const own = responses[0]?.partitionResponses.find(({ index }) => index === this.#partition);
+        const own = responses[0]?.partitionResponses.find(({ index }) => index === this.partition);
         if (own === undefined) throw new Error(`The response of ${addressOf(route.leader)} omits ${this.name}`);
         expectNone(this.name, own.errorCode, own.errorMessage);
         return own.baseOffset;
@@ -162,7 +162,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
     };
     this.#await(route, send(), (baseOffset) => {
       for (const [at, entry] of this.#outbox.stored(this.#host.client.clock.monotonicMs()).entries())
-        this.#settle(entry, { partition: this.#partition, offset: baseOffset + at });
+        this.#settle(entry, { partition: this.partition, offset: baseOffset + at });
     });
   }
 

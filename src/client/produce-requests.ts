@@ -4,7 +4,6 @@ import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../kafka-protocol/messages/produce.ts';
 import type { ClientRequest } from './kafka-client.ts';
-import { RequestError } from './request-error.ts';
 
 export interface Identity {
   readonly producerId: number;
@@ -40,7 +39,3 @@ export function sequenceAfter(baseSequence: number, records: number): number {
 }
 
 export const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
-
-export function isTooLarge(error: Error): boolean {
-  return error instanceof RequestError && TOO_LARGE.includes(error.code);
-}

@@ -1,44 +1,79 @@
 /**
- * An idempotent producer for one topic. Each partition has one batch in flight, which is retried byte for byte until a
- * leader responds, so records are stored once and in order.
+ * An idempotent producer for one topic, for callers that await each send. It runs its partition writers in rounds of one
+ * batch each, so it needs no timer and no `close`. The batches for one leader share a request.
  */
 
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../kafka-protocol/records.ts';
+import { entryOf } from '../std/entry-of.ts';
 import { type Compressor, compressorOf } from './compressor.ts';
-import type { KafkaClient } from './kafka-client.ts';
-import { askLeaders, errorOf, type Leader } from './leaders.ts';
+import { addressOf, isFinalError, type KafkaClient } from './kafka-client.ts';
+import { attemptMs, leadersIn } from './leaders.ts';
 import { type OutgoingRecord, sizeOf } from './outgoing-record.ts';
 import { partitionForKey } from './partition-for-key.ts';
-import { IDENTITY_REQUEST, type Identity, isTooLarge, produceRequest, sequenceAfter } from './produce-requests.ts';
-import { expectNone } from './request-error.ts';
-import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './topic-partition.ts';
-
-export interface Stored {
-  readonly partition: number;
-  readonly offset: number;
-}
-
-interface Batch extends TopicPartition {
-  /** The indexes of its records in the argument of `send`. */
-  readonly indexes: readonly number[];
-  readonly bytes: Uint8Array;
-}
+import {
+  PartitionWriter,
+  type Stored,
+  type WriteCall,
+  type WriteOutcome,
+  type WriterHost,
+} from './partition-writer.ts';
+import {
+  IDENTITY_REQUEST,
+  type Identity,
+  type PartitionBatch,
+  type ProduceResponse,
+  produceRequest,
+} from './produce-requests.ts';
+import { expectNone, RequestError } from './request-error.ts';
+import { type Route, Routes } from './routes.ts';
+import { noSuchPartition, partitionsOf } from './topic-partition.ts';
 
 /** Below the default of `max.message.bytes`. */
 const BATCH_BYTES = 1_000_000;
+/** After a longer pause, a lookup costs less than waiting for a leader that has gone silent meanwhile. */
+const REUSE_WITHIN_MS = 1_000;
+/** A writer would go on to store the records before the invalid one, and every repeat of a command would duplicate them. */
+const INVALID: readonly number[] = [ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP];
+
+type Writer = PartitionWriter<OutgoingRecord>;
+
+interface SharedRequest {
+  readonly batches: PartitionBatch[];
+  readonly response: Promise<ProduceResponse>;
+}
+
+class SendCall implements WriteCall<OutgoingRecord> {
+  readonly records: readonly OutgoingRecord[];
+  readonly stored: Stored[];
+  error: Error | undefined;
+
+  constructor(records: readonly OutgoingRecord[]) {
+    this.records = records;
+    this.stored = new Array(records.length);
+  }
+
+  get hasFailed(): boolean {
+    return this.error !== undefined;
+  }
+
+  settle(index: number, outcome: WriteOutcome, error?: Error): void {
+    if (typeof outcome === 'object') this.stored[index] = outcome;
+    else this.error ??= error;
+  }
+}
 
 export class Producer {
-  readonly #client: KafkaClient;
-  readonly #topic: string;
-  readonly #identity: Identity;
-  readonly #compression: Compressor;
-  /** The next sequence number of each partition. */
-  readonly #sequences: number[];
+  readonly #host: WriterHost<OutgoingRecord>;
+  /** By partition. */
+  readonly #writers: readonly Writer[];
+  /** The requests that are not sent yet, by leader and topic id. */
+  readonly #requests = new Map<string, SharedRequest>();
   #keylessPartition: number;
-  #batchBytes = BATCH_BYTES;
+  #storedMs = Number.NEGATIVE_INFINITY;
   #last: Promise<unknown> = Promise.resolve();
+  #onResponse: (() => void) | undefined;
 
   private constructor(
     client: KafkaClient,
@@ -47,11 +82,21 @@ export class Producer {
     identity: Identity,
     compression: Compressor,
   ) {
-    this.#client = client;
-    this.#topic = topic;
-    this.#identity = identity;
-    this.#compression = compression;
-    this.#sequences = new Array<number>(partitions).fill(0);
+    this.#host = {
+      client,
+      topic,
+      compression,
+      // `#lookUp` supplies the metadata, and throws its errors.
+      routes: new Routes(client, [], { topic, report() {} }),
+      attemptMs: { first: attemptMs(client), max: attemptMs(client) },
+      bytesMaxWith: () => RECORD_BATCH_HEADER_BYTES + BATCH_BYTES,
+      produce: (...request) => this.#produce(...request),
+      wake: () => this.#onResponse?.(),
+    };
+    this.#writers = Array.from(
+      { length: partitions },
+      (_, partition) => new PartitionWriter(partition, this.#host, identity),
+    );
     this.#keylessPartition = identity.producerId % partitions;
   }
 
@@ -64,84 +109,109 @@ export class Producer {
 
   /** Whether a batch of this record alone has at most `bytesMax` bytes. */
   fits(record: OutgoingRecord, bytesMax: number): boolean {
-    return fitsAlone(record, bytesMax, this.#compression);
+    return fitsAlone(record, bytesMax, this.#host.compression);
   }
 
   /** Resolves when all records are acknowledged. After a failure any of them may be stored, and later calls fail. */
   send(records: readonly OutgoingRecord[]): Promise<Stored[]> {
-    const sent = this.#last.then(() => this.#send(records));
+    const sent = this.#last.then(() => this.#send(new SendCall(records)));
     this.#last = sent;
     return sent;
   }
 
-  async #send(records: readonly OutgoingRecord[]): Promise<Stored[]> {
-    const waiting = this.#distribute(records);
-    const stored = new Array<Stored>(records.length);
-    while (waiting.size > 0) {
-      const batches = [...waiting].map(([partition, indexes]) => this.#nextBatch(records, partition, indexes));
-      const outcomes = await askLeaders(this.#client, batches, {
-        ask: (...request) => this.#produce(...request),
-        reusesLeaders: true,
-      });
-      for (const [at, { partition, indexes, bytes }] of batches.entries()) {
-        const outcome = outcomes[at]!;
-        if (outcome instanceof Error) {
-          if (!isTooLarge(outcome) || indexes.length === 1) throw outcome;
-          this.#batchBytes = Math.min(this.#batchBytes, bytes.length / 2);
-          continue;
-        }
-        for (const [delta, index] of indexes.entries()) stored[index] = { partition, offset: outcome + delta };
-        this.#sequences[partition] = sequenceAfter(this.#sequences[partition]!, indexes.length);
-        const rest = waiting.get(partition)!.slice(indexes.length);
-        if (rest.length > 0) waiting.set(partition, rest);
-        else waiting.delete(partition);
-      }
-    }
-    return stored;
+  /** Makes the next send look its leaders up. */
+  forgetLeaders(): void {
+    this.#host.routes.clear();
   }
 
-  #distribute(records: readonly OutgoingRecord[]): Map<number, number[]> {
-    const count = this.#sequences.length;
+  async #send(call: SendCall): Promise<Stored[]> {
+    const { clock } = this.#host.client;
+    if (clock.monotonicMs() - this.#storedMs > REUSE_WITHIN_MS) this.forgetLeaders();
+    for (let open = this.#distribute(call); open.length > 0; open = open.filter(({ hasRecords }) => hasRecords)) {
+      await this.#runRound(open, call);
+      this.#storedMs = clock.monotonicMs();
+    }
+    return call.stored;
+  }
+
+  /** Returns the writers that have got records. */
+  #distribute(call: SendCall): Writer[] {
+    const count = this.#writers.length;
+    const used = new Set<Writer>();
     this.#keylessPartition = (this.#keylessPartition + 1) % count;
-    const indexes = new Map<number, number[]>();
-    for (const [index, record] of records.entries()) {
+    for (const [index, record] of call.records.entries()) {
       const partition = record.partition ?? (record.key ? partitionForKey(record.key, count) : this.#keylessPartition);
-      if (!(partition in this.#sequences)) throw noSuchPartition({ topic: this.#topic, partition }, count);
-      if (!indexes.has(partition)) indexes.set(partition, []);
-      indexes.get(partition)!.push(index);
+      const writer = this.#writers[partition];
+      if (writer === undefined) throw noSuchPartition({ topic: this.#host.topic, partition }, count);
+      writer.add(call, index);
+      used.add(writer);
     }
-    return indexes;
+    return [...used];
   }
 
-  #nextBatch(records: readonly OutgoingRecord[], partition: number, waiting: readonly number[]): Batch {
-    const indexes: number[] = [];
-    let size = 0;
-    for (const index of waiting) {
-      size += sizeOf(records[index]!);
-      if (size > this.#batchBytes && indexes.length > 0) break;
-      indexes.push(index);
+  /** Retries until each writer has stored a batch, or the client's timeout expires. */
+  async #runRound(writers: readonly Writer[], call: SendCall): Promise<void> {
+    const { client, routes } = this.#host;
+    const deadlineMs = client.clock.monotonicMs() + client.timeoutMs;
+    const lacksRoute = ({ partition }: Writer): boolean => routes.of(partition) === undefined;
+    for (let open = writers; open.length > 0; ) {
+      const looksUp = open.some(lacksRoute);
+      if (looksUp) await this.#lookUp(open);
+      await this.#attempt(open);
+      if (call.error !== undefined) throw call.error;
+      open = open.filter(({ problem }) => problem !== undefined);
+      for (const { problem } of open)
+        if (problem instanceof RequestError && INVALID.includes(problem.code)) throw problem;
+      // A writer keeps its route if it has dealt with the error, for example by splitting the batch.
+      const problem = open.find(lacksRoute)?.problem;
+      if (problem === undefined) continue;
+      // To callers, a RequestError means that a retry cannot help.
+      if (client.clock.monotonicMs() >= deadlineMs) throw isFinalError(problem) ? new Error(problem.message) : problem;
+      if (looksUp) await client.pause();
     }
-    const taken = indexes.map((index) => records[index]!);
-    const bytes = encodeRecordBatch(taken, {
-      ...this.#identity,
-      baseSequence: this.#sequences[partition],
-      compression: this.#compression,
-    });
-    return { topic: this.#topic, partition, indexes, bytes };
   }
 
-  async #produce(leader: Leader, batches: readonly Batch[], timeoutMs: number): Promise<Map<string, number | Error>> {
-    const request = produceRequest({ name: this.#topic }, batches, timeoutMs);
-    const { responses } = await this.#client.askOnce(leader, request, timeoutMs);
-    return new Map(
-      responses[0]?.partitionResponses.map(({ index, errorCode, errorMessage, baseOffset }) => {
-        const answered = { topic: this.#topic, partition: index };
-        return [
-          nameOf(answered),
-          errorCode === ErrorCode.NONE ? baseOffset : errorOf(answered, errorCode, errorMessage),
-        ];
-      }),
+  async #lookUp(writers: readonly Writer[]): Promise<void> {
+    const { client, topic, routes } = this.#host;
+    const metadata = await client.metadata([topic]);
+    routes.learn(metadata);
+    const leaders = leadersIn(
+      metadata,
+      writers.map(({ partition }) => ({ topic, partition })),
     );
+    for (const [at, leader] of leaders.entries()) {
+      if (isFinalError(leader)) throw leader;
+      if (leader instanceof Error) writers[at]!.problem = leader;
+    }
+  }
+
+  /** Each writer that has a route sends one request. Resolves when all have ended. */
+  async #attempt(writers: readonly Writer[]): Promise<void> {
+    for (const writer of writers) {
+      const route = this.#host.routes.of(writer.partition);
+      if (route !== undefined) writer.advance(route);
+    }
+    while (writers.some(({ hasRequest }) => hasRequest)) {
+      await new Promise<void>((resolve) => {
+        this.#onResponse = resolve;
+      });
+    }
+  }
+
+  /** Kafka handles the requests of a connection one by one, so a request for each partition would be slow. */
+  #produce({ leader, topicId }: Route, batch: PartitionBatch, timeoutMs: number): Promise<ProduceResponse> {
+    const { client, topic } = this.#host;
+    const key = `${addressOf(leader)} ${topicId}`;
+    const request = entryOf(this.#requests, key, (): SharedRequest => {
+      const batches: PartitionBatch[] = [];
+      const response = Promise.resolve().then(() => {
+        this.#requests.delete(key);
+        return client.askOnce(leader, produceRequest({ name: topic, topicId }, batches, timeoutMs), timeoutMs);
+      });
+      return { batches, response };
+    });
+    request.batches.push(batch);
+    return request.response;
   }
 }
 

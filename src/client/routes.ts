@@ -71,6 +71,11 @@ export class Routes {
     this.#byLeader = undefined;
   }
 
+  clear(): void {
+    this.#routes.clear();
+    this.#byLeader = undefined;
+  }
+
   refreshIfDue(mayHaveMoved: boolean): void {
     const nowMs = this.#client.clock.monotonicMs();
     const isUrgent = mayHaveMoved || this.#routes.size < this.#partitionCount;

@@ -1,4 +1,4 @@
-import type { Stored } from '../../client/producer.ts';
+import type { Stored } from '../../client/partition-writer.ts';
 import { counted } from '../../std/counted.ts';
 import type { Numbered } from './input/map-lines.ts';
 

@@ -1,7 +1,6 @@
 import type { NewTopic } from '../../broker/cluster/controller/change-requests.ts';
 import type { TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
-import { forgetLeaders } from '../../client/leaders.ts';
 import type { OutgoingRecord } from '../../client/outgoing-record.ts';
 import { Producer } from '../../client/producer.ts';
 import { expectNone } from '../../client/request-error.ts';
@@ -107,8 +106,6 @@ export class TestTopics {
   }
 
   async #producerOf(topic: string): Promise<Producer> {
-    // The test may have frozen a leader a moment ago.
-    forgetLeaders(this.#client);
     // As for any producer, this creates a missing topic if auto.create.topics.enable allows it.
     const body = { topics: [{ name: topic }], allowAutoTopicCreation: true };
     const lookUp = async (): Promise<Metadata['topics'][number]> =>
@@ -120,6 +117,8 @@ export class TestTopics {
     const known = this.#producers.get(topic);
     const producer = known?.shape === shape ? known.producer : await Producer.open(this.#client, topic);
     this.#producers.set(topic, { shape, producer });
+    // The test may have frozen a leader a moment ago.
+    producer.forgetLeaders();
     return producer;
   }
 }
