@@ -1,6 +1,7 @@
-/** `npm run interfaces`: adds new names to released.json. It never removes one. */
+/** `npm run interfaces`: adds new names to released.json, and records the types of a new version. It removes nothing. */
 import { writeFileSync } from 'node:fs';
 import { listInterfaces, namesMissingIn, RELEASED, RELEASED_FILE } from './interfaces.ts';
+import { recordTypes } from './released-types.ts';
 
 const now = await listInterfaces();
 const lists = Object.keys({ ...RELEASED, ...now })
@@ -8,4 +9,6 @@ const lists = Object.keys({ ...RELEASED, ...now })
   .map((list) => [list, [...new Set([...(RELEASED[list] ?? []), ...(now[list] ?? [])])].sort()]);
 writeFileSync(RELEASED_FILE, `${JSON.stringify(Object.fromEntries(lists), null, 2)}\n`);
 for (const name of namesMissingIn(RELEASED, now)) process.stdout.write(`Added ${name}\n`);
+const version = recordTypes();
+if (version !== undefined) process.stdout.write(`Recorded the types of ${version}\n`);
 process.exit();
