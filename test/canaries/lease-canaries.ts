@@ -90,7 +90,7 @@ export const LEASE_CANARIES: readonly Canary[] = [
     name: 'signal-never-fires',
     bug: 'A handler of an ordered job is not told that its attempt has ended',
     harness: 'cluster',
-    requires: ['queues'],
+    requires: ['worker', 'keyOrder'],
     isFocused: true,
     file: 'src/queue/job-runner.ts',
     find: 'lock.controller.abort(error);',
