@@ -103,8 +103,8 @@ export const SCHEDULER_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'dueJobsTakeTurns',
     file: `${CORE}/ready-jobs.ts`,
-    find: 'this.#turn = TURNS[origin][1]!;',
-    replace: '',
+    find: 'this.#turns.at(-1) !== origin',
+    replace: 'false',
   },
   {
     name: 'due-jobs-fill-the-heap',

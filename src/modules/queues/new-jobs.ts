@@ -25,7 +25,7 @@ export interface NewJobs {
   readonly queues: readonly ReadyQueue[];
   /** This leader has touched no record from here on. */
   readonly nextOffset: number;
-  /** The oldest job that waits for its key, or has never been in a block and waits for a member. */
+  /** The oldest job that waits for its key, or has no delay and waits for a member. */
   readonly backlogOffset: number;
   /** Configs have changed that were fixed at the start. */
   readonly isOutdated: boolean;

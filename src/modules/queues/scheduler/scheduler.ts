@@ -12,7 +12,7 @@ import type { ShareProposer } from '../share-proposer.ts';
 import { SweepTimer } from '../sweep-timer.ts';
 import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
-import type { JobsRead, Origin, SchedulerEffect, SchedulerEvent, Situation } from './core/types.ts';
+import { type JobsRead, ORIGINS, type Origin, type SchedulerEffect, type SchedulerEvent, type Situation } from './core/types.ts';
 import { JobReader, type ReadStall, ReadsEndedError, type SchedulerMode } from './job-reader.ts';
 
 const WINDOWS = 64;
@@ -37,7 +37,7 @@ export class Scheduler implements NewJobs {
   readonly #owner: SchedulerOwner;
   readonly #core: SchedulerCore;
   readonly #reader: JobReader;
-  /** Each has its own windows, because the two are at different places in the log. */
+  /** Each has its own windows, because they are at different places in the log. */
   readonly #queues: Readonly<Record<Origin, ReadyQueue>>;
   readonly #timer: SweepTimer;
   #deletedTo: number;
@@ -61,7 +61,7 @@ export class Scheduler implements NewJobs {
       },
     );
     this.#reader = new JobReader(host, this.mode);
-    this.#queues = { log: this.#createQueue('log'), block: this.#createQueue('block') };
+    this.#queues = { block: this.#createQueue('block'), log: this.#createQueue('log'), immediate: this.#createQueue('immediate') };
     this.#timer = new SweepTimer(host, () => owner.review());
     this.#deletedTo = log.logStartOffset;
   }
@@ -88,9 +88,9 @@ export class Scheduler implements NewJobs {
     return this.#oldestWith(this.#core.ready.blocked.first);
   }
 
-  /** The oldest job that has not started, and has never been in a block. */
+  /** The oldest job without a delay that has not started. */
   get oldestImmediateOffset(): number {
-    return this.#oldestWith(this.#core.ready.blocked.all.find(({ value }) => value === 'log'));
+    return this.#oldestWith(this.#core.ready.blocked.all.find(({ value }) => value === 'immediate'));
   }
 
   /** The jobs that wait for their keys. */
@@ -103,9 +103,9 @@ export class Scheduler implements NewJobs {
     return this.#core.scheduledCount(this.#host.jobClockMs());
   }
 
-  /** The monotonic time since which jobs from blocks have been ready without a break. */
+  /** The monotonic time since which delayed jobs have been ready without a break. */
   get dueSinceMs(): number | undefined {
-    return this.#core.promotedSinceMs;
+    return this.#core.dueSinceMs;
   }
 
   get stall(): ReadStall | undefined {
@@ -152,10 +152,10 @@ export class Scheduler implements NewJobs {
   review(): void {
     this.#step({ kind: 'tick' });
     const { ready, nearlyDueCount, nextOffset } = this.#core;
-    // The next due job is probably in the window of the last one.
-    if (nearlyDueCount > 0) return;
     const blockedFrom = ready.blocked.first?.from ?? nextOffset;
-    for (const origin of ['log', 'block'] as const) {
+    for (const origin of ORIGINS) {
+      // The next due job is probably in the window of the last one.
+      if (origin !== 'immediate' && nearlyDueCount > 0) continue;
       const readyFrom = ready.queues[origin].first?.from ?? blockedFrom;
       this.#queues[origin].source.dropWindowsBelow(Math.min(blockedFrom, readyFrom));
     }
@@ -293,7 +293,7 @@ export class Scheduler implements NewJobs {
 
   #oldestWith(blocked: OffsetRange | undefined): number {
     const { ready, nextOffset } = this.#core;
-    return Math.min(ready.queues.log.first?.from ?? nextOffset, blocked?.from ?? nextOffset);
+    return Math.min(ready.queues.immediate.first?.from ?? nextOffset, blocked?.from ?? nextOffset);
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * The jobs that are due and have not started. Those that a fetch may take are in one of two queues, by their origin.
+ * The jobs that are due and have not started. Those that a fetch may take are in one of three queues, by their origin.
  *
  * In an ordered group, one job holds each key, from the moment it is ready until it has ended. The key's other jobs are
  * blocked, and the one with the lowest offset follows.
@@ -8,9 +8,7 @@ import TinyQueue from 'tinyqueue';
 import { OffsetRanges, sizeOf, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { assert, violated } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
-import type { Origin } from './types.ts';
-
-const TURNS: Record<Origin, readonly Origin[]> = { log: ['log', 'block'], block: ['block', 'log'] };
+import { ORIGINS, type Origin } from './types.ts';
 
 interface KeyQueue {
   readonly key: string;
@@ -32,11 +30,11 @@ export type OffsetsView<Value> = Pick<OffsetRanges<Value>, 'size' | 'first' | 'a
 
 export class ReadyJobs {
   /** The value is the number of deliveries so far. */
-  readonly #queues: Record<Origin, OffsetRanges<0>> = { log: new OffsetRanges(), block: new OffsetRanges() };
+  readonly #queues: Record<Origin, OffsetRanges<0>> = { block: new OffsetRanges(), log: new OffsetRanges(), immediate: new OffsetRanges() };
   readonly #blocked = new OffsetRanges<Origin>();
   readonly #keys = new Map<string, KeyQueue>();
   readonly #holders = new OffsetRanges<KeyQueue>();
-  #turn: Origin = 'block';
+  #turns: readonly Origin[] = ORIGINS;
 
   get queues(): Readonly<Record<Origin, OffsetsView<0>>> {
     return this.#queues;
@@ -49,7 +47,7 @@ export class ReadyJobs {
 
   /** The order in which a fetch takes from the queues. The one that was served last comes last. */
   get turns(): readonly Origin[] {
-    return TURNS[this.#turn];
+    return this.#turns;
   }
 
   /** The key with the most blocked jobs. */
@@ -63,7 +61,7 @@ export class ReadyJobs {
   }
 
   overlaps(range: OffsetRange): boolean {
-    return this.#blocked.overlaps(range) || this.#queues.log.overlaps(range) || this.#queues.block.overlaps(range);
+    return this.#blocked.overlaps(range) || ORIGINS.some((origin) => this.#queues[origin].overlaps(range));
   }
 
   /** The next blocked jobs of the key that this job holds, as far as they are below `to` and have the same origin. */
@@ -97,7 +95,7 @@ export class ReadyJobs {
 
   take(range: OffsetRange, origin: Origin): void {
     assert(sizeOf(this.#queues[origin].take(range)) === sizeOf([range]), 'A fetch took a job that was not ready');
-    this.#turn = TURNS[origin][1]!;
+    if (this.#turns.at(-1) !== origin) this.#turns = [...this.#turns.filter((each) => each !== origin), origin];
   }
 
   /** Passes on the keys of jobs that have ended. */
@@ -112,7 +110,7 @@ export class ReadyJobs {
 
   /** A deleted job keeps its key until it has ended, because it may be running. */
   dropBelow(offset: number): void {
-    for (const offsets of [this.#queues.log, this.#queues.block, this.#blocked]) offsets.take({ from: 0, to: offset });
+    for (const offsets of [...Object.values(this.#queues), this.#blocked]) offsets.take({ from: 0, to: offset });
   }
 
   #assertNew(range: OffsetRange): void {
@@ -129,7 +127,7 @@ export class ReadyJobs {
   /** Blocks the key's holder again, if no member has taken it. */
   #takeKeyBack(queue: KeyQueue): void {
     const holder = spanOf(queue.holder);
-    const origin = this.turns.find((each) => this.#queues[each].overlaps(holder));
+    const origin = ORIGINS.find((each) => this.#queues[each].overlaps(holder));
     if (origin === undefined) return;
     this.#queues[origin].take(holder);
     this.#holders.take(holder);

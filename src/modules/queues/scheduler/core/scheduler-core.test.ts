@@ -188,7 +188,7 @@ class World {
   #checkMemory() {
     const { lookahead, blockedMax, isOrdered } = this.options;
     const { ready, nearlyDueCount } = this.core;
-    const held = nearlyDueCount + ready.queues.log.size + ready.queues.block.size + ready.blocked.size;
+    const held = [...Object.values(ready.queues), ready.blocked].reduce((sum, { size }) => sum + size, nearlyDueCount);
     const heldMax = (NEARLY_DUE_MAX + 6) * lookahead + (isOrdered ? blockedMax : 0) + this.#inheritedCount;
     assert(held <= heldMax, `The core holds ${held} jobs, and may hold ${heldMax}`);
     const reads = this.#pending.filter(({ kind }) => kind.startsWith('read'));
@@ -321,8 +321,8 @@ test('jobs of one kind that arrive without end do not starve a job of another ki
     for (let left = 10; left > 0; left--) runOne();
     const offset = world.jobs.length;
     world.add(1, () => ({ key: 'other', delayMs }));
-    // It waits for its time and for the jobs before it, each of which a later job may precede.
-    const fetchesMax = 2 * (offset + 3_000 / 500 + 1);
+    // It waits for its time and for the jobs before it, each of which the other queues may precede.
+    const fetchesMax = 3 * (offset + 3_000 / 500 + 1);
     let fetches = 0;
     while (fetches <= fetchesMax && !runOne().includes(offset)) fetches++;
     expect(fetches).toBeLessThanOrEqual(fetchesMax);
@@ -341,6 +341,27 @@ test('a backlog of due jobs and a backlog of ordinary ones take turns', () => {
     return world.fetch(1)[0]! < 100 ? 'due' : 'ordinary';
   });
   expect(kinds).toEqual(Array.from({ length: 100 }, () => ['due', 'ordinary']).flat());
+});
+
+test('jobs that were due before the leader read them take turns with ordinary ones too', () => {
+  const world = new World({ lookahead: 50 });
+  world.add(10, (at) => ({ delayMs: at < 5 ? -500 : undefined }));
+  world.respond();
+  expect(Array.from({ length: 10 }, () => world.fetch(1)[0])).toEqual([0, 5, 1, 6, 2, 7, 3, 8, 4, 9]);
+});
+
+test('an overdue job that waits for an earlier one in a block is not counted as scheduled', () => {
+  const world = new World({ isOrdered: true, lookahead: 50 });
+  world.add(1, () => ({ delayMs: 5_000 }));
+  world.respond();
+  world.tier(1);
+  world.isBucketDown = true;
+  world.wait(4_000);
+  world.add(3, () => ({ delayMs: 1_500 }));
+  world.respond();
+  expect(world.core.scheduledCount(world.nowMs)).toBe(4);
+  world.wait(2_000);
+  expect([world.core.nearlyDueCount, world.core.scheduledCount(world.nowMs)]).toEqual([3, 0]);
 });
 
 test.each([-500, 1_000, 3_000])('without a worker, ordered jobs with a delay of %i ms stay in the log', (delayMs) => {
@@ -405,7 +426,7 @@ test('the core stops at a job that is taken twice, or read twice', () => {
   world.add(1, () => ({}));
   world.respond();
   world.fetch(1);
-  expect(() => world.core.take(spanOf(0), 'log')).toThrow(InvariantError);
+  expect(() => world.core.take(spanOf(0), 'immediate')).toThrow(InvariantError);
   const core = new SchedulerCore(
     { hasDelays: false, isOrdered: true, jobsPerBlock: 8, dueMsOf: ({ runAtMs }) => runAtMs },
     { nextOffset: 0, blocks: [], started: [], unstarted: [] },

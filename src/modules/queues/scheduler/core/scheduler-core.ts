@@ -43,7 +43,8 @@ export const NEARLY_DUE_MAX = 5;
 const JOBS_IN_A_READ = { min: 64, max: 4096 };
 const JOBS_IN_A_PROMOTION_MAX = 1000;
 
-type NearlyDueJob = Job & DelayedJob & { readonly origin: Origin };
+type DelayedOrigin = Exclude<Origin, 'immediate'>;
+type NearlyDueJob = Job & DelayedJob & { readonly origin: DelayedOrigin };
 /** New records that have been read, at `readMs`, and are neither deferred nor admitted yet. */
 type Arrival = NewRecords & { readonly readMs: number };
 
@@ -59,7 +60,7 @@ export class SchedulerCore {
   /** An ordered group with delays needs the time before its takeover, and then sorts until `#sortingUntilMs`. */
   #phase: 'created' | 'awaitingTime' | 'sorting' | 'running' = 'created';
   #sortingUntilMs = 0;
-  #promotedSinceMs: number | undefined;
+  #dueSinceMs: number | undefined;
 
   #arrival: Arrival | 'reading' | 'deferring' | undefined;
   /** The reads of promoted jobs, each with its jobs in the order of their times. */
@@ -110,15 +111,17 @@ export class SchedulerCore {
     return this.#order.dueMs(this.#firstDeferred);
   }
 
-  /** The monotonic time since which jobs from blocks have been ready without a break. */
-  get promotedSinceMs(): number | undefined {
-    return this.#promotedSinceMs;
+  /** The monotonic time since which delayed jobs have been ready without a break. */
+  get dueSinceMs(): number | undefined {
+    return this.#dueSinceMs;
   }
 
-  /** The jobs that are known not to be due. */
+  /** The jobs that are known not to be due. In an ordered group, nearly due jobs can be held up beyond their time. */
   scheduledCount(nowMs: number): number {
-    const promoted = [...this.#promotedReads.values()].flat().filter((job) => this.#order.dueMs(job) > nowMs);
-    return this.#blocks.countAfter(nowMs) + promoted.length + this.#nearlyDue.length;
+    let count = this.#blocks.countAfter(nowMs);
+    for (const jobs of [this.#nearlyDue.data, ...this.#promotedReads.values()])
+      for (const job of jobs) if (this.#order.dueMs(job) > nowMs) count++;
+    return count;
   }
 
   /** A fetch takes ready jobs. This decides nothing, so one tick after the whole fetch is enough. */
@@ -217,7 +220,8 @@ export class SchedulerCore {
     }
     if (this.#phase === 'sorting' && (this.firstDeferredMs > nowMs || monotonicMs >= this.#sortingUntilMs))
       this.#phase = 'running';
-    this.#promotedSinceMs = this.#ready.queues.block.size === 0 ? undefined : (this.#promotedSinceMs ?? monotonicMs);
+    const { block, log } = this.#ready.queues;
+    this.#dueSinceMs = block.size + log.size === 0 ? undefined : (this.#dueSinceMs ?? monotonicMs);
     this.#setTimer();
   }
 
@@ -247,7 +251,7 @@ export class SchedulerCore {
     if (this.#arrival !== undefined || this.#nextOffset >= endOffset) return;
     if (this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead || this.#roomForBlocked <= 0) return;
     // While nothing is ready, the reads go on past blocked jobs, in search of a free key.
-    const { size } = this.#ready.queues.log;
+    const size = this.#ready.queues.log.size + this.#ready.queues.immediate.size;
     if (size > 0 && size + this.#ready.blocked.size >= lookahead) return;
     const room = Math.max(this.#roomForBlocked, JOBS_IN_A_READ.min);
     const jobsMax = Math.min(room, JOBS_IN_A_READ.max, lookahead, blockedMax);
@@ -384,8 +388,8 @@ export class SchedulerCore {
     if (gaps.size > 0) this.#emit({ kind: 'skip', ranges: gaps.all });
   }
 
-  /** `origin` is for the jobs with a time. The others always count as coming straight from the log. */
-  #admit(found: readonly Job[], origin: Origin): void {
+  /** `origin` is for the jobs with a time. */
+  #admit(found: readonly Job[], origin: DelayedOrigin): void {
     const jobs = found.filter(({ offset }) => offset >= this.#logStartOffset);
     if (jobs.length > 0) this.#emit({ kind: 'admit', ranges: spansOf(jobs) });
     const immediate: Job[] = [];
@@ -393,7 +397,7 @@ export class SchedulerCore {
       if (isDelayed(job)) this.#nearlyDue.push({ offset: job.offset, runAtMs: job.runAtMs, key: job.key, origin });
       else immediate.push(job);
     }
-    this.#makeReady(immediate, 'log');
+    this.#makeReady(immediate, 'immediate');
   }
 
   /** In an ordered group, no job passes an earlier one that is still on its way from a block. */
@@ -405,7 +409,7 @@ export class SchedulerCore {
 
   #passDue(): void {
     if (this.#nearlyDue.length === 0) return;
-    const due: Record<Origin, Job[]> = { log: [], block: [] };
+    const due: Record<DelayedOrigin, Job[]> = { log: [], block: [] };
     while (this.#nextDueMs() <= this.#situation.nowMs) {
       const job = this.#nearlyDue.pop()!;
       if (job.offset >= this.#logStartOffset) due[job.origin].push(job);

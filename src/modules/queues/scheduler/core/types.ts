@@ -10,8 +10,9 @@ export interface Job {
   readonly key: string | undefined;
 }
 
-/** The way by which a job has become ready: straight from the log, or out of a block. */
-export type Origin = 'log' | 'block';
+/** How a job has become ready: out of a block, straight from the log at its time, or at once because it has no time. */
+export const ORIGINS = ['block', 'log', 'immediate'] as const;
+export type Origin = (typeof ORIGINS)[number];
 
 /** What a new leader takes over from the replicated state. */
 export interface Inherited {
@@ -42,7 +43,7 @@ export interface Situation {
   readonly localStartOffset: number;
   /** The group may read up to this offset. */
   readonly endOffset: number;
-  /** How many jobs of each origin may be ready before members need them. */
+  /** How many jobs may be ready before members need them. Those from blocks count separately. */
   readonly lookahead: number;
   /** How many jobs may wait for their keys. */
   readonly blockedMax: number;
