@@ -104,6 +104,15 @@ describe.concurrent('a worker', () => {
     ]);
   });
 
+  test('warns of an old job although a younger one has just passed the check', async (t) => {
+    await fill('aging', [{ value: 'young', timestamp: Date.now() - 120_000 }]);
+    const { errors } = await work(t, 'aging');
+    await cluster.waitForLag('aging', 0, PATIENTLY);
+    await cluster.produce('aging', [{ value: 'old', timestamp: Date.now() - 6 * 86_400_000 }]);
+    await until(() => errors.length === 1);
+    expect(errors[0]).toMatch(/waited for 6 days.*after 7 days/);
+  });
+
   test('sums up the waits of jobs that keep their attempts, but passes each to onError', async (t) => {
     await fill('postponed', many(1));
     const postpone = (): Handler => {

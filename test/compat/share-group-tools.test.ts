@@ -188,7 +188,7 @@ test('delayed jobs are produced only where they wait, are no lag, and are not gi
   expect(groups('reset mailer --to latest').stdout).toContain('skip up to 2 scheduled jobs');
   expect(await planReset(client, 'mailer', { target: { kind: 'earliest' } })).toMatchObject({ scheduledSkipped: 0 });
   await cluster.advanceTime('39d');
-  expect(groups('delete mailer').stderr).toMatch(/even the finished ones.*including its 1 scheduled job/);
+  expect(groups('delete mailer').stderr).toMatch(/even the finished ones.*include 1 scheduled job/s);
 });
 
 test('doctor names an ignored delay until its advice is followed, and takes a purge for no loss', async () => {

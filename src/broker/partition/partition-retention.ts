@@ -60,6 +60,10 @@ export class PartitionRetention {
     return job.offset < (this.#start(log.parts, limits, undefined, false) ?? 0) ? job : undefined;
   }
 
+  get hasSizeLimit(): boolean {
+    return this.#options.settings().retentionBytes >= 0;
+  }
+
   /** Whether the topic keeps unfinished jobs, and no share group has started. Dead letters need no reader. */
   get awaitsFirstGroup(): boolean {
     const { unfinishedRetentionMs = 0, takesDeadLetters } = this.#options.settings();

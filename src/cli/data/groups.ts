@@ -18,6 +18,12 @@ import { POSITIONS, shareTable, showGroup, showGroups } from './group-views.ts';
 import { addResendCommand } from './resend-dead-letters.ts';
 import { addResetCommand } from './reset-group.ts';
 
+const SHARE_DELETION_WARNING = [
+  "A share group's jobs stay in its topics, but the record of which ones are finished is deleted with the group.",
+  "A new group that starts at the earliest record, as a worker's does, runs them all, even the finished ones.",
+  'One that starts at the latest gives up the unfinished ones.',
+].join('\n');
+
 export function addGroupCommands(program: Command): void {
   const groups = program.command('groups').description('manage consumer groups, and the share groups of work queues');
   const command = (name: string, description: string): Command =>
@@ -50,14 +56,24 @@ export function addGroupCommands(program: Command): void {
     .argument('<GROUP...>')
     .option(...YES_OPTION)
     .action((names: string[], options: DeletionOptions) =>
-      withClient(options, (client) =>
-        deleteEach(names, options, {
-          contents: 'the committed offsets',
-          check: (name) => checkDeletion(client, name),
-          delete: (name) => deleteGroup(client, name),
-        }),
-      ),
+      withClient(options, (client) => deleteGroups(client, names, options)),
     );
+}
+
+function deleteGroups(client: KafkaClient, names: readonly string[], options: DeletionOptions): Promise<void> {
+  let hasWarned = false;
+  return deleteEach(names, options, {
+    contents: 'the committed offsets',
+    async check(name) {
+      if ((await deletableGroup(client, name)).type !== 'share') return;
+      if (!hasWarned) printError(SHARE_DELETION_WARNING);
+      hasWarned = true;
+      const scheduled = scheduledIn((await sharePositions(client, name).catch(unlessRejected)) ?? []);
+      if (scheduled > 0)
+        printError(`The unfinished jobs of group ${name} include ${counted(scheduled, 'scheduled job')}`);
+    },
+    delete: (name) => deleteGroup(client, name),
+  });
 }
 
 async function existingGroup(client: KafkaClient, name: string): Promise<DescribedGroup> {
@@ -66,18 +82,14 @@ async function existingGroup(client: KafkaClient, name: string): Promise<Describ
   return group;
 }
 
-async function checkDeletion(client: KafkaClient, name: string): Promise<void> {
-  const { state, members, type } = await describeGroup(client, name);
+async function deletableGroup(client: KafkaClient, name: string): Promise<DescribedGroup> {
+  const described = await describeGroup(client, name);
+  const { state, members } = described;
   if (members.length > 0) throw new RequestError(`Group ${name}`, ErrorCode.NON_EMPTY_GROUP, 'stop its members first');
   // Kafka describes Streams groups as dead, but lists them.
   if (state === 'Dead' && (await listGroups(client)).every(({ group }) => group !== name))
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
-  if (type !== 'share') return;
-  const scheduled = scheduledIn((await sharePositions(client, name).catch(unlessRejected)) ?? []);
-  const jobs = scheduled > 0 ? `, including its ${counted(scheduled, 'scheduled job')}` : '';
-  printError(
-    `Deleting group ${name} forgets which jobs it has finished, and removes none from its topics. A new group that starts at the earliest record, as a worker's does, runs them all, even the finished ones. One that starts at the latest gives up the unfinished ones${jobs}`,
-  );
+  return described;
 }
 
 interface ResetOptions {

@@ -111,6 +111,14 @@ test.each([
   expect(findings()).toEqual([]);
 });
 
+test.each([true, false])('the advice names retention.bytes only if the topic has that limit (%s)', (hasSizeLimit) => {
+  const { host, health, findings } = queue();
+  Object.assign(host.log.retention, { hasSizeLimit });
+  host.state.moveLogStart(3, -1);
+  health.noteBacklog({ from: 3, to: 3 });
+  expect(findings()[0]!.command!.includes('retention.bytes')).toBe(hasSizeLimit);
+});
+
 test('a purge is only a notice, and does not hide a loss', () => {
   const { host, health, findings } = queue();
   const deleteBelow = (offset: number) => {

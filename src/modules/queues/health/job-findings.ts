@@ -1,7 +1,8 @@
 /** Jobs that die, hang, wait or run early. A failure's reason can hold a record's data, so no finding quotes it. */
+
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
+import { ageText } from '../../../std/age-text.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
-import { counted } from '../../../std/counted.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
@@ -104,9 +105,4 @@ function olderThan(
     .filter(({ ageMs }) => ageMs > limitMs)
     .sort((some, other) => other.ageMs - some.ageMs)
     .map(({ share }) => share);
-}
-
-function ageText(ms: number): string {
-  const minutes = Math.floor(ms / MINUTE_MS);
-  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour');
 }

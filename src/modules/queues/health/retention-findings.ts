@@ -65,13 +65,7 @@ export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): G
     consequence: 'Deleted records are never delivered, and get no dead letters',
     ...advise(
       'Start a worker, or keep the records longer. If the topic is not a queue, set retention.unfinished.ms=0 instead',
-      flotillaCommand(
-        'topics',
-        'alter',
-        { operand: near[0]!.topic },
-        'retention.unfinished.ms=MS',
-        'retention.bytes=BYTES',
-      ),
+      commandToKeep(near[0]!, 'retention.unfinished.ms'),
     ),
   };
 }
@@ -83,6 +77,11 @@ function isNearRetention({ host: { log, state, stampMs }, scheduler }: SharePart
 }
 
 function adviseKeeping(text: string, { host: { log, hasLeases } }: SharePartition): Advice {
-  const time = hasLeases() ? 'retention.unfinished.ms=MS' : 'retention.ms=MS';
-  return advise(text, flotillaCommand('topics', 'alter', { operand: log.topic }, time, 'retention.bytes=BYTES'));
+  return advise(text, commandToKeep(log, hasLeases() ? 'retention.unfinished.ms' : 'retention.ms'));
+}
+
+/** A size limit on a topic that has none would be one more way to lose jobs. */
+function commandToKeep({ topic, retention }: Partition, timeConfig: string): string {
+  const size = retention.hasSizeLimit ? ['retention.bytes=BYTES'] : [];
+  return flotillaCommand('topics', 'alter', { operand: topic }, `${timeConfig}=MS`, ...size);
 }

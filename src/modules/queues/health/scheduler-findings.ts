@@ -19,10 +19,10 @@ export function* schedulerFindings(shares: readonly SharePartition[]): Generator
       code: 'queue-held-up-by-key',
       severity: 'warning',
       ...about('is held up by one key'),
-      cause: `One key has ${counted(blockedCount, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}, which has reached its limit on waiting records. The record at that offset has the key`,
+      cause: `One key has ${counted(blockedCount, 'job')} waiting for the one at offset ${heldBy} of ${partitionName(first)}. The partition has reached its limit of ${counted(first.waitingMax, 'waiting record')}, which is lower while many wait elsewhere on the broker`,
       consequence: 'Later jobs of other keys start only as fast as this key moves on',
       ...adviseDescribing(
-        'Fix that job if it fails or hangs, or spread the jobs over more keys. To see the failures',
+        'Read that record to learn the key. Fix its job if it fails or hangs, or spread the jobs over more keys. To see the failures',
         first,
       ),
     };

@@ -12,7 +12,14 @@ import type { ShareProposer } from '../share-proposer.ts';
 import { SweepTimer } from '../sweep-timer.ts';
 import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
-import { type JobsRead, ORIGINS, type Origin, type SchedulerEffect, type SchedulerEvent, type Situation } from './core/types.ts';
+import {
+  type JobsRead,
+  ORIGINS,
+  type Origin,
+  type SchedulerEffect,
+  type SchedulerEvent,
+  type Situation,
+} from './core/types.ts';
 import { JobReader, type ReadStall, ReadsEndedError, type SchedulerMode } from './job-reader.ts';
 
 const WINDOWS = 64;
@@ -61,7 +68,11 @@ export class Scheduler implements NewJobs {
       },
     );
     this.#reader = new JobReader(host, this.mode);
-    this.#queues = { block: this.#createQueue('block'), log: this.#createQueue('log'), immediate: this.#createQueue('immediate') };
+    this.#queues = {
+      block: this.#createQueue('block'),
+      log: this.#createQueue('log'),
+      immediate: this.#createQueue('immediate'),
+    };
     this.#timer = new SweepTimer(host, () => owner.review());
     this.#deletedTo = log.logStartOffset;
   }

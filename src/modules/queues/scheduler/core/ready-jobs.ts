@@ -30,7 +30,11 @@ export type OffsetsView<Value> = Pick<OffsetRanges<Value>, 'size' | 'first' | 'a
 
 export class ReadyJobs {
   /** The value is the number of deliveries so far. */
-  readonly #queues: Record<Origin, OffsetRanges<0>> = { block: new OffsetRanges(), log: new OffsetRanges(), immediate: new OffsetRanges() };
+  readonly #queues: Record<Origin, OffsetRanges<0>> = {
+    block: new OffsetRanges(),
+    log: new OffsetRanges(),
+    immediate: new OffsetRanges(),
+  };
   readonly #blocked = new OffsetRanges<Origin>();
   readonly #keys = new Map<string, KeyQueue>();
   readonly #holders = new OffsetRanges<KeyQueue>();
