@@ -22,8 +22,8 @@ const VALUES: Readonly<Record<string, string>> = {
   'BROKER,...': '1,2,4',
   '…': '2000000',
 };
-/** They need processes, tables or a second cluster, so the tests of those run them. */
-const RUN_ELSEWHERE = /^(upgrade|check|broker|restore|lake status|local start)\b/;
+/** They need processes, tables, a package or a second cluster, so the tests of those run them. */
+const RUN_ELSEWHERE = /^(upgrade|check|broker|restore|lake status|local start|resolve-trace)\b/;
 
 function commandsOfPages(): string[] {
   const text = PAGES.map((page) => readFileSync(join(DOCS, page), 'utf8')).join('\n');

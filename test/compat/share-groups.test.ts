@@ -2,6 +2,8 @@
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { shareReport } from '../../src/client/admin/share-offsets.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
+import { Producer } from '../../src/client/producer.ts';
 import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
@@ -12,8 +14,11 @@ import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../src/kafka-protocol/records.ts';
+import { runAtHeader } from '../../src/kafka-protocol/run-at-header.ts';
+import type { QueuesModule } from '../../src/modules/queues/module.ts';
 import { ShareAdmin, ShareMember } from '../support/clients/share-member.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { until } from '../support/until.ts';
 
 const AT_ONCE = { maxWaitMs: 0 };
 let cluster: InspectedCluster;
@@ -237,6 +242,26 @@ test('a waiting fetch gets no records once its permission is revoked', async () 
   await write(1);
   expect(await waiting).toMatchObject({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, acquired: '' });
   expect(await a.acknowledge(['accept', 0])).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+});
+
+test('a block of delayed jobs that differs from the log is logged, counted and corrected', async () => {
+  const { name, client, a } = await queue([]);
+  await alterConfigs(client, { kind: 'topic', name }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
+  const job = { timestamp: Date.now(), headers: [runAtHeader(Date.now() + 50_000)] };
+  await (await Producer.open(client, name)).send([job, job]);
+  const { shares } = cluster
+    .broker(1)!
+    .instance!.assembly!.modules.find((each): each is QueuesModule => 'shares' in each)!;
+  await until(async () => (await a.fetch(1, AT_ONCE)) && shares.ofGroup(name)[0]?.host.state.deferredCount === 2);
+  expect(await cluster.total('share_group_schedule_mismatches_total')).toBe(0);
+
+  const { state, restart } = shares.ofGroup(name)[0]!.host;
+  const { value: block } = state.blocks.first!;
+  state.blocks.set(block, { ...block, count: 1 });
+  restart();
+  await until(() => state.deferredCount === 2);
+  expect(await cluster.total('share_group_schedule_mismatches_total')).toBe(1);
+  expect(cluster.lines.join('\n')).toMatch(/delayed-jobs-mismatch.*"expected":1,"found":2/);
 });
 
 test('a member over its quota is throttled, and still gets the records that it locked', async () => {
