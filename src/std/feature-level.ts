@@ -74,6 +74,14 @@ export const LEVEL = {
   refreshedBackup: 17,
   /** Old aborted transactions move from the state into the log, where markers carry them. */
   abortBlocks: 17,
+  /** A partition keeps the ids of its jobs, and rejects a job whose id is taken. */
+  jobIds: 17,
+  /** A partition keeps schedules, and adds a job for each tick. */
+  schedules: 17,
+  /** A share group can run a dead job again, and remembers the dead letters that have been dealt with. */
+  deadJobs: 17,
+  /** A share group can be paused, and can have a rate limit and a limit on concurrency. */
+  groupLimits: 17,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));
