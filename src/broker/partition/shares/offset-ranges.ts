@@ -32,6 +32,11 @@ export class OffsetRanges<Value> {
     return this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
   }
 
+  at(offset: number): Value | undefined {
+    const range = this.#rangeFrom(offset);
+    return range !== undefined && range.from <= offset ? range.value : undefined;
+  }
+
   /** The first range without what lies below the offset. */
   firstFrom(offset: number): ValuedRange<Value> | undefined {
     const range = this.#rangeFrom(offset);

@@ -2,8 +2,8 @@
  * What one share group has done with a partition's records. Only unfinished records take space, so a record that stays
  * unfinished for long does not limit how far the group can go on.
  */
-import type { DelayBlock, Rescheduling } from './delay-block.ts';
-import { OffsetRanges, sizeOf, type ValuedRange } from './offset-ranges.ts';
+import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
+import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
 /** The latest settlement of an unfinished record. A delivery without a lease counts only once it has ended. */
@@ -46,6 +46,13 @@ export class ShareState {
   /** The jobs in the blocks. */
   get deferredCount(): number {
     return this.blocks.all.reduce((sum, { value }) => sum + value.count, 0);
+  }
+
+  /** A block does not list its jobs, so this needs the record's time. A job that awaits its dead letter is unfinished. */
+  isFinished(offset: number, runAtMs: number | undefined): boolean {
+    if (offset >= this.nextOffset || this.unfinished.overlaps(spanOf(offset))) return false;
+    const block = this.blocks.at(offset);
+    return runAtMs === undefined || block === undefined || !owes(block, { runAtMs, offset });
   }
 
   reschedule({ blocks, deferred, promoted, deleted }: Rescheduling, atMs: number): void {
