@@ -5,15 +5,12 @@ import { alterCommand, DELAYS, whyNoDelays } from '../client/expect-delays.ts';
 import { readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { ageText } from '../std/age-text.ts';
+import { EARLY_MS_MIN, RETENTION_USED } from '../std/job-warnings.ts';
 import type { Job } from './queue.d.cts';
 
 const UNFINISHED = 'retention.unfinished.ms';
-/** A smaller lead may come from this host's clock. */
-const EARLY_MS_MIN = 2000;
 /** Younger jobs are not worth a request for the topic's retention. */
 const OLD_MS_MIN = 5000;
-/** Doctor warns at the same point. */
-const RETENTION_USED = 0.75;
 /** For requests, and for each kind of warning. */
 const INTERVAL_MS = 600_000;
 

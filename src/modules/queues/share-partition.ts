@@ -71,6 +71,8 @@ export class SharePartition {
   #retriesSinceMs = 0;
   /** Workers get the retries in rotation, and in turn with new records, because a rate limit can repeat jobs forever. */
   #nextRetryOffset = 0;
+  /** While that rotation waits for the bucket, the retries on the disk have one of their own. */
+  #nextLocalRetryOffset = 0;
   #isTurnOfNew = false;
   #hasCurrentConfigs = false;
 
@@ -311,10 +313,14 @@ export class SharePartition {
   #collectRetriesInTurn(limit: FetchLimit, delivery: Delivery): void {
     if (this.#isTurnOfNew && this.available(false) > 0) return;
     if (this.#firstOf(this.#retries, this.#nextRetryOffset) === undefined) this.#nextRetryOffset = 0;
-    this.#collect(this.#retries, () => Infinity, limit, delivery, this.#nextRetryOffset);
+    if (this.#firstOf(this.#retries, this.#nextLocalRetryOffset) === undefined) this.#nextLocalRetryOffset = 0;
     // The rotation waits for a read from the bucket, or the retries on the disk would displace its window.
-    if (this.#retries.source.availableFrom <= this.#nextRetryOffset)
-      this.#nextRetryOffset = delivery.ranges.at(-1)?.to ?? this.#nextRetryOffset;
+    const isWaiting = (): boolean => this.#retries.source.availableFrom > this.#nextRetryOffset;
+    const from = isWaiting() ? this.#nextLocalRetryOffset : this.#nextRetryOffset;
+    this.#collect(this.#retries, () => Infinity, limit, delivery, from);
+    const to = delivery.ranges.at(-1)?.to ?? from;
+    if (isWaiting()) this.#nextLocalRetryOffset = to;
+    else this.#nextRetryOffset = to;
   }
 
   #collect(

@@ -1,15 +1,15 @@
 /** Samples the deliveries of a topic without delays for jobs that ask for one. */
+
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { openCursor } from '../../../kafka-protocol/records.ts';
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import { EARLY_MS_MIN } from '../../../std/job-warnings.ts';
 import type { ShareHost } from '../share-host.ts';
 import { UNPACKED_BYTES_MAX } from '../unpacked-batch.ts';
 
 /** A sample is followed by a rest. So a quiet queue is checked in full, and a busy one at 100 records or kB a second. */
 const REST_MS = { perRecord: 10, perByte: 0.01, savedMax: 10_000 };
-/** A smaller lead may come from the producer's clock. */
-const EARLY_MS_MIN = 2000;
 
 export interface EarlyJob {
   readonly offset: number;

@@ -1,13 +1,14 @@
 /** Unfinished jobs that will soon be deleted, or have been. */
+
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
 import { aboutPartitions } from '../../../broker/findings/named.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
+import { RETENTION_USED } from '../../../std/job-warnings.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
 
-const RETENTION_USED = 0.75;
 const REPORTED_MS = 24 * 3_600_000;
 
 export function* retentionFindings(shares: readonly SharePartition[]): Generator<Finding> {

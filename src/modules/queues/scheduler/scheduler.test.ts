@@ -391,6 +391,25 @@ test('a retry in an unavailable bucket holds up no retry on the disk', async () 
   expect(await queue.work(2_000)).toEqual([0]);
 });
 
+test('retries on the disk take turns while another waits for the bucket', async () => {
+  const queue = new Queue();
+  for (const count of [1, 3]) {
+    queue.tier();
+    queue.add(count, () => ({}));
+    await queue.work(200, false);
+  }
+  queue.isBucketDown = true;
+  queue.configs['share.retry.backoff.ms'] = 0;
+  const delivered: number[] = [];
+  for (let round = 0; round < 30; round++) {
+    queue.acknowledge('release');
+    await queue.time.runFor(30);
+    delivered.push(...queue.fetch(1));
+    await queue.time.runFor(30);
+  }
+  expect(new Set(delivered)).toEqual(new Set([1, 2, 3]));
+});
+
 test('ordered jobs that were added key by key do not need a read each', async () => {
   const queue = new Queue({ isOrdered: true });
   for (let key = 0; key < 70; key++) queue.add(20, () => ({ key: `${key}` }));
