@@ -43,6 +43,7 @@ const WORKER_RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
 };
 const QUEUE_RULES: Readonly<Record<keyof QueueOptions, Rule>> = {
   ...CLIENT_RULES,
+  partitions: integer(1),
   timeoutMs: integer(1),
   maxBufferBytes: integer(1, Number.MAX_SAFE_INTEGER),
 };

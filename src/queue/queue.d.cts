@@ -110,6 +110,8 @@ export interface JobTrace {
 export declare function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker>;
 
 export interface QueueOptions extends ClientOptions {
+  /** For a topic that `openQueue` creates. An existing topic is never changed. Default: the cluster's `num.partitions`. */
+  partitions?: number | undefined;
   /** If a partition stores nothing for this long, the jobs that wait for it fail. Default: 30 seconds. */
   timeoutMs?: number | undefined;
   /** `add` rejects while the waiting jobs take this much memory. One call counts as half at most. Default: 256 MiB. */
@@ -148,9 +150,12 @@ export interface Queue extends AsyncDisposable {
   /** Resolves when the jobs are stored, once each. Each partition has its jobs in the order of the calls. */
   add(jobs: readonly NewJob[]): Promise<StoredJob[]>;
   add(job: NewJob): Promise<StoredJob>;
-  /** Waits for the calls of `add` so far, and disconnects. It may be called twice, and never rejects. */
+  /** Waits for the calls so far, and disconnects. It may be called twice, and never rejects. */
   close(): Promise<void>;
 }
 
-/** Creates the topic if it is missing. The queue keeps the process alive only while it has jobs to store. */
-export declare function openQueue(options: QueueOptions): Promise<Queue>;
+/** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
+export interface OpenQueue extends Queue {}
+
+/** Creates the topic if it is missing. The queue keeps the process alive only while one of its calls is running. */
+export declare function openQueue(options: QueueOptions): Promise<OpenQueue>;

@@ -5,9 +5,10 @@ import { createSecureContext } from 'node:tls';
 import { type ClientTls, connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { backgroundTimers, nodeClock, realClock, realTimers } from '../node/node-time.ts';
-import { type QueueMachine, QueueWriter } from './adding/queue-writer.ts';
+import type { QueueMachine } from './adding/queue-writer.ts';
+import { openQueueOn } from './open-queue.ts';
 import { checkOptions, checkQueueOptions } from './options.ts';
-import type { ClientOptions, Handler, JobTrace, Queue, QueueOptions, Worker, WorkerOptions } from './queue.d.cts';
+import type { ClientOptions, Handler, JobTrace, OpenQueue, QueueOptions, Worker, WorkerOptions } from './queue.d.cts';
 import { QueueWorker } from './queue-worker.ts';
 
 export { AddJobError } from './adding/add-call.ts';
@@ -34,7 +35,7 @@ export async function startWorker(options: WorkerOptions, handler: Handler): Pro
   });
 }
 
-export async function openQueue(options: QueueOptions): Promise<Queue> {
+export async function openQueue(options: QueueOptions): Promise<OpenQueue> {
   checkQueueOptions(options);
   const tls = tlsOf(options);
   const machine: QueueMachine = {
@@ -44,7 +45,7 @@ export async function openQueue(options: QueueOptions): Promise<Queue> {
     connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs, tls, { keepsProcessAlive: false }),
     keepAlive: () => realTimers.after(Number.POSITIVE_INFINITY, () => {}),
   };
-  return QueueWriter.open({ ...options }, machine);
+  return openQueueOn(machine, { ...options });
 }
 
 function tlsOf(options: ClientOptions): ClientTls | undefined {

@@ -6,22 +6,29 @@ import { createTopic } from '../../client/topics.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { missingDefaults } from '../own-configs.ts';
 import { expectAllowed, hasCode, needs } from '../permissions.ts';
+import type { QueueOptions } from '../queue.d.cts';
 
 const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${30 * 86_400_000}` };
 /** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
 const PLAIN_CONFIGS = { 'cleanup.policy': 'delete' };
 
-export async function prepareTopic(client: KafkaClient, topic: string, known: Metadata): Promise<Metadata> {
+export async function prepareTopic(client: KafkaClient, options: QueueOptions, known: Metadata): Promise<Metadata> {
+  const { topic } = options;
   const isMissing = known.topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  if (isMissing) await create(client, topic).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
+  if (isMissing) await create(client, options).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
   return expectAllowed(client, topic, 'write').catch(needs(`Write on topic ${topic}`, [], 'queue'));
 }
 
-async function create(client: KafkaClient, topic: string, configs: Record<string, string> = CONFIGS): Promise<void> {
+async function create(
+  client: KafkaClient,
+  options: QueueOptions,
+  configs: Record<string, string> = CONFIGS,
+): Promise<void> {
+  const { topic, partitions } = options;
   try {
-    await createTopic(client, topic, { configs: missingDefaults([], configs) });
+    await createTopic(client, topic, { partitions, configs: missingDefaults([], configs) });
   } catch (error) {
-    if (configs === CONFIGS && hasCode(error, ErrorCode.INVALID_CONFIG)) return create(client, topic, PLAIN_CONFIGS);
+    if (configs === CONFIGS && hasCode(error, ErrorCode.INVALID_CONFIG)) return create(client, options, PLAIN_CONFIGS);
     if (!hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw error;
   }
 }

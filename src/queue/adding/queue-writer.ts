@@ -76,7 +76,7 @@ export class QueueWriter {
     const keepAlive = machine.keepAlive?.();
     try {
       const metadata = await queue.#lookups.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
-      queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options.topic, metadata));
+      queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options, metadata));
       return { add: queue.#add.bind(queue), close, [DISPOSE]: close } as Queue;
     } catch (error) {
       await close();
