@@ -91,6 +91,9 @@ export const SHARE_CONFIGS = {
     parse: parseOffsetReset,
   }),
   ...INHERITED,
+  'share.delivery.paused': withGroupLimits(
+    boolean({ default: false, documentation: 'The share group gets no records. Those that it has locked go on.' }),
+  ),
   'share.isolation.level': oneOf({
     words: ['read_committed', 'read_uncommitted'],
     default: 'read_uncommitted',
@@ -103,6 +106,24 @@ export const SHARE_CONFIGS = {
     }),
     levelOf: () => LEVEL.delayedJobs,
   },
+  'share.max.record.locks': withGroupLimits(
+    int({
+      default: 0,
+      min: 0,
+      documentation: 'Records that a share group can have locked at once, in all its partitions. 0 means no limit.',
+    }),
+  ),
+  'share.rate.limit.interval.ms': withGroupLimits(
+    int({ default: 1000, min: 1, documentation: 'The period that share.rate.limit.records applies to.' }),
+  ),
+  'share.rate.limit.records': withGroupLimits(
+    int({
+      default: 0,
+      min: 0,
+      documentation:
+        'Attempts that a share group can start in any period of share.rate.limit.interval.ms, in all its partitions. 0 means no limit.',
+    }),
+  ),
   'share.renew.acknowledge.enable': boolean({ default: true, documentation: 'Members may renew their locks.' }),
   'share.retry.backoff.ms': withShareGroups(
     int({
@@ -151,6 +172,10 @@ function parseShareConfigs(own: OwnConfigs, properties: Defaults): ShareConfigs 
 
 function withShareGroups<Value>(definition: ConfigDefinition<Value>): ConfigDefinition<Value> {
   return { ...definition, levelOf: () => LEVEL.shareGroups };
+}
+
+function withGroupLimits<Value>(definition: ConfigDefinition<Value>): ConfigDefinition<Value> {
+  return { ...definition, levelOf: () => LEVEL.groupLimits };
 }
 
 /** A duration becomes milliseconds. */
