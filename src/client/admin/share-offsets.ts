@@ -27,6 +27,8 @@ export interface SharePosition extends TopicPartition {
   readonly waitingMs: number | null;
   /** Kafka reports no counts. */
   readonly counts: ShareCounts | null;
+  /** The part of `counts.dead` that has been neither retried, discarded nor resent. */
+  readonly openDead: number | null;
   /** Many of the recent records were rejected or ran out of attempts. */
   readonly isDying: boolean;
 }
@@ -71,12 +73,23 @@ async function describeOffsets(client: KafkaClient, group: string, includeFailur
 export function sharePositionsIn({ topics }: Described): SharePosition[] {
   const positions = topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map(
-      ({ partitionIndex: partition, errorCode, startOffset, lag, counts, scheduled, waitingMs, isDying }) => {
+      ({
+        partitionIndex: partition,
+        errorCode,
+        startOffset,
+        lag,
+        counts,
+        scheduled,
+        waitingMs,
+        isDying,
+        handledDead,
+      }) => {
         const isOffline = errorCode !== ErrorCode.NONE;
         const known = (value: number): number | null => (isOffline || value < 0 ? null : value);
         const figures = { start: known(startOffset), lag: known(lag), counts: counts.waiting < 0 ? null : counts };
         const delays = { scheduled: figures.start === null ? null : scheduled, waitingMs: known(waitingMs) };
-        return { topic, partition, isOffline, ...figures, ...delays, isDying };
+        const openDead = figures.counts && figures.counts.dead - handledDead;
+        return { topic, partition, isOffline, ...figures, ...delays, openDead, isDying };
       },
     ),
   );

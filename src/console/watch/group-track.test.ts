@@ -15,6 +15,7 @@ const SHARE = {
   scheduled: 0,
   waitingMs: null,
   counts: null,
+  openDead: null,
   isDying: false,
 };
 const anHourOld = (offset: number): Head => ({ kind: 'record', offset, timeMs: START_MS - HOUR_MS });

@@ -89,6 +89,8 @@ export const describeShareGroupOffsetsApi = defineApi({
           scheduled: int64('0+', { default: 0, tag: 10_003 }),
           /** How long the oldest available job has waited. It is sent only for topics with delayed delivery. */
           waitingMs: int64('0+', { default: -1, tag: 10_004 }),
+          /** How many of the dead records have been retried, discarded or resent. */
+          handledDead: int64('0+', { default: 0, tag: 10_010 }),
         }),
       }),
       ...error,

@@ -8,10 +8,11 @@
 
 import { RECORD_LOCKS_MAX, WAITING_RECORDS_MAX } from '../../broker/config/share-configs.ts';
 import { confirmed } from '../../broker/handlers/partition-access.ts';
-import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, sizeOf, spansOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
-import { awaitsAttempt, type LastAttempt } from '../../broker/partition/shares/share-state.ts';
+import { awaitsAttempt, type LastAttempt, type MarkedLetter } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { Handling } from '../../kafka-protocol/jobs-api.ts';
 import type { LockedRange } from '../../kafka-protocol/messages/share-fetch.ts';
 import { assert, violated } from '../../std/assert.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
@@ -187,6 +188,7 @@ export class SharePartition {
       lag,
       counts,
       scheduled,
+      ...(state.handledCount > 0 && { handledDead: state.handledCount }),
     };
   }
 
@@ -274,6 +276,11 @@ export class SharePartition {
       spans.flatMap((span) => this.#dead.take(span)),
       'archived',
     );
+  }
+
+  /** Marks all of these dead letters or none. They are in ascending order. */
+  mark(how: Handling, letters: readonly MarkedLetter[]): Promise<ErrorCode> {
+    return this.#proposer.mark(how, letters, () => how === 'retried' && this.#didRevive(spansOf(letters)));
   }
 
   get #retryCount(): number {
@@ -438,6 +445,13 @@ export class SharePartition {
         return details.isSuspect ? ranges.map((range) => ({ ...range, value: { ...range.value, details } })) : ranges;
       }),
     );
+  }
+
+  #didRevive(spans: readonly OffsetRange[]): void {
+    const ranges = spans.flatMap((span) => this.host.state.unfinished.within(span));
+    if (this.scheduler === undefined) return this.#load(ranges);
+    this.scheduler.didRevive(ranges);
+    this.review();
   }
 
   /** Puts the records where the replicated state says that they belong. */

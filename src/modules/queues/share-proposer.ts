@@ -2,8 +2,9 @@
 import type { Rescheduling } from '../../broker/partition/shares/delay-block.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
 import { encodeShareCommand, type ShareChange } from '../../broker/partition/shares/share-command.ts';
-import { awaitsAttempt } from '../../broker/partition/shares/share-state.ts';
+import { awaitsAttempt, type MarkedLetter } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { Handling } from '../../kafka-protocol/jobs-api.ts';
 import type { ShareHost } from './share-host.ts';
 
 /** Keeps a command below the smallest limit on entries. */
@@ -12,6 +13,7 @@ const RETRY_MS = 50;
 
 type Proposal =
   | { readonly kind: 'settle'; readonly settlements: readonly Settlement[] }
+  | { readonly kind: 'mark'; readonly how: Handling; readonly letters: readonly MarkedLetter[] }
   | ({ readonly kind: 'reschedule'; readonly logStartOffset: number } & Rescheduling);
 
 export class ShareProposer {
@@ -51,6 +53,16 @@ export class ShareProposer {
   reschedule(change: Rescheduling): Promise<ErrorCode> {
     const { logStartOffset } = this.#host.log;
     return new Promise((done) => this.#propose({ kind: 'reschedule', logStartOffset, ...change }, done));
+  }
+
+  /** Also fails, without effect, if one of the letters can no longer be marked. */
+  mark(how: Handling, letters: readonly MarkedLetter[], onApplied: () => void): Promise<ErrorCode> {
+    return new Promise((resolve) =>
+      this.#propose({ kind: 'mark', how, letters }, (errorCode) => {
+        if (errorCode === ErrorCode.NONE && !this.#isClosed) onApplied();
+        resolve(errorCode);
+      }),
+    );
   }
 
   /** After {@link close}, waits until no proposal can change the state any more in this term. */

@@ -23,6 +23,10 @@ export class OffsetRanges<Value> {
     return this.#size;
   }
 
+  get rangeCount(): number {
+    return this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+  }
+
   get first(): ValuedRange<Value> | undefined {
     return this.#chunks[0]?.[0];
   }

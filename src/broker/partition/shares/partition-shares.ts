@@ -3,6 +3,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { binary, compactString, int64, type Layout, list, repeated, struct } from '../../calls/binary.ts';
 import { delayBlock } from './delay-block.ts';
+import { LetterMarks, markedRange } from './letter-marks.ts';
 import type { ValuedRange } from './offset-ranges.ts';
 import { settlement } from './settlement.ts';
 import type { ShareChange } from './share-command.ts';
@@ -31,20 +32,32 @@ const PROGRESS = struct({
   unfinished: list(UNFINISHED),
 });
 const BLOCKS = list(delayBlock);
-/** From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. */
+const MARKS = struct({ handledCount: int64, ranges: list(markedRange) });
+/**
+ * From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. From level 17,
+ * the marks of dead letters follow if the next offset is stored as -1 minus itself.
+ */
 const GROUP: Layout<readonly [groupId: string, ShareState]> = {
   write(writer, [groupId, state]) {
     const blocks = state.blocks.all.map(({ value }) => value);
     const epoch = blocks.length > 0 ? -state.epoch : state.epoch;
-    PROGRESS.write(writer, { groupId, ...state, epoch, unfinished: state.unfinished.all });
+    const hasMarks = state.marks.rangeCount > 0 || state.handledCount > 0;
+    const nextOffset = hasMarks ? -1 - state.nextOffset : state.nextOffset;
+    PROGRESS.write(writer, { groupId, ...state, epoch, nextOffset, unfinished: state.unfinished.all });
     if (blocks.length > 0) BLOCKS.write(writer, blocks);
+    if (hasMarks) MARKS.write(writer, { handledCount: state.handledCount, ranges: state.marks.all });
   },
   read(reader) {
     const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } = PROGRESS.read(reader);
-    const state = new ShareState(Math.abs(epoch), nextOffset, totals);
+    const state = new ShareState(Math.abs(epoch), nextOffset < 0 ? -1 - nextOffset : nextOffset, totals);
     state.metadataIndex = metadataIndex;
     for (const range of unfinished) state.unfinished.set(range, range.value);
     if (epoch < 0) for (const block of BLOCKS.read(reader)) state.blocks.set(block, block);
+    if (nextOffset < 0) {
+      const { handledCount, ranges } = MARKS.read(reader);
+      state.handledCount = handledCount;
+      state.marks = new LetterMarks(ranges);
+    }
     return [groupId, state];
   },
 };
@@ -92,6 +105,15 @@ export class PartitionShares {
         known.reschedule(change, change.atMs);
         known.metadataIndex = change.metadataIndex;
         return ErrorCode.NONE;
+      case 'mark':
+        if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
+        if (change.letters.some((letter) => known.judge(letter, change.how, startOffset) !== 'accepted'))
+          return ErrorCode.INVALID_RECORD_STATE;
+        for (const letter of change.letters) known.mark(letter, change.how, change.atMs);
+        return ErrorCode.NONE;
+      case 'forgetMarks':
+        for (const range of known?.marksBefore(change.beforeMs) ?? []) known!.marks.forget(range);
+        return ErrorCode.NONE;
       case 'delete':
         this.#groups.delete(change.groupId);
         return ErrorCode.NONE;
@@ -100,7 +122,9 @@ export class PartitionShares {
           return ErrorCode.POLICY_VIOLATION;
         if (known !== undefined && change.kind === 'start') return ErrorCode.NONE;
         const offset = Math.max(startOffset, Math.min(change.offset, endOffset));
-        this.#groups.set(change.groupId, new ShareState(index, offset));
+        const state = new ShareState(index, offset);
+        if (known !== undefined) state.marks = known.marks;
+        this.#groups.set(change.groupId, state);
         return ErrorCode.NONE;
       }
     }

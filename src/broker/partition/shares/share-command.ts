@@ -1,10 +1,13 @@
 /** The partition commands of share groups. Their bodies have the fields below, in this order. */
 
-import { binary, compactString, int32, int64, list, repeated, struct } from '../../calls/binary.ts';
+import type { Handling } from '../../../kafka-protocol/jobs-api.ts';
+import { binary, compactString, int32, int64, list, optional, repeated, struct, uvarint } from '../../calls/binary.ts';
 import type { Codec } from '../../calls/peer-service.ts';
 import { COMMON_BYTES, commandHeader } from '../command-header.ts';
 import { delayBlock, type Rescheduling } from './delay-block.ts';
+import { handling } from './letter-marks.ts';
 import { type Settlement, settlement } from './settlement.ts';
+import type { MarkedLetter } from './share-state.ts';
 
 interface Bodies {
   /** Does nothing if the group has started already. */
@@ -23,12 +26,18 @@ interface Bodies {
   };
   /** Needs feature level 16. It is rejected if the log start has moved, because that changes the blocks too. */
   reschedule: Omit<Bodies['settle'], 'settlements'> & { readonly logStartOffset: number } & Rescheduling;
+  /** These two need feature level 17. All letters are marked, or none. They are of different jobs. */
+  mark: Omit<Bodies['settle'], 'settlements'> & {
+    readonly how: Handling;
+    readonly letters: readonly MarkedLetter[];
+  };
+  forgetMarks: { readonly groupId: string; readonly beforeMs: number };
 }
 
 export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
 
 const FIRST_KIND = 60;
-const KINDS = ['start', 'reset', 'delete', 'settle', 'reschedule'] as const;
+const KINDS = ['start', 'reset', 'delete', 'settle', 'reschedule', 'mark', 'forgetMarks'] as const;
 const groupId = compactString;
 const settlements = repeated(settlement);
 const spans = list(struct({ from: int64, to: int64 }));
@@ -50,6 +59,17 @@ const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
       deleted: int32,
     }),
   ),
+  mark: binary(
+    struct({
+      groupId,
+      epoch: int64,
+      atMs: int64,
+      metadataIndex: int64,
+      how: handling,
+      letters: list(struct<MarkedLetter>({ offset: int64, round: uvarint, runAtMs: optional(int64) })),
+    }),
+  ),
+  forgetMarks: binary(struct({ groupId, beforeMs: int64 })),
 };
 
 /** The header has no time, because the partition's time tells retention when it was last written to. */

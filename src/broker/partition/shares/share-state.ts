@@ -2,7 +2,10 @@
  * What one share group has done with a partition's records. Only unfinished records take space, so a record that stays
  * unfinished for long does not limit how far the group can go on.
  */
+import type { Handling, MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
 import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
+import { LetterMarks, type LetterRound, MARK_RANGES_MAX } from './letter-marks.ts';
 import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
@@ -12,6 +15,11 @@ export interface LastAttempt extends Omit<Settlement, 'from' | 'to'> {
 }
 
 export type ShareTotals = Record<'accepted' | 'retried' | 'dead' | 'deleted', number>;
+
+export interface MarkedLetter extends LetterRound {
+  /** The time in the job's record. Only a retry needs it. */
+  readonly runAtMs: number | undefined;
+}
 
 const NO_ATTEMPT: LastAttempt = { outcome: 'released', deliveries: 0, details: NO_DETAILS, atMs: 0 };
 
@@ -26,6 +34,10 @@ export class ShareState {
   /** The delayed jobs that are not nearly due. */
   readonly blocks = new OffsetRanges<DelayBlock>();
   readonly totals: ShareTotals;
+  /** Unlike the rest, they outlast a reset, because the letters do. */
+  marks = new LetterMarks();
+  /** How many of `totals.dead` have been retried, discarded or resent. */
+  handledCount = 0;
   /** The partition's time when unfinished records were last deleted. It serves only doctor, and a restart forgets it. */
   deletedAtMs: number | undefined;
 
@@ -65,7 +77,32 @@ export class ShareState {
     this.#noteDeleted(deleted, atMs);
   }
 
-  /** A finished record stays finished. */
+  /** Whether the letter can be marked now, and otherwise why not. */
+  judge(letter: MarkedLetter, how: Handling, logStartOffset: number): MarkOutcome {
+    const { offset, runAtMs } = letter;
+    if (!this.marks.allows(letter, how)) return this.marks.handlingOf(letter) ?? 'replaced';
+    if (how === 'copied') return 'accepted';
+    // A failover would write its letter again, and the mark would give that one another round.
+    if (awaitsLetter(this.unfinished.at(offset))) return 'archiving';
+    if (how === 'retried' && offset < logStartOffset) return 'gone';
+    if (how === 'retried' && !this.isFinished(offset, runAtMs)) return 'unfinished';
+    return this.marks.rangeCount < MARK_RANGES_MAX ? 'accepted' : 'tooManyMarks';
+  }
+
+  /** A retried job is unfinished again, and has had no attempt. */
+  mark(letter: LetterRound, how: Handling, atMs: number): void {
+    this.marks.set(letter, how, atMs);
+    if (how === 'retried') this.unfinished.set(spanOf(letter.offset), NO_ATTEMPT);
+    // The job may have died before a reset.
+    if (how !== 'copied') this.handledCount = Math.min(this.handledCount + 1, this.totals.dead);
+  }
+
+  /** An unfinished job keeps its mark, so that the duplicates of its next letter have the same round. */
+  marksBefore(timeMs: number): OffsetRange[] {
+    return this.marks.all.filter((range) => range.value.atMs < timeMs && !this.unfinished.overlaps(range));
+  }
+
+  /** Only {@link mark} makes a finished record unfinished again. */
   settle(settlement: Settlement, atMs: number): void {
     const { outcome, deliveries, details } = settlement;
     const ranges = this.#take(settlement.from, settlement.to);
@@ -79,7 +116,7 @@ export class ShareState {
   /** A leased record can still be finished. One that waits for its dead letter still gets it, without its content. */
   moveLogStart(to: number, atMs: number): void {
     for (const range of this.#take(0, to)) {
-      if (awaitsAttempt(range.value)) this.#noteDeleted(range.to - range.from, atMs);
+      if (awaitsAttempt(range.value)) this.#drop(range, atMs);
       else this.unfinished.set(range, range.value);
     }
     // Only the leader can tell how many jobs are left of a block that is deleted in part.
@@ -88,6 +125,12 @@ export class ShareState {
       this.blocks.take(block);
       this.#noteDeleted(block.count, atMs);
     }
+  }
+
+  /** The letter of a retried job may be its last copy. */
+  #drop(range: OffsetRange, atMs: number): void {
+    this.#noteDeleted(range.to - range.from, atMs);
+    this.handledCount = Math.max(0, this.handledCount - this.marks.reopen(range));
   }
 
   #noteDeleted(count: number, atMs: number): void {
@@ -104,6 +147,10 @@ export class ShareState {
 
 export function awaitsAttempt({ outcome }: Pick<Settlement, 'outcome'>): boolean {
   return outcome === 'released' || outcome === 'returned';
+}
+
+export function awaitsLetter(last: Pick<Settlement, 'outcome'> | undefined): boolean {
+  return last?.outcome === 'rejected' || last?.outcome === 'exhausted';
 }
 
 function isSameAttempt(some: LastAttempt, other: LastAttempt): boolean {

@@ -20,6 +20,8 @@ export interface ShareProgress {
   readonly counts: ShareCounts;
   /** The delayed jobs that are not due, and so no part of the lag. Older leaders send none. */
   readonly scheduled?: number;
+  /** How many of the dead records have been retried, discarded or resent. It is absent if none has. */
+  readonly handledDead?: number;
 }
 
 export interface ShareResult {

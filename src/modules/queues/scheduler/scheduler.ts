@@ -152,6 +152,11 @@ export class Scheduler implements NewJobs {
     if (this.mode.isOrdered && ranges.length > 0) this.#step({ kind: 'ended', ranges: this.#endedIn(ranges) });
   }
 
+  /** To be called once the retry of dead jobs is applied. */
+  didRevive(ranges: readonly OffsetRange[]): void {
+    this.#step({ kind: 'revived', ranges });
+  }
+
   dropDeleted(): void {
     const deleted = { from: 0, to: this.#host.log.logStartOffset };
     if (deleted.to === this.#deletedTo) return;

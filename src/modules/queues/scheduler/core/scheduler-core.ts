@@ -183,6 +183,9 @@ export class SchedulerCore {
           this.#ready.end(range);
         }
         return;
+      case 'revived':
+        for (const range of event.ranges) this.#takeover.addRevived(range);
+        return;
       case 'didReadNew':
         assert(this.#arrival === 'reading' && event.records.to > this.#nextOffset, 'Unexpected new records');
         this.#arrival = { ...this.#withOneShift(event.records), readMs: this.#situation.nowMs };

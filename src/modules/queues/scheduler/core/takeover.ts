@@ -1,6 +1,7 @@
 /**
  * The unfinished jobs that a new leader has yet to read, because the replicated state has neither their keys nor their
  * times. In an ordered group the started jobs come first, because they hold their keys whatever their offsets are.
+ * Dead jobs that are retried later take the same way.
  */
 import { type DelayBlock, owes } from '../../../../broker/partition/shares/delay-block.ts';
 import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
@@ -66,6 +67,12 @@ export class Takeover {
     return jobs.filter(
       (job) => !(isDelayed(job) && this.#blocks.within(spanOf(job.offset)).some(({ value }) => owes(value, job))),
     );
+  }
+
+  /** The inherited blocks may still owe these jobs, which have left them since. */
+  addRevived(range: OffsetRange): void {
+    this.#blocks.take(range);
+    this.#unread.unstarted.set(range, true);
   }
 
   end(range: OffsetRange): void {

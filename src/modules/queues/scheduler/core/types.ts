@@ -86,6 +86,8 @@ export type SchedulerEvent =
   | { readonly kind: 'tick' }
   /** No job in these ranges will run again, so their keys are free. */
   | { readonly kind: 'ended'; readonly ranges: readonly OffsetRange[] }
+  /** These jobs had ended, and are now unfinished again, as if they had never started. */
+  | { readonly kind: 'revived'; readonly ranges: readonly OffsetRange[] }
   | { readonly kind: 'didReadNew'; readonly records: NewRecords }
   | { readonly kind: 'didReadJobs'; readonly read: JobsRead; readonly jobs: readonly Job[] }
   | { readonly kind: 'didReadBlock'; readonly block: DelayBlock; readonly records: BlockRecords }
