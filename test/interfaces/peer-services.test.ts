@@ -23,6 +23,7 @@ import { SHARE_OFFSETS, START_SHARE } from '../../src/modules/groups/share/share
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
 import { WRITE_DEAD_LETTERS } from '../../src/modules/queues/dead-letters/dead-letter-topic.ts';
+import { NUDGE, REQUEST_PERMITS } from '../../src/modules/queues/limits/permit-calls.ts';
 import { BACKUP_SERVICES } from '../../src/modules/remote/cluster-backup.ts';
 import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
@@ -302,6 +303,20 @@ golden(
   [{ groupId: 'g', topicId: 't', proposed: start }, `{"groupId":"g","topicId":"t","proposed":${START}}`],
   [{ start }, `{"start":${START}}`],
 );
+const usage = { running: 1, held: 2, started: 7, confirmed: 5, wanted: 3 };
+const reports = [{ topicId: 't', partition: 2, leaderEpoch: 4, session: 6, ...usage }];
+golden(
+  REQUEST_PERMITS,
+  [
+    { groupId: 'g', broker: brokerId, sequence: 9, slots: 3, reports },
+    '{"groupId":"g","broker":2,"sequence":9,"slots":3,"reports":[{"topicId":"t","partition":2,"leaderEpoch":4,"session":6,"running":1,"held":2,"started":7,"confirmed":5,"wanted":3}]}',
+  ],
+  [
+    { grant: { permits: [1], shortage: { limit: 'rate', retryInMs: 20 } } },
+    '{"grant":{"permits":[1],"shortage":{"limit":"rate","retryInMs":20}}}',
+  ],
+);
+golden(NUDGE, [{ groupId: 'g' }, '{"groupId":"g"}'], EMPTY);
 golden(
   SHARE_OFFSETS,
   [

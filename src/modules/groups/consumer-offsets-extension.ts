@@ -23,6 +23,7 @@ import {
 } from './group-command.ts';
 import { encodeGroupRecords, storableRecords } from './group-records.ts';
 import { type GroupApplyResult, GroupState } from './group-state.ts';
+import { restoredLedger } from './share/stored-ledger.ts';
 
 const KEPT_RECORDS = 10_000;
 
@@ -79,8 +80,9 @@ function effectsOf(
  * at once. Offsets are capped at the restored log end, or consumers would skip new records.
  */
 export function restoredGroups(groups: readonly GroupSnapshot[], { timeMs, endOf }: RestoredLogs): GroupSnapshot[] {
-  return groups.map(({ group, offsets, consumers, share }) => ({
+  return groups.map(({ group, offsets, consumers, share, ledger }) => ({
     share: share && { ...share, members: [] },
+    ledger: ledger && restoredLedger(ledger),
     consumers: consumers && wholeChange(emptyConsumerState(group.generation + 1)),
     group: {
       ...group,

@@ -30,6 +30,7 @@ import {
   shareChangeFields,
   shareGroupFields,
 } from './share/share-group-state.ts';
+import { ledgerFields, type StoredLedger } from './share/stored-ledger.ts';
 
 export interface CommittedOffset {
   readonly offset: number;
@@ -91,6 +92,8 @@ export type GroupCommand =
   /** These offsets take effect when their transaction commits. */
   | ({ readonly kind: 'commitPending' } & OffsetCommit)
   | ({ readonly kind: 'changeShareGroup'; readonly groupId: string } & ShareGroupChange)
+  /** Replaces the ledger of a share group. Null deletes it. */
+  | { readonly kind: 'storeLedger'; readonly groupId: string; readonly ledger: StoredLedger | null }
   | { readonly kind: 'deleteGroup'; readonly groupId: string }
   | {
       readonly kind: 'changeConsumerGroup';
@@ -162,6 +165,7 @@ const changeConsumerGroup = define('ChangeConsumerGroup', {
   change: struct('0+', consumerChangeFields),
 });
 const changeShareGroup = define('ChangeShareGroup', { groupId: string('0+'), ...shareChangeFields });
+const storeLedger = define('StoreLedger', { groupId: string('0+'), ledger: nullableStruct('0+', ledgerFields) });
 const deleteGroup = define('DeleteGroup', { groupId: string('0+') });
 const deleteOffsets = define('DeleteOffsets', {
   groupId: string('0+'),
@@ -169,7 +173,7 @@ const deleteOffsets = define('DeleteOffsets', {
   committedBeforeMs: int64('0+'),
   dropGroupIfEmpty: bool('0+'),
 });
-const snapshot = new Message('GroupSnapshot', { min: 0, max: 3 }, VERSIONS, {
+const snapshot = new Message('GroupSnapshot', { min: 0, max: 4 }, VERSIONS, {
   formatVersion: int8('0+'),
   groups: array('0+', {
     ...durableGroup,
@@ -182,6 +186,7 @@ const snapshot = new Message('GroupSnapshot', { min: 0, max: 3 }, VERSIONS, {
     }),
     consumers: nullableStruct('2+', consumerChangeFields),
     share: nullableStruct('3+', shareGroupFields),
+    ledger: nullableStruct('4+', ledgerFields),
   }),
 });
 
@@ -195,6 +200,7 @@ const KIND = {
   commitPending: 6,
   changeConsumerGroup: 7,
   changeShareGroup: 8,
+  storeLedger: 9,
 } as const;
 
 /** A group's full state, for checkpoints. */
@@ -206,6 +212,8 @@ export interface GroupSnapshot {
   readonly consumers?: ConsumerChange | undefined;
   /** The whole state of a share group, for which `group` only has the id. */
   readonly share?: ShareGroupState | undefined;
+  /** Only a share group with limits has one. */
+  readonly ledger?: StoredLedger | undefined;
 }
 
 export interface PendingOffset {
@@ -238,6 +246,9 @@ export function encodeGroupCommand(command: GroupCommand): Uint8Array {
     case 'changeShareGroup':
       changeShareGroup.write(writer, command, VERSION);
       break;
+    case 'storeLedger':
+      storeLedger.write(writer, command, VERSION);
+      break;
     case 'deleteGroup':
       deleteGroup.write(writer, command, VERSION);
       break;
@@ -269,6 +280,8 @@ export function decodeGroupCommand(command: Uint8Array): GroupCommand {
     }
     case KIND.changeShareGroup:
       return { kind: 'changeShareGroup', ...changeShareGroup.read(reader, VERSION) };
+    case KIND.storeLedger:
+      return { kind: 'storeLedger', ...storeLedger.read(reader, VERSION) };
     case KIND.deleteGroup:
       return { kind: 'deleteGroup', ...deleteGroup.read(reader, VERSION) };
     case KIND.deleteOffsets:
@@ -284,8 +297,10 @@ const SNAPSHOT_FORMAT_PENDING = 1;
 /** Likewise, used only if there is a KIP-848 group. */
 const SNAPSHOT_FORMAT_CONSUMERS = 2;
 const SNAPSHOT_FORMAT_SHARES = 3;
+const SNAPSHOT_FORMAT_LEDGERS = 4;
 
 function formatOf(groups: readonly GroupSnapshot[]): number {
+  if (groups.some(({ ledger }) => ledger !== undefined)) return SNAPSHOT_FORMAT_LEDGERS;
   if (groups.some(({ share }) => share !== undefined)) return SNAPSHOT_FORMAT_SHARES;
   if (groups.some(({ consumers }) => consumers !== undefined)) return SNAPSHOT_FORMAT_CONSUMERS;
   return groups.some(({ pending }) => pending.length > 0) ? SNAPSHOT_FORMAT_PENDING : SNAPSHOT_FORMAT;
@@ -298,9 +313,10 @@ export function groupSnapshotPieces(groups: readonly GroupSnapshot[]): Iterable<
 }
 
 export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVersion = formatOf(groups)): Uint8Array {
-  const flat = groups.map(({ group, offsets, pending, consumers, share }) => ({
+  const flat = groups.map(({ group, offsets, pending, consumers, share, ledger }) => ({
     ...group,
     share,
+    ledger,
     consumers: consumers && toStoredChange(consumers),
     // Spreading two objects takes several times as long, and there may be millions.
     offsets: offsets.map(({ topic, partition, value }) => {
@@ -314,10 +330,11 @@ export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVers
 
 export function decodeGroupSnapshot(encoded: Uint8Array): GroupSnapshot[] {
   const formatVersion = encoded[0] ?? SNAPSHOT_FORMAT;
-  assert(formatVersion <= SNAPSHOT_FORMAT_SHARES, `Unknown format ${formatVersion} of a group snapshot`);
+  assert(formatVersion <= SNAPSHOT_FORMAT_LEDGERS, `Unknown format ${formatVersion} of a group snapshot`);
   const { groups } = snapshot.decodeOwn(encoded, formatVersion);
-  return groups.map(({ offsets, pending, consumers, share, ...group }) => ({
+  return groups.map(({ offsets, pending, consumers, share, ledger, ...group }) => ({
     ...(share && { share }),
+    ...(ledger && { ledger }),
     group: ownGroup(group),
     ...(consumers && { consumers: fromStoredChange(consumers) }),
     offsets: offsets.map(({ topic, partition, ...value }) => ({ topic, partition, value })),

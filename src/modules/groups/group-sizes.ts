@@ -3,12 +3,14 @@ import { namePattern } from '../../broker/limits/holders.ts';
 import type { ConsumerState } from './consumer/consumer-state.ts';
 import type { CommittedOffset, DurableGroup } from './group-command.ts';
 import type { ShareGroupState } from './share/share-group-state.ts';
+import type { StoredLedger } from './share/stored-ledger.ts';
 
 /** The heap that each takes besides its texts. */
 const GROUP_BYTES = 1000;
 const MEMBER_BYTES = 1000;
 const TOPIC_BYTES = 250;
 const OFFSET_BYTES = 200;
+const LEDGER_ENTRY_BYTES = 100;
 
 export interface GroupSize {
   readonly groupId: string;
@@ -22,6 +24,7 @@ export interface GroupSize {
 
 interface MeasuredState {
   readonly shareGroups: ReadonlyMap<string, ShareGroupState>;
+  readonly ledgers: ReadonlyMap<string, StoredLedger>;
   group(groupId: string): DurableGroup | undefined;
   consumerState(groupId: string): ConsumerState | undefined;
   hasMembers(groupId: string): boolean;
@@ -96,6 +99,8 @@ export class GroupSizes {
     for (const { name, starts } of this.#state.shareGroups.get(groupId)?.topics ?? []) {
       bytes += TOPIC_BYTES + name.length + starts.length * OFFSET_BYTES;
     }
+    const ledger = this.#state.ledgers.get(groupId);
+    if (ledger !== undefined) bytes += (ledger.starts.length + ledger.rows.length) * LEDGER_ENTRY_BYTES;
     const pattern = this.#sizes.groups.get(groupId)?.pattern ?? namePattern(groupId);
     return { groupId, pattern, bytes, idleOffsets: this.#state.hasMembers(groupId) ? 0 : offsets, committedMs };
   }

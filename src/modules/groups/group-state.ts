@@ -28,6 +28,7 @@ import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
 import { GroupSizes, type ShardSizes } from './group-sizes.ts';
 import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
 import { changeShareGroup, NO_SHARE_GROUP, type ShareGroupState } from './share/share-group-state.ts';
+import type { StoredLedger } from './share/stored-ledger.ts';
 
 /** A change to append to the partition's log for Kafka's tools (group-records.ts). */
 export type GroupRecord =
@@ -56,6 +57,7 @@ const REFUSED = (errorCode: ErrorCode): GroupApplyResult => ({ errorCode, record
 export class GroupState {
   readonly #groups = new Map<string, MutableGroup>();
   readonly #shareGroups = new Map<string, ShareGroupState>();
+  readonly #ledgers = new Map<string, StoredLedger>();
   readonly #pending = new PendingOffsets();
   #sizes: GroupSizes = new GroupSizes(this);
 
@@ -70,6 +72,11 @@ export class GroupState {
   /** The other methods know only consumer groups. An id belongs to one of the two kinds. */
   get shareGroups(): ReadonlyMap<string, ShareGroupState> {
     return this.#shareGroups;
+  }
+
+  /** Those of the share groups with limits. */
+  get ledgers(): ReadonlyMap<string, StoredLedger> {
+    return this.#ledgers;
   }
 
   groups(): IterableIterator<DurableGroup> {
@@ -108,7 +115,7 @@ export class GroupState {
   }
 
   #applyTo(groupId: string, command: GroupCommand, place: GroupCommandPlace): GroupApplyResult {
-    if (command.kind === 'changeShareGroup' || this.#shareGroups.has(groupId)) {
+    if (command.kind === 'changeShareGroup' || command.kind === 'storeLedger' || this.#shareGroups.has(groupId)) {
       return { errorCode: this.#applyToShareGroup(groupId, command), records: [] };
     }
     switch (command.kind) {
@@ -158,6 +165,7 @@ export class GroupState {
       offsets: [],
       pending: [],
       share,
+      ledger: this.#ledgers.get(id),
     }));
     return [...ofConsumers, ...shared].sort(byKey(({ group }) => group.groupId));
   }
@@ -165,10 +173,12 @@ export class GroupState {
   restore(snapshot: readonly GroupSnapshot[]): void {
     this.#groups.clear();
     this.#shareGroups.clear();
+    this.#ledgers.clear();
     this.#pending.clear();
-    for (const { group, offsets, pending, consumers, share } of snapshot) {
+    for (const { group, offsets, pending, consumers, share, ledger } of snapshot) {
       if (share !== undefined) {
         this.#shareGroups.set(group.groupId, share);
+        if (ledger !== undefined) this.#ledgers.set(group.groupId, ledger);
         continue;
       }
       this.#pending.add(group.groupId, pending);
@@ -189,6 +199,12 @@ export class GroupState {
     if (command.kind === 'deleteGroup') {
       if (known?.members.length) return ErrorCode.NON_EMPTY_GROUP;
       this.#shareGroups.delete(groupId);
+      this.#ledgers.delete(groupId);
+      return ErrorCode.NONE;
+    }
+    if (command.kind === 'storeLedger' && known !== undefined) {
+      if (command.ledger === null) this.#ledgers.delete(groupId);
+      else this.#ledgers.set(groupId, command.ledger);
       return ErrorCode.NONE;
     }
     if (command.kind !== 'changeShareGroup' || this.#groups.has(groupId)) return ErrorCode.GROUP_ID_NOT_FOUND;

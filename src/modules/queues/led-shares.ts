@@ -1,6 +1,7 @@
 /** The share groups of the partitions that this broker leads. */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import {
   type ResolveShareConfigs,
@@ -28,6 +29,7 @@ import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/sh
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
 import { waitingMs } from './health/job-ages.ts';
+import { LedPermits } from './limits/led-permits.ts';
 import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
 import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
@@ -62,6 +64,7 @@ interface Running {
 export class LedShares {
   readonly budget = new WindowBudget();
   readonly fetches: WaitingFetches;
+  readonly permits: LedPermits;
   readonly limits: readonly LimitMeter[];
   readonly #groupMeter: LimitMeter;
   readonly #options: LedSharesOptions;
@@ -80,6 +83,7 @@ export class LedShares {
   constructor(options: LedSharesOptions) {
     this.#options = options;
     this.fetches = new WaitingFetches(options.timers);
+    this.permits = new LedPermits({ ...options, fetches: this.fetches });
     this.#resolveConfigs = shareConfigsResolver(options.config);
     this.#groupMeter = new LimitMeter(SHARE_GROUPS, options.clock, () => groupUsage(this.all()));
     this.limits = [
@@ -122,6 +126,13 @@ export class LedShares {
 
   configsOf(groupId: string): ShareConfigs {
     return this.#resolveConfigs(this.#options.cluster.image.groupConfigs.get(groupId));
+  }
+
+  /** Lets the end of a pause and new limits take effect, in the groups whose configs differ from the `earlier` ones. */
+  didChangeConfigs(earlier: MetadataImage['groupConfigs']): void {
+    const { groupConfigs } = this.#options.cluster.image;
+    for (const { host } of this.all())
+      if (groupConfigs.get(host.groupId) !== earlier.get(host.groupId)) this.find(host.log, host.groupId)?.review();
   }
 
   /** The partition, if this broker leads it. It need not be ready. */
@@ -212,6 +223,7 @@ export class LedShares {
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
       wake: (available) => this.fetches.wake(log, groupId, available),
+      reviewPermits: () => this.permits.review(share),
       onBlockMismatch: (block, found) => this.#reportMismatch(share, block, found),
       onDeadRecords: () => onDeadRecords(share),
     });
@@ -272,6 +284,7 @@ export class LedShares {
     running.share.close();
     if (this.#running.get(state) === running) this.#running.delete(state);
     this.#schedulers.delete(running);
+    this.permits.review(running.share);
     this.fetches.wake(log, groupId);
   }
 

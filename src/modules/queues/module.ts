@@ -9,6 +9,8 @@ import { DeadLetters } from './dead-letters/dead-letters.ts';
 import { unreadJobFindings } from './health/retention-findings.ts';
 import { delayHoldFindings } from './health/scheduler-findings.ts';
 import { LedShares } from './led-shares.ts';
+import { GroupLedgers } from './limits/group-ledgers.ts';
+import { serveLimits } from './limits/serve-limits.ts';
 import { queueFindings } from './queue-findings.ts';
 import { QUEUE_METRICS } from './queue-metrics.ts';
 import { shareHandlers } from './share-handlers.ts';
@@ -16,6 +18,7 @@ import { ShareSessions } from './share-sessions.ts';
 
 export interface QueuesModule extends BrokerModule {
   readonly shares: LedShares;
+  readonly ledgers: GroupLedgers;
 }
 
 /** Delivers records to share groups, with retries and dead letters. The groups module keeps their members. */
@@ -26,6 +29,7 @@ export function queuesModule(
 ): QueuesModule {
   const { cluster, config, environment, raft, time } = core;
   const fail = (error: unknown): void => core.fail(error);
+  const jobClockMs = (): number => time.jobClockMs();
   const deadLetters = new DeadLetters(cluster, config);
   const shares = new LedShares({
     cluster,
@@ -34,12 +38,19 @@ export function queuesModule(
     clock: environment.clock,
     timers: environment.timers,
     stampMs: () => time.stampNowMs(),
-    jobClockMs: () => time.jobClockMs(),
+    jobClockMs,
     dueTimes: core.dueTimes ?? (() => storedTime),
     budgets: budgetsOf(environment),
     log: core.log,
     coordinatorOf: (groupId) => groups.leaderOf(groupId),
     onDeadRecords: (share) => void deadLetters.archive(share).catch(fail),
+  });
+  const ledgers = new GroupLedgers({
+    cluster,
+    coordinator: groups,
+    clock: environment.clock,
+    jobClockMs,
+    configsOf: (groupId) => shares.configsOf(groupId),
   });
   const sessions = new ShareSessions({
     sessionsMax: config['group.share.max.share.sessions'],
@@ -50,6 +61,7 @@ export function queuesModule(
   });
   return {
     shares,
+    ledgers,
     memoryPools: () => [{ name: 'queued', usedBytes: shares.budget.usedBytes, limitBytes: shares.budget.limitBytes }],
     start() {
       SHARE_OFFSETS.serve(raft, (request) =>
@@ -60,6 +72,7 @@ export function queuesModule(
         const shard = groups.shareGroupsOf(groupId);
         return { start: 'errorCode' in shard ? undefined : await shard.start(groupId, topicId, proposed) };
       });
+      serveLimits(core, shares, ledgers);
       raft.onLeadersChanged((changed) => {
         for (const id of changed) shares.resume(cluster.partitionByGroup(id));
       });

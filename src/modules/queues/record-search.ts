@@ -10,10 +10,12 @@ import type { ShareTarget } from '../groups/share/share-calls.ts';
 import { type Delivery, FetchLimit } from './delivery.ts';
 import type { FetchingMember, SharePartition } from './share-partition.ts';
 import type { ShareServices } from './share-services.ts';
-import type { ShareSession } from './share-sessions.ts';
+import { keyOf, type ShareSession } from './share-sessions.ts';
 
 /** How long a fetch waits beyond its time for records that are being read from the local disk. */
 const READ_GRACE_MS = 500;
+/** Only waiting fetches get permits, so one that lacks nothing else waits at least this long. */
+const PERMIT_WAIT_MS = 200;
 /** Java's client throws on all codes that would fit better. */
 const NO_ROOM: Verdict = {
   errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
@@ -74,7 +76,7 @@ export class RecordSearch {
 
   /** Waits until the search is over, its time is up, or `end` has settled. */
   async wait(end: Promise<unknown> | undefined): Promise<readonly Acquired[]> {
-    const { maxWaitMs } = this.#request;
+    const maxWaitMs = Math.max(this.#request.maxWaitMs, this.#lacksPermits() ? PERMIT_WAIT_MS : 0);
     if (this.#state !== 'done' && maxWaitMs > 0) {
       const interrupted = this.#session.isWorker ? this.#context.untilAwaited?.() : undefined;
       await this.#waitWhile(['empty', 'reading'], maxWaitMs, end ?? interrupted);
@@ -108,8 +110,15 @@ export class RecordSearch {
       const undos = [
         () => timer.cancel(),
         this.#context.onClosed(finish),
-        shares.fetches.add(groupId, { targets, isWatch: this.#isWatch, retry }),
+        shares.fetches.add(groupId, {
+          targets,
+          isWatch: this.#isWatch,
+          slots: this.#isWatch ? 1 : Math.max(0, this.#request.maxRecords),
+          readyIn: (share) => (targets.has(keyOf(share.host.log)) ? this.#readyIn(share) : 0),
+          retry,
+        }),
       ];
+      shares.permits.of(groupId)?.review();
       void end?.then(finish, finish);
     });
   }
@@ -168,6 +177,16 @@ export class RecordSearch {
 
   #availableIn(share: SharePartition): number {
     return share.available(this.#takesRetries(share));
+  }
+
+  #readyIn(share: SharePartition): number {
+    const { takesRetries, takesSuspect } = this.#memberAt(share);
+    return share.ready(takesRetries) + Number(takesSuspect);
+  }
+
+  #lacksPermits(): boolean {
+    if (this.#isWatch || this.#state === 'done') return false;
+    return this.#shares.some((share) => share.permits.areNeeded && !share.permits.isPaused && this.#readyIn(share) > 0);
   }
 
   #memberAt(share: SharePartition): FetchingMember {

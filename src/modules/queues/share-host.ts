@@ -35,6 +35,8 @@ export interface ShareHost {
   readonly isCurrent: () => boolean;
   /** Waiting fetches should try again, for as long as records are `available`. Without that count, all of them should. */
   readonly wake: (available?: () => number) => void;
+  /** The partition may need permits, or have something to report about them. */
+  readonly reviewPermits: () => void;
   /** Starts again from the replicated state, as a new leader would. */
   readonly restart: () => void;
   /** The log has `found` jobs for this block, and nothing explains the difference. */

@@ -184,6 +184,7 @@ class Queue {
       restart: expect.unreachable,
       isCurrent: () => true,
       wake: () => undefined,
+      reviewPermits: () => undefined,
       onDeadRecords: () => undefined,
       fail: expect.unreachable,
     };

@@ -23,6 +23,7 @@ import { Backoffs } from './backoffs.ts';
 import { BatchSource } from './batch-source.ts';
 import { Delivery, type FetchLimit } from './delivery.ts';
 import { ShareHealth } from './health/share-health.ts';
+import { Permits } from './limits/permits.ts';
 import {
   endOffsetOf,
   isolationOf,
@@ -55,6 +56,7 @@ export class SharePartition {
   readonly host: ShareHost;
   readonly locks: RecordLocks;
   readonly health: ShareHealth;
+  readonly permits: Permits;
   readonly newJobs: NewJobs;
   /** It is also `newJobs`. A group has one only with delays or order by key. */
   readonly scheduler: Scheduler | undefined;
@@ -82,6 +84,7 @@ export class SharePartition {
     this.host = host;
     this.locks = new RecordLocks(host);
     this.health = new ShareHealth(host);
+    this.permits = new Permits(host);
     this.#backoffs = new Backoffs(host, (range) =>
       this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
     );
@@ -160,16 +163,26 @@ export class SharePartition {
     return this.#retryCount > 0 ? this.#retriesSinceMs : undefined;
   }
 
-  /** A fetch would get a suspect. */
+  /** The records that are on their way to members. */
+  get inDeliveryCount(): number {
+    return this.#inDelivery.size;
+  }
+
+  /** A fetch would get a suspect, once it has a permit. A worker must know that first, or others would take them all. */
   get hasSuspects(): boolean {
-    return this.#countOf(this.#suspects) > 0 && this.#lockRoom > 0;
+    return this.#countOf(this.#suspects) > 0 && this.#partitionRoom > 0 && !this.permits.isPaused;
   }
 
   /** How many offsets fetches would get, not counting suspects. */
   available(withRetries: boolean): number {
+    return Math.min(this.ready(withRetries), this.permits.room);
+  }
+
+  /** How many they would get without the group's pause and limits. */
+  ready(withRetries: boolean): number {
     const fresh = this.#newQueues.reduce((sum, queue) => sum + this.#countOf(queue), 0);
     const count = fresh + (withRetries ? this.#countOf(this.#retries) : 0);
-    return Math.max(0, Math.min(count, this.#lockRoom));
+    return Math.max(0, Math.min(count, this.#partitionRoom));
   }
 
   progress(): ShareProgress {
@@ -207,6 +220,7 @@ export class SharePartition {
     this.newJobs.review();
     this.health.noteBacklog({ from: this.newJobs.backlogOffset, to: endOffsetOf(this.host) });
     this.host.wake(() => this.available(true) + Number(this.hasSuspects));
+    this.host.reviewPermits();
   }
 
   /** Takes available records. The caller must pass them to {@link deliver} or {@link giveBack}. */
@@ -234,6 +248,8 @@ export class SharePartition {
     for (const range of this.#locksFor(delivery, delivery.isForWorker ? 'lease' : 'plain'))
       this.#put(this.locks, range, range.value);
     this.#sweep.within(SWEEP_MS.max);
+    this.permits.started += delivery.size;
+    this.host.reviewPermits();
   }
 
   /** The member never got the records, so they have lost no attempt. */
@@ -287,8 +303,12 @@ export class SharePartition {
     return this.#retries.offsets.size + this.#suspects.offsets.size;
   }
 
-  /** Nothing is delivered while its outcome could not be stored. */
   get #lockRoom(): number {
+    return Math.min(this.#partitionRoom, this.permits.room);
+  }
+
+  /** Nothing is delivered while its outcome could not be stored. */
+  get #partitionRoom(): number {
     if (!this.#hasCurrentConfigs) return 0;
     return this.#proposer.isRetrying ? 0 : this.locksMax - this.locks.size - this.#inDelivery.size;
   }
@@ -359,6 +379,7 @@ export class SharePartition {
         span.to = from + limit.take(Math.min(span.to - from, this.#lockRoom), bytes, recordsMaxOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
+        this.permits.use(span.to - from);
         this.#isTurnOfNew = source === this.#retries.source;
       }
       offsets.take(span);

@@ -55,6 +55,7 @@ export class GroupOracle {
         this.#changedConsumers(command.groupId, command.change);
         return true;
       case 'changeShareGroup':
+      case 'storeLedger':
         return false;
       case 'deleteGroup':
       case 'deleteOffsets':

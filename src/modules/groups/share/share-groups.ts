@@ -18,7 +18,7 @@ import type {
 } from '../../../kafka-protocol/messages/share-group-heartbeat.ts';
 import { MemberDeadlines } from '../consumer/member-deadlines.ts';
 import type { GroupClock } from '../group.ts';
-import { encodeGroupCommand } from '../group-command.ts';
+import { encodeGroupCommand, type GroupCommand } from '../group-command.ts';
 import type { GroupConfig } from '../group-config.ts';
 import type { GroupSummary } from '../group-requests.ts';
 import type { GroupState } from '../group-state.ts';
@@ -32,6 +32,7 @@ import {
   type ShareGroupState,
   type ShareMember,
 } from './share-group-state.ts';
+import type { StoredLedger } from './stored-ledger.ts';
 
 const LEAVE_EPOCH = -1;
 const RETRY_MS = 1000;
@@ -56,12 +57,26 @@ export class ShareGroups {
   readonly #joining = new Map<string, number>();
   /** Groups whose offsets are being changed or deleted. */
   readonly #administered = new Set<string>();
+  #tenure = 0;
 
   constructor(log: CoordinatorLog, state: GroupState, host: ShareHost) {
     this.#log = log;
     this.#state = state;
     this.#host = host;
     this.#resolveConfigs = shareConfigsResolver(host.config.shareProperties);
+  }
+
+  /** Changes whenever this broker stops being the coordinator. */
+  get tenure(): number {
+    return this.#tenure;
+  }
+
+  get isServing(): boolean {
+    return this.#log.availability() === ErrorCode.NONE;
+  }
+
+  get ledgers(): ReadonlyMap<string, StoredLedger> {
+    return this.#state.ledgers;
   }
 
   /** Starts the sessions of all members. */
@@ -73,6 +88,7 @@ export class ShareGroups {
   }
 
   close(): void {
+    this.#tenure++;
     for (const deadlines of this.#deadlines.values()) deadlines.close();
     this.#deadlines.clear();
   }
@@ -183,14 +199,16 @@ export class ShareGroups {
   }
 
   change(groupId: string, change: Partial<ShareGroupChange>): Promise<ErrorCode> {
-    const command = encodeGroupCommand({ kind: 'changeShareGroup', groupId, ...NO_CHANGE, ...change });
-    return new Promise((resolve) => this.#log.propose(command, ErrorCode.INVALID_REQUEST, resolve));
+    return this.#propose({ kind: 'changeShareGroup', groupId, ...NO_CHANGE, ...change });
+  }
+
+  storeLedger(groupId: string, ledger: StoredLedger | null): Promise<ErrorCode> {
+    return this.#propose({ kind: 'storeLedger', groupId, ledger });
   }
 
   /** Only the coordinator's part of the group. */
   delete(groupId: string): Promise<ErrorCode> {
-    const command = encodeGroupCommand({ kind: 'deleteGroup', groupId });
-    return new Promise((resolve) => this.#log.propose(command, ErrorCode.INVALID_REQUEST, resolve));
+    return this.#propose({ kind: 'deleteGroup', groupId });
   }
 
   /** A group's progress never expires, so only groups without members and topics do. */
@@ -199,6 +217,10 @@ export class ShareGroups {
       if (this.#availability(groupId) !== ErrorCode.NONE || this.#sizeOf(groupId) > 0) continue;
       void (topics.length === 0 ? this.delete(groupId) : this.#forgetDeletedTopics(groupId));
     }
+  }
+
+  #propose(command: GroupCommand): Promise<ErrorCode> {
+    return new Promise((resolve) => this.#log.propose(encodeGroupCommand(command), ErrorCode.INVALID_REQUEST, resolve));
   }
 
   #availability(groupId: string): ErrorCode {

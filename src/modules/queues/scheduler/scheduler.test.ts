@@ -182,6 +182,7 @@ class Queue {
       isCurrent: () => state === this.state,
       restart: () => expect(state).not.toBe(this.state),
       wake: () => undefined,
+      reviewPermits: () => undefined,
       onDeadRecords: () => undefined,
       fail: (error) => time.soon(() => expect.unreachable((error as Error).stack)),
     });
