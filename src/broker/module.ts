@@ -33,8 +33,9 @@ export interface BrokerCore {
   readonly cluster: ClusterController;
   readonly raft: RaftDriver;
   readonly time: ClusterTime;
-  /** Only a test cluster has these. */
+  /** Only a test cluster, which can skip time, has these two. */
   readonly dueTimes?: DueTimes;
+  readonly skippedMs?: () => number;
   readonly partitions: Pick<Partitions, 'replicas' | 'tierable' | 'staysInBucket'>;
   /** Authenticates a client of a module's own HTTP listener. */
   identify(request: HttpRequest, rules: HttpListenerRules): Promise<Identified>;

@@ -7,6 +7,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'consume',
     'groups',
     'schemas',
+    'schedules',
     'transactions',
     'configs',
     'lake',

@@ -51,6 +51,8 @@ export const EXAMPLES: readonly string[] = [
   'flotilla groups reset-offsets billing --topic orders --to earliest',
   'flotilla groups resend mailer --execute',
   'flotilla groups delete billing',
+  'flotilla schedules list reports',
+  'flotilla schedules delete reports nightly',
   'flotilla transactions list',
   'flotilla transactions describe billing-1',
   'flotilla transactions producers orders --partition 0',

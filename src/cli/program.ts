@@ -12,6 +12,7 @@ import { addConsumeCommand } from './data/consume.ts';
 import { addGroupCommands } from './data/groups.ts';
 import { addLakeCommands } from './data/lake.ts';
 import { addProduceCommand } from './data/produce.ts';
+import { addScheduleCommands } from './data/schedules.ts';
 import { addSchemaCommands } from './data/schemas/schemas.ts';
 import { addTopicCommands } from './data/topics.ts';
 import { addTransactionCommands } from './data/transactions.ts';
@@ -45,6 +46,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addConsumeCommand(program);
   addSchemaCommands(program);
   addGroupCommands(program);
+  addScheduleCommands(program);
   addTransactionCommands(program);
   addConfigCommands(program);
   addClusterCommands(program);

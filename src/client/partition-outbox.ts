@@ -1,6 +1,6 @@
 /**
  * What a producer has yet to store in one partition, one batch at a time. It decides about sequences and epochs, and its
- * owner sends the requests. An entry is one or more records that stay in one batch.
+ * owner sends the requests. An entry is records that stay in one batch. It has none if it repeats a job id of that batch.
  *
  * A batch that may have been stored is in doubt, and is retried byte for byte. If it is given up, the next one has a
  * higher producer epoch. So that one is not taken for its retry, and a late copy cannot be stored after it.
@@ -73,6 +73,8 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
    * sequence and fewer records, so the broker accepts the part only if the whole was not stored.
    */
   #splitInDoubt = 0;
+  /** The entries that are left of a batch with taken ids. They go alone, or new duplicates could hold them up forever. */
+  #remainder = 0;
 
   constructor(owner: OutboxOwner<Entry, Batch>) {
     this.#owner = owner;
@@ -113,10 +115,28 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
     const { entryCount, recordCount } = this.#batch!;
     this.#batch = undefined;
     this.#splitInDoubt = 0;
+    this.#remainder = 0;
     this.#sequence = sequenceAfter(this.#sequence, recordCount);
     this.#storedMs = nowMs;
     this.#entriesMax *= 1.25;
     return Array.from({ length: entryCount }, () => this.#shift());
+  }
+
+  /**
+   * The partition has rejected the batch and ended its epoch, so no copy is or will be stored. `takes` gets each entry of
+   * the batch, and returns true for those that are not to be sent again.
+   */
+  fenced(takes: (entry: Entry, at: number) => boolean): void {
+    const entries = Array.from({ length: this.#batch!.entryCount }, () => this.#shift());
+    this.#batch = undefined;
+    this.#splitInDoubt = 0;
+    this.#startEpoch();
+    const rest = entries.filter((entry, at) => !takes(entry, at));
+    for (const entry of rest.toReversed()) {
+      this.#first = { entry, next: this.#first };
+      this.#last ??= this.#first;
+    }
+    this.#remainder = rest.length;
   }
 
   /** Call after each failed attempt. Returns true if that has dealt with the error, so that the next batch can go at once. */
@@ -161,7 +181,7 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
   }
 
   *#candidates(): Generator<Entry> {
-    for (const entry of this.entries(Math.min(this.#entriesMax, this.#splitInDoubt || this.#entriesMax))) {
+    for (const entry of this.entries(Math.min(this.#entriesMax, this.#splitInDoubt || this.#remainder || Infinity))) {
       if (this.#owner.isAbandoned(entry)) return;
       yield entry;
     }

@@ -1,8 +1,10 @@
 /** Stores records in one partition: it sends the batches of an outbox to the leader. Its host decides when. */
 
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import type { TakenId } from '../kafka-protocol/id-claims.ts';
 import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../kafka-protocol/records.ts';
+import { BatchClaims } from './batch-claims.ts';
 import type { Compressor } from './compressor.ts';
 import { isConnectionRefused, TIMED_OUT } from './connection.ts';
 import { addressOf, type Endpoint, isFinalError, type KafkaClient } from './kafka-client.ts';
@@ -16,6 +18,8 @@ import { nameOf } from './topic-partition.ts';
 export interface Stored {
   readonly partition: number;
   readonly offset: number;
+  /** Set for a record with a job id. If true, the offset is that of the job that has the id. */
+  readonly isDuplicate?: boolean;
 }
 
 export type WriteOutcome = Stored | 'not-stored' | 'unknown';
@@ -28,6 +32,12 @@ export interface WriteCall<R> {
   settle(index: number, outcome: WriteOutcome, error?: Error): void;
 }
 
+/** What a leader must confirm before it gets certain records. */
+export interface Condition<R> {
+  appliesTo(record: R): boolean;
+  confirm(leader: Endpoint): Promise<void>;
+}
+
 export interface WriterHost<R> {
   readonly client: KafkaClient;
   readonly topic: string;
@@ -35,8 +45,7 @@ export interface WriterHost<R> {
   readonly compression?: Compressor;
   /** The timeout of a request. It doubles each time that it expires. */
   readonly attemptMs: { readonly first: number; readonly max: number };
-  /** What a leader must confirm before it gets certain records. */
-  readonly condition?: { appliesTo(record: R): boolean; confirm(leader: Endpoint): Promise<void> };
+  readonly conditions?: readonly Condition<R>[];
   /** The limit for a batch that has this record, before compression. */
   bytesMaxWith(record: R): number;
   /** Sends one request, which may have the batches of other partitions too. */
@@ -50,9 +59,14 @@ interface Waiting<R> {
   readonly index: number;
 }
 
-interface Batch extends OutboxBatch, PartitionBatch {
-  readonly hasCondition: boolean;
+interface Batch<R> extends OutboxBatch, PartitionBatch {
+  readonly conditions: readonly Condition<R>[];
+  /** For each entry, the position of its record. Entries with the same job id share one. */
+  readonly positions: readonly number[];
 }
+
+/** The partition has found a taken id, at this attempt or at an earlier one. */
+const FENCED: readonly number[] = [ErrorCode.DUPLICATE_RESOURCE, ErrorCode.INVALID_PRODUCER_EPOCH];
 
 export class PartitionWriter<R extends OutgoingRecord> {
   /** The ticks for which records have waited without progress. The owner counts them. */
@@ -62,7 +76,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
   readonly name: string;
   readonly partition: number;
   readonly #host: WriterHost<R>;
-  readonly #outbox = new PartitionOutbox<Waiting<R>, Batch>({
+  readonly #outbox = new PartitionOutbox<Waiting<R>, Batch<R>>({
     ownsEpoch: true,
     pack: (entries, header) => this.#pack(entries, header),
     isAbandoned: ({ call }) => call.hasFailed,
@@ -70,8 +84,8 @@ export class PartitionWriter<R extends OutgoingRecord> {
   });
   /** The request whose response counts. */
   #request: { readonly route: Route } | undefined;
-  /** The route whose leader has confirmed the host's condition. */
-  #confirmed: Route | undefined;
+  /** For each condition, the route whose leader has confirmed it. */
+  readonly #confirmed = new Map<Condition<R>, Route>();
   #attemptMs: number;
 
   /** Without an `identity`, it requests one. The partition must not have seen it before. */
@@ -97,17 +111,16 @@ export class PartitionWriter<R extends OutgoingRecord> {
 
   /** Sends the next request, unless one is under way to this leader. An earlier leader is not waited for. */
   advance(route: Route): void {
-    const { client, condition } = this.#host;
+    const { client } = this.#host;
     if (this.#request && addressOf(this.#request.route.leader) === addressOf(route.leader)) return;
     this.#request = undefined;
     this.#outbox.review(client.clock.monotonicMs());
     if (this.#outbox.isEmpty) return;
     if (this.#outbox.identity === undefined) return this.#identify(route);
     const batch = this.#outbox.batch();
-    if (!batch.hasCondition || this.#confirmed === route) return this.#produce(route, batch);
-    this.#await(route, condition!.confirm(route.leader), () => {
-      this.#confirmed = route;
-    });
+    const condition = batch.conditions.find((each) => this.#confirmed.get(each) !== route);
+    if (condition === undefined) return this.#produce(route, batch);
+    this.#await(route, condition.confirm(route.leader), () => this.#confirmed.set(condition, route));
   }
 
   failAll(error: Error): void {
@@ -128,30 +141,47 @@ export class PartitionWriter<R extends OutgoingRecord> {
     });
   }
 
-  #pack(entries: Iterable<Waiting<R>>, header: BatchHeader): Batch {
-    const { compression, condition } = this.#host;
+  #pack(entries: Iterable<Waiting<R>>, header: BatchHeader): Batch<R> {
+    const { compression, conditions = [] } = this.#host;
     const records: R[] = [];
+    const positions: number[] = [];
+    const claims = new BatchClaims();
     let bytesMax = Number.POSITIVE_INFINITY;
     let size = RECORD_BATCH_HEADER_BYTES;
     for (const { call, index } of entries) {
       const record = call.records[index]!;
+      const first = record.claim && claims.indexOf(record.claim);
+      if (first !== undefined) {
+        positions.push(first);
+        continue;
+      }
       bytesMax = Math.min(bytesMax, this.#host.bytesMaxWith(record));
       size += sizeOf(record);
-      if (size > bytesMax && records.length > 0) break;
+      if ((size > bytesMax || claims.isFull) && records.length > 0) break;
+      if (record.claim !== undefined) claims.add(record.claim, records.length);
+      positions.push(records.length);
       records.push(record);
     }
-    const [bytes, count] = [encodeRecordBatch(records, { ...header, compression }), records.length];
-    const hasCondition = condition !== undefined && records.some(condition.appliesTo);
-    return { partition: this.partition, bytes, entryCount: count, recordCount: count, hasCondition, doubts: 0 };
+    return {
+      partition: this.partition,
+      bytes: encodeRecordBatch(records, { ...header, compression }),
+      jobIds: claims.encode(),
+      entryCount: positions.length,
+      recordCount: records.length,
+      conditions: conditions.filter(({ appliesTo }) => records.some(appliesTo)),
+      positions,
+      doubts: 0,
+    };
   }
 
-  #produce(route: Route, batch: Batch): void {
-    const send = async (): Promise<number> => {
+  #produce(route: Route, batch: Batch<R>): void {
+    const send = async (): Promise<number | readonly TakenId[]> => {
       batch.doubts++;
       try {
         const { responses } = await this.#host.produce(route, batch, this.#attemptMs);
         const own = responses[0]?.partitionResponses.find(({ index }) => index === this.partition);
         if (own === undefined) throw new Error(`The response of ${addressOf(route.leader)} omits ${this.name}`);
+        if (batch.jobIds !== undefined && FENCED.includes(own.errorCode)) return own.takenIds;
         expectNone(this.name, own.errorCode, own.errorMessage);
         return own.baseOffset;
       } catch (error) {
@@ -160,9 +190,30 @@ export class PartitionWriter<R extends OutgoingRecord> {
         throw error;
       }
     };
-    this.#await(route, send(), (baseOffset) => {
-      for (const [at, entry] of this.#outbox.stored(this.#host.client.clock.monotonicMs()).entries())
-        this.#settle(entry, { partition: this.partition, offset: baseOffset + at });
+    this.#await(route, send(), (result) =>
+      typeof result === 'number' ? this.#didStore(batch, result) : this.#didReject(batch, result),
+    );
+  }
+
+  #didStore({ positions }: Batch<R>, baseOffset: number): void {
+    const { partition } = this;
+    let nextPosition = 0;
+    for (const [at, entry] of this.#outbox.stored(this.#host.client.clock.monotonicMs()).entries()) {
+      const offset = baseOffset + positions[at]!;
+      const isDuplicate = positions[at]! < nextPosition;
+      if (!isDuplicate) nextPosition++;
+      const hasId = entry.call.records[entry.index]!.claim !== undefined;
+      this.#settle(entry, hasId ? { partition, offset, isDuplicate } : { partition, offset });
+    }
+  }
+
+  /** The jobs whose ids are not taken are sent again. */
+  #didReject({ positions }: Batch<R>, taken: readonly TakenId[]): void {
+    const offsets = new Map(taken.map(({ index, offset }) => [index, offset]));
+    this.#outbox.fenced((entry, at) => {
+      const offset = offsets.get(positions[at]!);
+      if (offset !== undefined) this.#settle(entry, { partition: this.partition, offset, isDuplicate: true });
+      return offset !== undefined;
     });
   }
 

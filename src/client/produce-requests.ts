@@ -13,6 +13,8 @@ export interface Identity {
 export interface PartitionBatch {
   readonly partition: number;
   readonly bytes: Uint8Array;
+  /** See kafka-protocol/id-claims.ts. */
+  readonly jobIds?: Uint8Array | undefined;
 }
 
 export type ProduceResponse = DecodedResponseOf<typeof produceApi>;
@@ -29,7 +31,11 @@ export function produceRequest(
   batches: readonly PartitionBatch[],
   timeoutMs: number,
 ): ClientRequest<typeof produceApi> {
-  const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));
+  const partitionData = batches.map(({ partition, bytes, jobIds }) => ({
+    index: partition,
+    records: bytes,
+    ...(jobIds && { jobIds }),
+  }));
   const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ ...topic, partitionData }] };
   return { api: produceApi, body, maxVersion: topic.topicId === undefined ? 12 : 13 };
 }

@@ -71,6 +71,7 @@ import { txnOffsetCommitApi } from './messages/txn-offset-commit.ts';
 import { unregisterBrokerApi } from './messages/unregister-broker.ts';
 import { updateFeaturesApi } from './messages/update-features.ts';
 import { writeTxnMarkersApi } from './messages/write-txn-markers.ts';
+import { schedulesApi } from './schedules-api.ts';
 
 export const ALL_APIS: readonly AnyApi[] = [
   produceApi,
@@ -213,7 +214,8 @@ export const ApiKey = {
 /** Name of an API key, for logs and metrics. */
 export function apiName(key: number): string {
   return (
-    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi, recoveryApi].find((api) => api.key === key)
-      ?.name ?? `Unknown${key}`
+    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi, recoveryApi, schedulesApi].find(
+      (api) => api.key === key,
+    )?.name ?? `Unknown${key}`
   );
 }

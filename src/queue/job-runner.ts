@@ -1,4 +1,5 @@
 /** Runs the handler for each acquired record, and gives its lock an outcome. */
+import { JOB_HEADER } from '../kafka-protocol/job-headers.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import { assert } from '../std/assert.ts';
@@ -181,6 +182,18 @@ function timeoutError(timeoutMs: number): Error {
   return Object.assign(new Error(`The job did not finish within timeoutMs=${timeoutMs}`), { name: 'TimeoutError' });
 }
 
+function originOf(headers: LogRecord['headers']): Pick<Job, 'id' | 'schedule'> {
+  const text = (name: string): string | undefined => {
+    const value = headers.findLast(({ key }) => key === name)?.value;
+    return value ? Buffer.from(value).toString() : undefined;
+  };
+  const [id, schedule] = [text(JOB_HEADER.id), text(JOB_HEADER.schedule)];
+  return {
+    ...(id !== undefined && { id }),
+    ...(schedule !== undefined && { schedule: { id: schedule, tickAt: new Date(Number(text(JOB_HEADER.tick))) } }),
+  };
+}
+
 /** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
 function jobOf(
   { topic, attempts }: WorkerOptions,
@@ -206,6 +219,7 @@ function jobOf(
     key: key && Buffer.from(key),
     value: value && Buffer.from(value),
     headers: Object.fromEntries(named),
+    ...(headers.length > 0 && originOf(headers)),
     // Node creates a signal on first use, which costs more than the rest of a job.
     get signal() {
       return controller.signal;

@@ -1,9 +1,11 @@
 /** Puts a queue together from its writer and its other methods. */
+
 import { DISPOSE } from '../std/dispose.ts';
 import { type QueueMachine, QueueWriter } from './adding/queue-writer.ts';
 import { clientsFor } from './clients.ts';
 import type { OpenQueue, QueueOptions } from './queue.d.cts';
 import { QueueCalls } from './queue-calls.ts';
+import { scheduleMethods } from './schedule-methods.ts';
 
 /** The options must be valid. */
 export async function openQueueOn(machine: QueueMachine, options: QueueOptions): Promise<OpenQueue> {
@@ -15,6 +17,7 @@ export async function openQueueOn(machine: QueueMachine, options: QueueOptions):
   const methods: Omit<OpenQueue, keyof AsyncDisposable> = {
     add: writer.add,
     close,
+    ...scheduleMethods(calls, options.topic),
   };
   return { ...methods, [DISPOSE]: close } as OpenQueue;
 }

@@ -13,6 +13,10 @@ export interface Job {
   readonly value: Buffer | null;
   /** As in kafkajs, a repeated header has an array. A null value counts as empty. */
   readonly headers: Record<string, Buffer | Buffer[] | undefined>;
+  /** The id that the job was added with. */
+  readonly id?: string | undefined;
+  /** The schedule that has added the job, and the time of its tick. After an outage, that is the first missed one. */
+  readonly schedule?: { readonly id: string; readonly tickAt: Date } | undefined;
   /** The first attempt has the number 1. */
   readonly attempt: number;
   /** If this attempt fails, the job is given up. */
@@ -119,7 +123,7 @@ export interface QueueOptions extends ClientOptions {
 }
 
 export interface NewJob {
-  /** Chooses the partition, as in kafkajs. Jobs without a key go to the partitions in turn. */
+  /** Chooses the partition, as in kafkajs. Without a key the id does, and jobs without both go to the partitions in turn. */
   key?: string | Uint8Array | null | undefined;
   value: string | Uint8Array | null;
   /** An array repeats the header. */
@@ -128,14 +132,20 @@ export interface NewJob {
   delayMs?: number | undefined;
   /** The job runs no earlier than this. It excludes `delayMs`. */
   runAt?: Date | undefined;
+  /** The job is not stored while one with the same id and the same key is unfinished. */
+  id?: string | undefined;
+  /** The id stays taken for this long after the job was stored, even if the job is finished. Default: 0. */
+  idWindowMs?: number | undefined;
 }
 
 export interface StoredJob {
   readonly partition: number;
   readonly offset: number;
+  /** Only a job with an id has this. If true, the job was not stored, and the offset is that of the job with its id. */
+  readonly isDuplicate?: boolean | undefined;
 }
 
-/** With `unknown`, the job was sent but not confirmed, so adding it again may store it twice. */
+/** With `unknown`, the job was sent but not confirmed. Adding it again may store it twice, unless its id is taken. */
 export type AddOutcome = StoredJob | 'not-stored' | 'unknown';
 
 /** `add` could not store all of its jobs. A malformed job causes a `TypeError` instead, and then none is stored. */
@@ -154,8 +164,40 @@ export interface Queue extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+export interface NewSchedule {
+  /** A schedule replaces the topic's earlier one with this id. It is also the key of its jobs. */
+  id: string;
+  /** The interval, of at least a second. The first tick is that long after the schedule is first set. */
+  everyMs?: number | undefined;
+  /** A cron expression with five fields, or six with the seconds first. It excludes `everyMs`. */
+  cron?: string | undefined;
+  /** The time zone of `cron`, such as `Europe/Berlin`. Default: `UTC`. */
+  timeZone?: string | undefined;
+  /** The value of each job. Default: null. */
+  value?: NewJob['value'] | undefined;
+  headers?: NewJob['headers'];
+}
+
+export interface Schedule {
+  readonly id: string;
+  readonly everyMs?: number | undefined;
+  readonly cron?: string | undefined;
+  readonly timeZone?: string | undefined;
+  /** Undefined if `cron` matches no later time. */
+  readonly nextAt: Date | undefined;
+  /** Its last job has not started. Until it has, ticks add no further job. */
+  readonly isWaiting: boolean;
+}
+
 /** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
-export interface OpenQueue extends Queue {}
+export interface OpenQueue extends Queue {
+  /** The brokers add a job at each tick, until the schedule is removed. Setting the same one again changes nothing. */
+  setSchedule(schedule: NewSchedule): Promise<Schedule>;
+  /** The topic's schedules, in the order of their ids. */
+  schedules(): Promise<Schedule[]>;
+  /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
+  removeSchedule(id: string): Promise<boolean>;
+}
 
 /** Creates the topic if it is missing. The queue keeps the process alive only while one of its calls is running. */
 export declare function openQueue(options: QueueOptions): Promise<OpenQueue>;

@@ -2,12 +2,14 @@
 
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
+import { jobIdsModule } from '../modules/job-ids/module.ts';
 import type { CreateExports } from '../modules/lake/module.ts';
 import { lakeModule } from '../modules/lake/module.ts';
 import { queuesModule } from '../modules/queues/module.ts';
 import { remoteModule } from '../modules/remote/module.ts';
 import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
 import { restoreModule } from '../modules/restore/module.ts';
+import { schedulesModule } from '../modules/schedules/module.ts';
 import { type CreateRegistry, schemaRegistryModule } from '../modules/schema-registry/module.ts';
 import { transactionsModule } from '../modules/transactions/module.ts';
 import type { OpenStore } from '../std/object-store.ts';
@@ -32,6 +34,8 @@ export function createModules(
     groups,
     transactionsModule(core, groups.coordinator),
     queuesModule(core, groups.coordinator, recordRefusal),
+    jobIdsModule(core),
+    schedulesModule(core, recordRefusal),
     restoreModule(core, openStore, remote),
     registry,
     lakeModule(core, createExports, { recordRefusal, registry: registry.client }),

@@ -34,6 +34,7 @@ export function openTestPartition(
     restored: undefined,
     askTransaction: undefined,
     vetoCommit: undefined,
+    idBudget: undefined,
     validatesCompressed: true,
     recompressor: new Recompressor(thread, { ...resources, log: SILENT_LOG }),
     onLeadershipChanged: undefined,

@@ -276,6 +276,12 @@ export const BROKER_PROPERTIES = {
     documentation:
       'Maximum producer states on this broker: one per idempotent producer and partition, 250 to 800 bytes each. Near the limit, the longest idle are evicted and new producers may wait.',
   }),
+  'max.job.ids': int({
+    default: 2_000_000,
+    min: 1,
+    documentation:
+      'Maximum job ids in all replicas on this broker, about 40 bytes each. At the limit, a job with a new id is rejected, unless its partition has less than 0.5% of them.',
+  }),
 
   // Connections and requests
   'socket.request.max.bytes': int({

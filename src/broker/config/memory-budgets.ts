@@ -20,6 +20,7 @@ const SMALLEST = {
   'remote.fetch.cache.bytes': 24 * MIB,
   'max.group.state.bytes': 32 * MIB,
   'max.producer.states': 100_000,
+  'max.job.ids': 250_000,
 } as const;
 
 export type BudgetName = keyof typeof SMALLEST;

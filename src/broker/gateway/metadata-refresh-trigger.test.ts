@@ -9,7 +9,7 @@ const produceOf = (transactionalId: string | null): ProduceRequest => ({
   transactionalId,
   acks: -1,
   timeoutMs: 1,
-  topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 3, records: null }] }],
+  topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 3, records: null, jobIds: new Uint8Array(0) }] }],
 });
 const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefined });
 

@@ -109,7 +109,8 @@ function produce(
     const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
     responses.push({ name, partitionResponses });
     for (let position = 0; position < partitionData.length; position++) {
-      const { index, records } = partitionData[position]!;
+      const { index, records, jobIds } = partitionData[position]!;
+      const hasIds = jobIds.length > 0;
       unanswered++;
       const stream =
         records !== null && mayReuseSequences(records, context)
@@ -124,7 +125,8 @@ function produce(
         partitionResponses[position] = toResponse(services, topic, index, result, context.apiVersion, hinted);
         answered();
       };
-      const placement = route && topic?.partitions[index];
+      // A gateway would not forward the ids.
+      const placement = route && !hasIds ? topic?.partitions[index] : undefined;
       const access = placement === undefined ? localPartition(cluster, topic, index) : undefined;
       if (!isAllowed) done(failedProduce(TOPIC.write.errorCode));
       else if (options === undefined)
@@ -139,7 +141,7 @@ function produce(
         );
       else if (records === null) done(failedProduce(ErrorCode.INVALID_RECORD, 'Records are missing'));
       else if (access === undefined) route!.add(topic!, placement!, records, done);
-      else access.log.produce(records, options, done);
+      else access.log.produce(records, hasIds ? { ...options, jobIds } : options, done);
     }
   }
   route?.start();
@@ -195,6 +197,7 @@ function toResponse(
   const { errorCode, baseOffset, logAppendTimeMs, logStartOffset, errorMessage, badRecords = [] } = result;
   const recordErrors = badRecords.map(({ index, message }) => ({ batchIndex: index, batchIndexErrorMessage: message }));
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
+  if (result.takenIds !== undefined) return { ...response, takenIds: result.takenIds };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
   const currentLeader = otherLeaderHint(services.cluster, topic, index);

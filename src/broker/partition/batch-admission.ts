@@ -13,6 +13,8 @@ import type { RaftGroup } from '../../raft/raft-group.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import { confirmDuplicate, needsConfirmation } from './confirm-duplicate.ts';
+import { admitIds } from './jobs/admit-ids.ts';
+import type { IdTerms } from './jobs/job-ids.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import type { PartitionLog, ProduceOptions, ProduceResult } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
@@ -48,6 +50,7 @@ export interface BatchAdmissionOptions {
   readonly nextTimeMs: () => number | undefined;
   /** Calls {@link BatchAdmission.leadershipBegan} if this broker leads in a new term. */
   readonly noteLeadership: () => void;
+  readonly idTermsFor: (count: number) => IdTerms | undefined;
 }
 
 export class BatchAdmission {
@@ -175,6 +178,9 @@ export class BatchAdmission {
         'A broker is near max.producer.states; retry later, and reuse one producer instead of creating many',
       );
     }
+    const { featureLevel, idTermsFor } = this.#options;
+    const ids = options.jobIds && admitIds(options.jobIds, batch, featureLevel(), idTermsFor);
+    if (ids !== undefined && 'errorCode' in ids) return refuse(ids.errorCode, ids.message);
     const { maxTimestamp } = inspection;
     const isLogAppendTime = limits.logAppendTime;
     const queued: QueuedBatch = {
@@ -182,6 +188,7 @@ export class BatchAdmission {
       sizeBytes: batch.sizeBytes,
       recordCount: batch.recordCount,
       sequence,
+      ids,
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,

@@ -1,5 +1,12 @@
 /** The two decoded forms of a command that carries record batches. */
+import type { IdTerms } from './jobs/job-ids.ts';
 import type { BatchContent } from './producers/batch-content.ts';
+
+/** The job ids of one batch. */
+export interface BatchIds extends IdTerms {
+  /** See kafka-protocol/id-claims.ts. */
+  readonly claims: Uint8Array;
+}
 
 /** A `batches` command whose pieces have not been concatenated. */
 export interface BatchesInPieces {
@@ -23,4 +30,6 @@ export interface BatchesCommand {
   readonly numbers?: readonly number[] | undefined;
   /** Set for each batch that is deduplicated by content. Undefined if there is none. */
   readonly contents?: readonly (BatchContent | undefined)[] | undefined;
+  /** Only a command with one batch can have them. */
+  readonly ids?: BatchIds | undefined;
 }

@@ -13,6 +13,7 @@
  *     8  version int8 (2) | length int32 | transactions/partition-transactions.ts
  *    15  version int8 (4) | length int32 | shares/partition-shares.ts
  *    17  version int8 (6) | expired offset int64
+ *    17  version int8 (7) | length int32 | jobs/partition-jobs.ts
  *     5  tier/tier-state.ts
  *
  * An idle partition's state takes a few hundred bytes and is inline. A large state is a file next to the segments.
@@ -39,6 +40,7 @@ const NOT_EXPORTED = -1;
 const TRANSACTIONS_VERSION = 2;
 const SHARES_VERSION = 4;
 const EXPIRED_VERSION = 6;
+const JOBS_VERSION = 7;
 const NO_BYTES = new Uint8Array(0);
 /** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
@@ -56,6 +58,8 @@ export interface PartitionState {
   readonly transactions: Uint8Array;
   /** Encoded. Empty if no share group reads the partition. */
   readonly shares: Uint8Array;
+  /** Encoded, in pieces. Undefined without job ids and schedules. */
+  readonly jobs?: readonly Uint8Array[] | undefined;
   readonly segments: readonly SegmentDescription[];
   readonly extension: Uint8Array;
   /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
@@ -163,18 +167,19 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
   for (const segment of state.segments) writeSegmentRow(writer, segment);
   writer.int32(state.extension.length);
   writer.raw(state.extension);
-  const { exportedOffset, compaction, transactions, shares, tier, expiredTo } = state;
+  const { exportedOffset, compaction, transactions, shares, jobs, tier, expiredTo } = state;
   const isCompacted = compaction.to > 0;
-  const hasMore =
-    isCompacted || transactions.length > 0 || shares.length > 0 || !tier.isNone || expiredTo !== undefined;
+  const hasSections = transactions.length > 0 || shares.length > 0 || jobs !== undefined;
+  const hasMore = isCompacted || hasSections || !tier.isNone || expiredTo !== undefined;
   if (exportedOffset !== undefined || hasMore) writer.int64(exportedOffset ?? NOT_EXPORTED);
   if (isCompacted) writeCompacted(writer, state);
-  writeSection(writer, TRANSACTIONS_VERSION, transactions);
-  writeSection(writer, SHARES_VERSION, shares);
+  writeSection(writer, TRANSACTIONS_VERSION, [transactions]);
+  writeSection(writer, SHARES_VERSION, [shares]);
   if (expiredTo !== undefined) {
     writer.int8(EXPIRED_VERSION);
     writer.int64(expiredTo);
   }
+  writeSection(writer, JOBS_VERSION, jobs ?? []);
   if (!tier.isNone) writer.raw(tier.encode());
   return Buffer.concat(writer.finish());
 }
@@ -199,6 +204,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const transactions = nextVersion() === TRANSACTIONS_VERSION ? readSection(reader) : NO_BYTES;
   const shares = nextVersion() === SHARES_VERSION ? readSection(reader) : NO_BYTES;
   const expired = nextVersion() === EXPIRED_VERSION ? readExpired(reader) : {};
+  const jobs = nextVersion() === JOBS_VERSION ? { jobs: [readSection(reader)] } : {};
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
   return {
     logStartOffset,
@@ -215,6 +221,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
     compacted,
     tier,
     ...expired,
+    ...jobs,
   };
 }
 
@@ -249,11 +256,12 @@ function readExpired(reader: ByteReader): Pick<PartitionState, 'expiredTo'> {
   return { expiredTo: reader.int64() };
 }
 
-function writeSection(writer: ByteWriter, version: number, bytes: Uint8Array): void {
-  if (bytes.length === 0) return;
+function writeSection(writer: ByteWriter, version: number, pieces: readonly Uint8Array[]): void {
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  if (length === 0) return;
   writer.int8(version);
-  writer.int32(bytes.length);
-  writer.raw(bytes);
+  writer.int32(length);
+  for (const piece of pieces) writer.raw(piece);
 }
 
 function readSection(reader: ByteReader): Uint8Array {

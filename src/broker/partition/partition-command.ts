@@ -24,6 +24,7 @@
  *     evictProducers   10     beforeMs int64 | the leader's applied index int64
  *     60 to 63         15     see shares/share-command.ts
  *     64               16     see shares/share-command.ts
+ *     80 to 84         17     see jobs/job-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings
@@ -34,6 +35,7 @@ import { assert, violated } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
+import { decodeJobCommand, type JobCommand } from './jobs/job-command.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
 import { decodeShareChange, type ShareChange } from './shares/share-command.ts';
@@ -88,6 +90,7 @@ export type PartitionCommand =
   | { readonly kind: 'exported'; readonly timeMs: number; readonly next: number }
   | { readonly kind: 'extension'; readonly timeMs: number; readonly body: Uint8Array }
   | { readonly kind: 'share'; readonly timeMs: number; readonly change: ShareChange }
+  | JobCommand
   | CompactionCommand
   | TransactionCommand
   | TierCommand;
@@ -288,7 +291,8 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
       return { kind: 'compacted', timeMs, to: readInt64(payload, COMMON_BYTES) };
     default: {
       const change = decodeShareChange(payload);
-      return change === undefined ? decodeTransactionCommand(payload) : { kind: 'share', timeMs, change };
+      if (change !== undefined) return { kind: 'share', timeMs, change };
+      return decodeJobCommand(payload) ?? decodeTransactionCommand(payload);
     }
   }
 }

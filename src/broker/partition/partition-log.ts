@@ -6,6 +6,7 @@
  */
 
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { TakenId } from '../../kafka-protocol/id-claims.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
@@ -27,6 +28,8 @@ export interface ProduceResult {
   readonly errorMessage: string | null;
   /** Set if specific records caused the rejection. */
   readonly badRecords?: readonly BadRecord[] | undefined;
+  /** Set with DUPLICATE_RESOURCE. */
+  readonly takenIds?: readonly TakenId[] | undefined;
 }
 
 export interface ProduceOptions {
@@ -43,6 +46,8 @@ export interface ProduceOptions {
   readonly waitingSinceMs?: number | undefined;
   /** Set to deduplicate an idempotent batch by content. Requires feature level 9. */
   readonly content?: BatchContent | undefined;
+  /** The ids that the batch claims, not yet validated. See kafka-protocol/id-claims.ts. */
+  readonly jobIds?: Uint8Array | undefined;
 }
 
 /** `records` are pieces that concatenate to whole batches, ready to send. */

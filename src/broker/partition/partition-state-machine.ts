@@ -6,6 +6,7 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { decodeIdClaims, type TakenId } from '../../kafka-protocol/id-claims.ts';
 import type {
   AppliedEntry,
   CatchUpSource,
@@ -16,7 +17,7 @@ import type {
 import { assert, violated } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
 import { eraOf } from '../../std/term-era.ts';
-import type { BatchesInPieces } from './batches-command.ts';
+import type { BatchesInPieces, BatchIds } from './batches-command.ts';
 import type { CleaningTask } from './compaction/clean-log.ts';
 import { type CompactionState, NOT_COMPACTED, withCompaction, withDropped } from './compaction/compaction-state.ts';
 import {
@@ -29,6 +30,8 @@ import {
 import { CatchUpReceiver } from './copy/catch-up-receiver.ts';
 import { PartitionCatchUpSource } from './copy/catch-up-source.ts';
 import { COPY_FILE } from './copy/partial-copy.ts';
+import { JobProgress } from './jobs/job-progress.ts';
+import { PartitionJobs } from './jobs/partition-jobs.ts';
 import { CountingLog } from './log/counting-log.ts';
 import { EpochTable } from './log/epoch-table.ts';
 import { replicaDirectory } from './log/log-files.ts';
@@ -64,7 +67,7 @@ import {
 } from './partition-command.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
 import type { BatchContent } from './producers/batch-content.ts';
-import { ProducerStates } from './producers/producer-states.ts';
+import { ProducerStates, type SequencedBatch } from './producers/producer-states.ts';
 import { PartitionShares } from './shares/partition-shares.ts';
 import { TierState } from './tier/tier-state.ts';
 import { controlBatch } from './transactions/control-batch.ts';
@@ -78,6 +81,8 @@ export interface BatchResult {
   /** -1 unless the batch has log append time. */
   readonly logAppendTimeMs: number;
   readonly isDuplicate: boolean;
+  /** Set if the batch is rejected because of its job ids. */
+  readonly takenIds?: readonly TakenId[];
 }
 
 /** The result of a transactional extension command. */
@@ -124,6 +129,7 @@ export class PartitionStateMachine implements StateMachine {
   #producers = new ProducerStates();
   #transactions = new PartitionTransactions(this.#producers);
   #shares = new PartitionShares();
+  #jobs: PartitionJobs;
   #index: LogIndex = logIndex(0);
   #term: Term = term(0);
   #timeMs = -1;
@@ -159,6 +165,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#settings = settings;
     this.incoming = new CatchUpReceiver(resources, this.log);
     this.#checkpoints = new PartitionCheckpoints(this.log, replicaId);
+    this.#jobs = this.#openJobs(undefined);
   }
 
   /** A copy without records or extension, which shows what further entries would do. */
@@ -189,6 +196,10 @@ export class PartitionStateMachine implements StateMachine {
 
   get shares(): PartitionShares {
     return this.#shares;
+  }
+
+  get jobs(): PartitionJobs {
+    return this.#jobs;
   }
 
   /** All transactions below this offset are decided. Never moves back. */
@@ -307,8 +318,8 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /**
-   * Returns BatchResult[] for batches, an error code for moveLogStart, endTransactions and share, a boolean for
-   * tiered, and the extension's result or a TransactionalResult for extension commands.
+   * Returns BatchResult[] for batches, an error code for moveLogStart, endTransactions, share and job, a boolean
+   * for tiered, and the extension's result or a TransactionalResult for extension commands.
    */
   apply(entry: AppliedEntry): unknown {
     if (entry.index !== this.#index + 1) violated(`Entry ${entry.index} is applied after ${this.#index}`);
@@ -547,6 +558,7 @@ export class PartitionStateMachine implements StateMachine {
       producers: encodeProducers(this.#producers),
       transactions: this.#transactions.encode(),
       shares: this.#shares.encode(),
+      jobs: this.#jobs.encode(),
       extension,
       exportedOffset: this.#exportedOffset,
       compaction: this.#compaction,
@@ -588,6 +600,10 @@ export class PartitionStateMachine implements StateMachine {
         return this.#applyEnds(command, term);
       case 'share':
         return this.#shares.apply(command.change, this.#index, this.log);
+      case 'job':
+        return this.#jobs.apply(command.change, this.#index, (batch) =>
+          this.log.append(batch, 0, batch.length, term, this.#timeMs),
+        );
       case 'compact':
         this.#compaction = withCompaction(this.#compaction, {
           ...command,
@@ -604,13 +620,13 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   #applyBatches(command: Extract<PartitionCommand, { kind: 'batches' }>, term: Term): BatchResult[] {
-    const { batches, count, isResuming = false, numbers, contents } = command;
+    const { batches, count, isResuming = false, numbers, contents, ids } = command;
     const results: BatchResult[] = [];
     let at = 0;
     for (let i = 0; i < count; i++) {
       const sizeBytes = storedSizeBytes(batches, at);
       assert(at + sizeBytes <= batches.length, 'A batches command ends inside a batch');
-      results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i], contents?.[i]));
+      results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i], contents?.[i], ids));
       at += sizeBytes;
     }
     assert(at === batches.length, 'A batches command has trailing bytes');
@@ -626,6 +642,7 @@ export class PartitionStateMachine implements StateMachine {
     isResuming: boolean,
     number = 0,
     content?: BatchContent,
+    ids?: BatchIds,
   ): BatchResult {
     const logAppendTimeMs = storedHasLogAppendTime(bytes, at) ? storedMaxTimestampMs(bytes, at) : -1;
     const producerId = storedProducerId(bytes, at);
@@ -644,18 +661,42 @@ export class PartitionStateMachine implements StateMachine {
     const verdict = this.#producers.check(batch, isResuming, number);
     switch (verdict.kind) {
       case 'refused':
-        return { errorCode: verdict.errorCode, baseOffset: -1, logAppendTimeMs: -1, isDuplicate: false };
+        return rejected(verdict.errorCode);
       case 'duplicate': {
         const { baseOffset, logAppendTimeMs } = verdict.original;
         return { errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, isDuplicate: true };
       }
       case 'append': {
+        const rejection = ids && this.#claimIds(ids, batch);
+        if (rejection !== undefined) return rejection;
         const baseOffset = this.log.append(bytes, at, sizeBytes, term, this.#timeMs);
         this.#producers.didAppend(batch, baseOffset, logAppendTimeMs, this.#timeMs, number);
         if (number > 0) this.#transactions.didAppend(producerId, baseOffset);
         return { errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, isDuplicate: false };
       }
     }
+  }
+
+  /** Takes all ids for the batch that is about to be appended, or rejects the batch. */
+  #claimIds(ids: BatchIds, batch: SequencedBatch): BatchResult | undefined {
+    const claims = decodeIdClaims(ids.claims);
+    const verdict = this.#jobs.ids.check(claims, ids);
+    if (verdict.kind === 'taken') {
+      // The producer sends the other jobs again, so a late copy must fail even if the ids are free by then.
+      this.#producers.endEpoch(batch, this.#timeMs);
+      return { ...rejected(ErrorCode.DUPLICATE_RESOURCE), takenIds: verdict.taken };
+    }
+    if (verdict.kind === 'full') return rejected(ErrorCode.POLICY_VIOLATION);
+    this.#jobs.ids.didAppend(claims, this.log.endOffset, ids.nowMs);
+    return undefined;
+  }
+
+  #openJobs(state: PartitionState['jobs']): PartitionJobs {
+    const progress = new JobProgress(
+      () => this.log.startOffset,
+      () => this.#shares.groups,
+    );
+    return new PartitionJobs(progress, Math.floor(1000 * this.#resources.clock.monotonicMs()), state);
   }
 
   /** Idempotent: an offset at or below the log start succeeds. */
@@ -778,6 +819,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#shares = PartitionShares.decode(state.shares);
     // A backup may lack the oldest records.
     this.#shares.moveLogStart(state.logStartOffset, state.timeMs);
+    this.#jobs = this.#openJobs(state.jobs);
     this.#extension?.restoreState(state.extension);
     this.#timeMs = state.timeMs;
     this.#exportedOffset = state.exportedOffset;
@@ -793,6 +835,10 @@ export class PartitionStateMachine implements StateMachine {
     this.#index = index;
     this.#term = term;
   }
+}
+
+function rejected(errorCode: ErrorCode): BatchResult {
+  return { errorCode, baseOffset: -1, logAppendTimeMs: -1, isDuplicate: false };
 }
 
 function bytesOf(pieces: readonly Uint8Array[]): number {

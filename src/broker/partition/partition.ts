@@ -13,6 +13,9 @@ import type { Holder } from '../limits/holders.ts';
 import { BatchAdmission } from './batch-admission.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
 import type { ConfirmSettings } from './confirm-settings.ts';
+import type { IdBudget } from './jobs/admit-ids.ts';
+import { encodeJobCommand, type JobChange } from './jobs/job-command.ts';
+import type { PartitionJobs } from './jobs/partition-jobs.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
 import type {
@@ -82,6 +85,8 @@ export interface PartitionOptions {
   /** Without it, transactional batches are rejected. */
   readonly askTransaction: AskTransaction | undefined;
   readonly vetoCommit: VetoCommit | undefined;
+  /** Without it, batches with job ids are rejected. */
+  readonly idBudget: IdBudget<Partition> | undefined;
   /** compression.validation.enable */
   readonly validatesCompressed: boolean;
   readonly recompressor: Recompressor;
@@ -117,6 +122,7 @@ export class Partition implements PartitionLog {
   readonly #restored: RestoredRecords | undefined;
   readonly #transactions: LedTransactions;
   readonly #admission: BatchAdmission;
+  readonly #idBudget: PartitionOptions['idBudget'];
   readonly #listeners = new Set<() => void>();
   #ledTerm: Term | undefined;
   #ledSinceMs = 0;
@@ -135,6 +141,7 @@ export class Partition implements PartitionLog {
     this.#settings = options.settings;
     this.#featureLevel = options.featureLevel;
     this.#restored = options.restored;
+    this.#idBudget = options.idBudget;
     const { clock, timers } = options.resources;
     this.#records = options.records;
     this.#reader = new PartitionReader({
@@ -227,6 +234,7 @@ export class Partition implements PartitionLog {
       validatesCompressed: options.validatesCompressed,
       nextTimeMs: () => this.#nextTimeMs(),
       noteLeadership: () => this.#noteLeadership(),
+      idTermsFor: (count) => this.#idBudget?.termsFor(this, count),
     });
     this.#stateMachine.onApplied = () => this.notify();
     this.#stateMachine.log.keepsTail = this.isLeader;
@@ -327,7 +335,11 @@ export class Partition implements PartitionLog {
   }
 
   produce(records: Uint8Array, options: ProduceOptions, done: (result: ProduceResult) => void): void {
-    this.#admission.produce(records, options, done);
+    if (options.jobIds === undefined) return this.#admission.produce(records, options, done);
+    this.#admission.produce(records, options, (result) => {
+      if (result.errorCode === ErrorCode.POLICY_VIOLATION) this.#idBudget?.didReject(this);
+      done(result);
+    });
   }
 
   /** The client that creates the most producers. */
@@ -472,6 +484,22 @@ export class Partition implements PartitionLog {
   /** An applied outcome carries an error code. */
   proposeShare(change: ShareChange, done: (outcome: ProposalOutcome) => void): void {
     this.group.propose([encodeShareCommand(change)], done);
+  }
+
+  /** A snapshot transfer replaces it. */
+  get jobs(): PartitionJobs {
+    return this.#stateMachine.jobs;
+  }
+
+  /** Resolves with the result of apply, or with NOT_LEADER_OR_FOLLOWER if the change may be proposed again. */
+  proposeJobChange(change: JobChange): Promise<ErrorCode> {
+    const hasRecords = change.kind === 'tick' && change.batch.length > 0;
+    const command = encodeJobCommand(change, hasRecords ? (this.#nextTimeMs() ?? -1) : -1);
+    return new Promise((resolve) => {
+      const done = (outcome: ProposalOutcome): void =>
+        resolve(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      this.group.propose([command], done, { isRefusedOnFullDisk: hasRecords });
+    });
   }
 
   /** The leader's housekeeping; call every few minutes. If `nowMs` is undefined, nothing expires by age. */

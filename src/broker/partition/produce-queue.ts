@@ -9,12 +9,15 @@
  *
  * An unknown outcome is always reported with a retriable code (see UNKNOWN_CODES), never as success.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { COMMAND_OVERHEAD_BYTES_MAX } from '../../std/size-limits.ts';
+import type { BatchIds } from './batches-command.ts';
+import { encodeIdsHeader } from './jobs/job-command.ts';
 import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
 import { encodeBatchesHeader } from './partition-command.ts';
@@ -47,6 +50,8 @@ export interface QueuedBatch {
   /** Undefined unless its producer is idempotent. */
   readonly sequence: SequencedBatch | undefined;
   readonly transaction?: TransactionGrant | undefined;
+  /** A batch with job ids gets its own entry. */
+  readonly ids?: BatchIds | undefined;
   /** Undefined means no timeout. */
   readonly timeoutMs: number | undefined;
   /** How many voters must flush before the response, or 0 for a majority. */
@@ -245,7 +250,8 @@ export class ProduceQueue {
   /** Under a small limit, room for a full entry exists only while nothing is in flight, which may be never. */
   #entryBytesAtMost(from: number): number {
     const allBytes = this.#waitingBytes + (this.#waiting.length - from) * DIGESTED_ROW_BYTES;
-    const firstBytes = this.#waiting[from]!.batch.sizeBytes;
+    const { sizeBytes, ids } = this.#waiting[from]!.batch;
+    const firstBytes = sizeBytes + (ids?.claims.length ?? 0);
     return Math.max(firstBytes, Math.min(allBytes, ENTRY_BYTES_MAX)) + COMMAND_OVERHEAD_BYTES_MAX;
   }
 
@@ -261,7 +267,8 @@ export class ProduceQueue {
 
   /** Proposes one entry of the batches from `from` on, and returns how many it took. */
   #proposeOne(from: number, timeMs: number, isResuming: boolean): number {
-    const { requiredFlushes } = this.#waiting[from]!.batch;
+    const { requiredFlushes, ids } = this.#waiting[from]!.batch;
+    const isAlone = isResuming || ids !== undefined;
     const bytesMax = Math.min(ENTRY_BYTES_MAX, this.#group.entryBytesMax - COMMAND_OVERHEAD_BYTES_MAX);
     const batches: Waiting[] = [];
     const payload: Uint8Array[] = [NO_BYTES];
@@ -272,12 +279,13 @@ export class ProduceQueue {
       const fits =
         batches.length === 0 || sizeBytes + batch.sizeBytes + batches.length * DIGESTED_ROW_BYTES <= bytesMax;
       if (!fits || batch.requiredFlushes !== requiredFlushes) break;
-      if (batches.length > 0 && (isResuming || this.#admissionOf(next).kind !== 'normal')) break;
+      if (batches.length > 0 && (isAlone || batch.ids !== undefined || this.#admissionOf(next).kind !== 'normal'))
+        break;
       batches.push(next);
       payload.push(batch.bytes(timeMs));
       sizeBytes += batch.sizeBytes;
     }
-    payload[0] = headerOf(batches, timeMs, isResuming);
+    payload[0] = ids ? encodeIdsHeader(timeMs, ids, isResuming) : headerOf(batches, timeMs, isResuming);
     // Each batch's checksum was verified on arrival.
     let payloadChecksum = crc32c(payload[0]);
     for (let at = 1; at < payload.length; at++) payloadChecksum = checksumWithBatch(payload[at]!, payloadChecksum);
@@ -316,7 +324,8 @@ export class ProduceQueue {
       const waiting = batches[index]!;
       const result = results[index]!;
       if (result.errorCode !== ErrorCode.NONE) {
-        this.#answer(waiting, result.errorCode, REJECTIONS.get(result.errorCode) ?? 'The batch was rejected');
+        const message = REJECTIONS.get(result.errorCode) ?? 'The batch was rejected';
+        this.#answer(waiting, result.errorCode, message, result.takenIds);
         continue;
       }
       if (result.isDuplicate) metrics.batchesDuplicate++;
@@ -335,13 +344,20 @@ export class ProduceQueue {
     }
   }
 
-  #answer(waiting: Waiting, errorCode: ErrorCode, errorMessage: string): void {
+  #answer(waiting: Waiting, errorCode: ErrorCode, errorMessage: string, takenIds?: BatchResult['takenIds']): void {
     if (waiting.isAnswered) return;
     waiting.isAnswered = true;
     if (UNKNOWN_CODES.has(errorCode)) this.#metrics.batchesUnknown++;
-    else this.#metrics.batchesRejected++;
+    else if (takenIds === undefined) this.#metrics.batchesRejected++;
     const logStartOffset = this.#logStartOffset();
-    waiting.batch.done({ errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset, errorMessage });
+    waiting.batch.done({
+      errorCode,
+      baseOffset: -1,
+      logAppendTimeMs: -1,
+      logStartOffset,
+      errorMessage,
+      ...(takenIds && { takenIds }),
+    });
   }
 
   #watchDeadline(deadlineMs: number): void {
@@ -412,6 +428,11 @@ const REJECTIONS: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, 'The batch is a duplicate, and its original offset is no longer known'],
   [ErrorCode.INVALID_PRODUCER_EPOCH, 'A newer epoch of this producer was seen'],
   [ErrorCode.INVALID_TXN_STATE, 'The producer has an open transaction, to which the batch does not belong'],
+  [ErrorCode.DUPLICATE_RESOURCE, 'The batch has a job whose id is taken'],
+  [
+    ErrorCode.POLICY_VIOLATION,
+    'The broker has reached max.job.ids. Let the workers catch up, shorten idWindowMs, or raise that property',
+  ],
   [ErrorCode.TRANSACTION_ABORTABLE, "The batch's transaction has ended, or another one is open"],
 ]);
 

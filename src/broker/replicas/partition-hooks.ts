@@ -1,5 +1,7 @@
 import type { GroupId } from '../../std/brands.ts';
+import type { IdBudget } from '../partition/jobs/admit-ids.ts';
 import type { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
+import type { Partition } from '../partition/partition.ts';
 import type { PartitionExtension } from '../partition/partition-extension.ts';
 import type { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 import type { RetentionHold } from '../partition/retention-hold.ts';
@@ -19,6 +21,7 @@ export interface PartitionHooks {
   readonly backups?: BackupRecords;
   readonly askTransaction?: AskTransaction;
   readonly vetoCommit?: VetoCommit;
+  readonly idBudget?: IdBudget<Partition>;
   /** Reads the first state of a restored replica. */
   readInitialState?(partition: RestoredPartition): AsyncIterable<Uint8Array>;
   /** Records of the named partition are corrupt or missing in an object store. */

@@ -304,6 +304,7 @@ export class Partitions {
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#hooks.askTransaction,
       vetoCommit: this.#hooks.vetoCommit,
+      idBudget: this.#hooks.idBudget,
       producerBudget: this.#producerBudget,
       recompressor: this.recompressor,
       validatesCompressed: this.#options.config['compression.validation.enable'],

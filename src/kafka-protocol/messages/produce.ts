@@ -1,10 +1,10 @@
 /**
  * v0-2 use old message formats and are not supported. They are still advertised, as in Kafka 4, because older
  * librdkafka versions compress only if v0 is listed. v7 allows zstd, and v13 names topics by id. A request with acks=0
- * has no response.
+ * has no response. The tags from 10,000 on are Flotilla's own, for job ids.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
-import { array, int16, int32, int64, records, string, struct, text, uuid } from '../schema.ts';
+import { array, bytes, int16, int32, int64, records, string, struct, text, uuid } from '../schema.ts';
 
 export const produceApi = defineApi({
   key: 0,
@@ -22,6 +22,8 @@ export const produceApi = defineApi({
       partitionData: array('0+', {
         index: int32('0+'),
         records: records('0+', { nullable: '0+' }),
+        /** See id-claims.ts. */
+        jobIds: bytes('9+', { tag: 10_000 }),
       }),
     }),
   },
@@ -52,6 +54,8 @@ export const produceApi = defineApi({
           },
           { tag: 0 },
         ),
+        /** With DUPLICATE_RESOURCE. Nothing is stored, and the producer must go on in its next epoch. */
+        takenIds: array('9+', { index: int32('9+'), offset: int64('9+') }, { tag: 10_000 }),
       }),
     }),
     throttleTimeMs: int32('1+', { default: 0, ignorable: true }),

@@ -1,17 +1,35 @@
 /** Validates the jobs that a caller adds, and copies them into records. */
+
 import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
+import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER, runAtHeader, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { NewJob } from '../queue.d.cts';
+import { type JobId, jobIdOf } from './job-id.ts';
 
-const FIELDS: readonly string[] = ['key', 'value', 'headers', 'delayMs', 'runAt'] satisfies (keyof NewJob)[];
+const FIELDS: readonly string[] = [
+  'key',
+  'value',
+  'headers',
+  'delayMs',
+  'runAt',
+  'id',
+  'idWindowMs',
+] satisfies (keyof NewJob)[];
 const RUN_AT_MS_MAX = 10 ** 13 - 1;
+/** A handler may pass its job's headers on, and these would not be true of the new job. */
+const OWN_HEADERS: readonly string[] = Object.values(JOB_HEADER);
 const NO_HEADERS: readonly RecordHeader[] = [];
 
 export interface JobRecord extends OutgoingRecord {
   /** Undefined if the job is due by the caller's clock. It then needs no topic with delays. */
   readonly runAtMs: number | undefined;
+  readonly claim: JobId | undefined;
+}
+
+export function hasId({ claim }: JobRecord): boolean {
+  return claim !== undefined;
 }
 
 export function isDelayed({ runAtMs }: JobRecord): boolean {
@@ -49,7 +67,9 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
   // A past time is stored too: the handler may need it, and the caller's clock may be fast.
   if (dueMs !== undefined) headers = [...headers, runAtHeader(dueMs)];
   const key = copyOf(job.key ?? null, 'field key');
-  const record = { timestamp: time.wallMs, key, value: copyOf(job.value, 'field value'), headers, runAtMs };
+  const claim = jobIdOf(job, key, dueMs && Math.max(0, dueMs));
+  if (claim !== undefined) headers = [...headers, { key: JOB_HEADER.id, value: claim.bytes }];
+  const record = { timestamp: time.wallMs, key, value: copyOf(job.value, 'field value'), headers, runAtMs, claim };
   if (sizeOf(record) > BATCH_BYTES_MAX) throw new TypeError(`A job must have less than ${BATCH_BYTES_MAX} bytes`);
   return record;
 }
@@ -74,14 +94,14 @@ function dueMsOf(
   return runAtMs;
 }
 
-function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {
+export function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {
   if (!isA('Object', headers)) throw new TypeError("The field headers must be an object, such as { name: 'text' }");
   return Object.entries(headers).flatMap(([key, values = []]) =>
-    [values].flat().map((value) => ({ key, value: copyOf(value, `header ${key}`) })),
+    OWN_HEADERS.includes(key) ? [] : [values].flat().map((value) => ({ key, value: copyOf(value, `header ${key}`) })),
   );
 }
 
-function copyOf(data: unknown, subject: string): Uint8Array | null {
+export function copyOf(data: unknown, subject: string): Uint8Array | null {
   if (data === null) return null;
   if (typeof data === 'string') return Buffer.from(data);
   if (isA('Uint8Array', data)) return Buffer.from(data as Uint8Array);
@@ -91,6 +111,6 @@ function copyOf(data: unknown, subject: string): Uint8Array | null {
 const TAGS = { Object: '[object Object]', Date: '[object Date]', Uint8Array: '[object Uint8Array]' };
 
 /** Unlike `instanceof`, this also works in jest's sandbox and under fake timers. */
-function isA(type: keyof typeof TAGS, value: unknown): boolean {
+export function isA(type: keyof typeof TAGS, value: unknown): boolean {
   return Object.prototype.toString.call(value) === TAGS[type];
 }

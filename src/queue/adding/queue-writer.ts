@@ -12,10 +12,10 @@ import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from '..
 import { TICK_MS } from '../leader-link.ts';
 import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
-import { type AddTime, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
+import { type AddTime, hasId, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
 import { prepareTopic } from './prepare-topic.ts';
 import { TopicLayout } from './topic-layout.ts';
-import { confirmDelays, problemOf, readRules, type TopicRules } from './topic-rules.ts';
+import { confirmDelays, confirmIds, problemOf, readRules, type TopicRules } from './topic-rules.ts';
 
 const DEFAULTS = { timeoutMs: 30_000, maxBufferBytes: 256 * 2 ** 20 };
 /** A broker reads a whole batch for each delayed job in it that becomes due. */
@@ -103,7 +103,10 @@ export class QueueWriter {
       topic,
       routes: this.#layout.routes,
       attemptMs: ATTEMPT_MS,
-      condition: { appliesTo: isDelayed, confirm: (leader) => confirmDelays(client, leader, topic) },
+      conditions: [
+        { appliesTo: isDelayed, confirm: (leader) => confirmDelays(client, leader, topic) },
+        { appliesTo: hasId, confirm: (leader) => confirmIds(client, leader) },
+      ],
       bytesMaxWith: (record) =>
         Math.min(this.#rules!.bytesMax, BATCH_BYTES[isDelayed(record) ? 'delayed' : 'immediate']),
       produce: ({ leader, topicId }, batch, timeoutMs) =>
@@ -251,7 +254,8 @@ export class QueueWriter {
   #distribute(call: AddCall): void {
     for (let index = 0; index < call.records.length; index++) {
       if (!call.isOpen(index)) continue;
-      const partition = this.#layout.partitionFor(call.records[index]!.key);
+      const { key, claim } = call.records[index]!;
+      const partition = this.#layout.partitionFor(key ?? claim?.bytes);
       entryOf(this.#writers, partition, () => new PartitionWriter(partition, this.#host)).add(call, index);
     }
   }
@@ -260,9 +264,10 @@ export class QueueWriter {
     const [topicId, calls] = [this.#topicId, [...this.#unplaced]];
     // Several leaders are asked, because one may be silent.
     const routes = Array.from(this.#layout.routes.byLeader.values(), ([route]) => route!).slice(0, 3);
+    const needsIds = calls.some(({ records }) => records.some(hasId));
     this.#isReadingRules = true;
     const asked = routes.map((route) =>
-      readRules(this.#lookups, route.leader, this.#host.topic).catch((error: Error) => {
+      readRules(this.#lookups, route.leader, this.#host.topic, needsIds).catch((error: Error) => {
         this.#layout.routes.forget(route, addressOf(route.leader));
         throw error;
       }),

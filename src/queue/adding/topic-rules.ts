@@ -6,8 +6,9 @@ import { featureLevelsIn, SOFTWARE } from '../../client/feature-level.ts';
 import type { Endpoint, KafkaClient } from '../../client/kafka-client.ts';
 import { fitsAlone } from '../../client/producer.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { DENIED, hasCode } from '../permissions.ts';
-import type { JobRecord } from './job-record.ts';
+import { hasId, type JobRecord } from './job-record.ts';
 
 const BYTES_MAX = 'max.message.bytes';
 const POLICY = 'cleanup.policy';
@@ -17,18 +18,24 @@ export interface TopicRules {
   /** Why a delay cannot be relied on. Undefined if it can. */
   readonly delayProblem: string | undefined;
   readonly delayMaxMs: number;
+  /** The same for a job id. The broker is asked only when a job has one. */
+  readonly idProblem: string | undefined;
   readonly bytesMax: number;
 }
 
-export async function readRules(client: KafkaClient, broker: Endpoint, topic: string): Promise<TopicRules> {
+export async function readRules(
+  client: KafkaClient,
+  broker: Endpoint,
+  topic: string,
+  needsIds = false,
+): Promise<TopicRules> {
   const names = [DELAYS, DELAY_MAX, BYTES_MAX, POLICY];
   const configs = await configsAt(client, broker, { topic, names, timeoutMs: TIMEOUT_MS }).catch((error): undefined => {
     if (!hasCode(error, ...DENIED)) throw error;
   });
-  const readLevel = async (): Promise<number> =>
-    featureLevelsIn(await client.askOnce(broker, { api: apiVersionsApi, body: SOFTWARE }, TIMEOUT_MS)).before;
   return {
-    delayProblem: await whyNoDelays(topic, configs, readLevel),
+    delayProblem: await whyNoDelays(topic, configs, async () => (await levelsAt(client, broker)).before),
+    idProblem: needsIds ? await whyNoIds(client, broker) : 'The cluster has not been asked about job ids',
     delayMaxMs: Number(configs?.get(DELAY_MAX) ?? 0),
     bytesMax: Number(configs?.get(BYTES_MAX) ?? Number.POSITIVE_INFINITY),
   };
@@ -38,6 +45,23 @@ export async function readRules(client: KafkaClient, broker: Endpoint, topic: st
 export async function confirmDelays(client: KafkaClient, leader: Endpoint, topic: string): Promise<void> {
   const { delayProblem } = await readRules(client, leader, topic);
   if (delayProblem !== undefined) throw new Error(delayProblem);
+}
+
+/** A leader that does not know job ids would skip them in the request, and store the jobs. */
+export async function confirmIds(client: KafkaClient, leader: Endpoint): Promise<void> {
+  const problem = await whyNoIds(client, leader);
+  if (problem !== undefined) throw new Error(problem);
+}
+
+async function whyNoIds(client: KafkaClient, broker: Endpoint): Promise<string | undefined> {
+  const { before, highest } = await levelsAt(client, broker);
+  if (before >= LEVEL.jobIds) return undefined;
+  const advice = highest < LEVEL.jobIds ? '' : '. Run flotilla cluster raise';
+  return `This cluster would ignore the id, which needs Flotilla at feature level ${LEVEL.jobIds}${advice}`;
+}
+
+async function levelsAt(client: KafkaClient, broker: Endpoint): Promise<ReturnType<typeof featureLevelsIn>> {
+  return featureLevelsIn(await client.askOnce(broker, { api: apiVersionsApi, body: SOFTWARE }, TIMEOUT_MS));
 }
 
 export function problemOf(
@@ -50,6 +74,7 @@ export function problemOf(
     `${records.length > 1 ? `The job at index ${index}` : 'It'} exceeds the topic's ${config}=${limit}. To raise that, run ${alterCommand(topic, `${config}=${unit}`)}`;
   for (const [index, record] of records.entries()) {
     if (!fitsAlone(record, rules.bytesMax)) return beyond(index, BYTES_MAX, rules.bytesMax, 'BYTES');
+    if (hasId(record) && rules.idProblem !== undefined) return rules.idProblem;
     if (record.runAtMs === undefined) continue;
     if (rules.delayProblem !== undefined) return rules.delayProblem;
     if (record.runAtMs - nowMs > rules.delayMaxMs) return beyond(index, DELAY_MAX, rules.delayMaxMs, 'MS');

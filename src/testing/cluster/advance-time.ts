@@ -2,6 +2,8 @@ import type { PartitionStateMachine } from '../../broker/partition/partition-sta
 import { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
 import type { QueuesModule } from '../../modules/queues/module.ts';
 import type { SharePartition } from '../../modules/queues/share-partition.ts';
+import type { LedSchedules } from '../../modules/schedules/led-schedules.ts';
+import type { SchedulesModule } from '../../modules/schedules/module.ts';
 import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
@@ -28,6 +30,7 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
   noteLogEnds(brokers, byMs);
   await sleep(nodeTimers, GAP_MS);
   for (const share of sharesOn(brokers.majority())) share.sweepNow();
+  await untilTicked(brokers);
   await brokers.until(async () => {
     const side = brokers.majority();
     const before = progressOn(side);
@@ -53,9 +56,38 @@ function noteLogEnds(brokers: TestBrokers, byMs: number): void {
 /** A test sees its handler fail before the broker does, and means to skip the backoff that follows. */
 async function untilJobsEnd(brokers: TestBrokers): Promise<void> {
   for (let polls = 0; polls < JOB_POLLS.count; polls++) {
-    if (sharesOn(brokers.majority()).every((share) => share.progress().counts.running === 0)) break;
+    const side = brokers.majority();
+    if (sharesOn(side).every((share) => share.progress().counts.running === 0) && !hasWaitingTicks(side)) break;
     await sleep(nodeTimers, JOB_POLLS.intervalMs);
   }
+}
+
+/** Such a job would stand for the tick that the skip is to cause. */
+function hasWaitingTicks(side: readonly Assembly[]): boolean {
+  return tickersOn(side).some(
+    ({ log: { jobs, shares } }) =>
+      shares.size > 0 &&
+      [...jobs.schedules.byId.values()].some(({ lastOffset }) => jobs.progress.isWaiting(lastOffset)),
+  );
+}
+
+/** Each schedule that the skip has made due adds one job, as after an outage. */
+async function untilTicked(brokers: TestBrokers): Promise<void> {
+  const dueMs = nodeClock.wallMs() + brokers.skipped.since(0);
+  await brokers.until(async () => {
+    const late = tickersOn(brokers.majority()).filter(
+      ({ log, problem }) =>
+        problem === undefined && [...log.jobs.schedules.byId.values()].some(({ nextMs }) => nextMs < dueMs),
+    );
+    for (const ticker of late) ticker.wake();
+    return late.length > 0 ? 'schedules are still adding their jobs' : undefined;
+  });
+}
+
+function tickersOn(side: readonly Assembly[]): LedSchedules['tickers'] {
+  return side.flatMap(
+    ({ modules }) => modules.find((each): each is SchedulesModule => 'schedules' in each)!.schedules.tickers,
+  );
 }
 
 function sharesOn(side: readonly Assembly[]): SharePartition[] {

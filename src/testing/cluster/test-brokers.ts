@@ -60,6 +60,7 @@ export class TestBrokers {
       peers: this.peers,
       isInMemory: directory === undefined,
       dueTimes: this.dueTimes,
+      skippedMs: () => this.skipped.since(0),
     };
     const level = `${properties['log.level'] ?? 'info'}`;
     this.#hosts = this.cluster.ids.map(

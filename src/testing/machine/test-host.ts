@@ -20,6 +20,7 @@ export interface TestHostOptions extends Required<Pick<BrokerMachine, 'log' | 'w
   readonly peers: MemoryPeers;
   readonly isInMemory: boolean;
   readonly dueTimes: DueTimes;
+  readonly skippedMs: () => number;
 }
 
 /** What outlives the starts of one broker: its disk and that disk's faults. */
@@ -35,7 +36,7 @@ export class TestHost {
   }
 
   async openMachine(config: BrokerConfig): Promise<ClosableMachine> {
-    const { log, wrapHandler, isInMemory, dueTimes } = this.#options;
+    const { log, wrapHandler, isInMemory, dueTimes, skippedMs } = this.#options;
     const gate = new EventGate();
     this.gate = gate;
     const registryHttp = new NodeHttpServer(undefined, log);
@@ -64,7 +65,7 @@ export class TestHost {
       raftSettings: { reviewIntervalMs: 20, newsDelayMs: 1 },
       readKeySet,
       recompressionThread,
-      createModules: (core) => modules.createModules({ ...core, dueTimes }),
+      createModules: (core) => modules.createModules({ ...core, dueTimes, skippedMs }),
       wrapHandler,
       processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
       async close() {

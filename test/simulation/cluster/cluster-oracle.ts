@@ -216,7 +216,9 @@ export class ClusterOracle {
       this.#mustBeFlushed(group, entry.index, command.batches, sinceMs);
     } else if (command.kind === 'endTransactions') {
       // Records that coordinators write for tools are not checked.
-      if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#ended(group, machine);
+      if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#writtenByApply(group, machine);
+    } else if (command.kind === 'job') {
+      this.#writtenByApply(group, machine);
     } else if (command.kind === 'extension' && machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) {
       isGeneration = this.groups.applied(decodeGroupCommand(command.body), result as ErrorCode);
     }
@@ -256,8 +258,8 @@ export class ClusterOracle {
     }
   }
 
-  /** Records the control batch of each transaction that wrote records. */
-  #ended(group: RaftGroup, { log }: PartitionStateMachine): void {
+  /** Records the markers of transactions, and the jobs of schedules. */
+  #writtenByApply(group: RaftGroup, { log }: PartitionStateMachine): void {
     const facts = this.#factsOf(group.groupId);
     while (facts.endOffset < log.endOffset) {
       const read = log.read(facts.endOffset, 1, true);

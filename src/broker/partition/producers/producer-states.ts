@@ -24,6 +24,7 @@ import { EncodedRows, type RowFormat } from './encoded-rows.ts';
 import { EvictedProducers } from './evicted-producers.ts';
 
 const SEQUENCE_MAX = 0x7fff_ffff;
+const EPOCH_MAX = 0x7fff;
 /** Clients keep at most five requests in flight. */
 const WINDOW_BATCHES = 5;
 
@@ -64,7 +65,7 @@ interface ProducerState {
   lastTimeMs: number;
   /** The offset of the last write or transaction end. */
   lastOffset: number;
-  /** Oldest first. Empty if a transaction end created this state or bumped the epoch. */
+  /** Oldest first. Empty if a transaction end or {@link ProducerStates.endEpoch} created this state or bumped the epoch. */
   batches: RememberedBatch[];
   /** Undefined if the producer never had a transaction here. */
   transactions: ProducerTransactions | undefined;
@@ -344,6 +345,21 @@ export class ProducerStates {
       batches: isNewEpoch ? [] : (known?.batches ?? []),
       transactions: { ...transactions, ...change },
       abortedMs: known?.abortedMs,
+    });
+  }
+
+  /** Fences every copy of a batch that {@link check} accepted, but that is not appended. */
+  endEpoch({ producerId, producerEpoch }: SequencedBatch, timeMs: number): void {
+    this.#encoded.changed(producerId);
+    const known = this.#producers.get(producerId);
+    this.#producers.set(producerId, {
+      epoch: Math.min(producerEpoch + 1, EPOCH_MAX),
+      isFromStart: true,
+      lastTimeMs: Math.max(timeMs, known?.lastTimeMs ?? -1),
+      // A checkpoint takes this offset from the last batch.
+      lastOffset: 0,
+      batches: [],
+      transactions: known?.transactions,
     });
   }
 

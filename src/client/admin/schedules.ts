@@ -1,0 +1,56 @@
+/** Sets, lists and removes the repeating jobs of a topic. */
+import type { DecodedResponseOf, EncodableRequestOf } from '../../kafka-protocol/api.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { SCHEDULE_ACTION, schedulesApi } from '../../kafka-protocol/schedules-api.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { readFeatureLevel } from '../feature-level.ts';
+import type { KafkaClient } from '../kafka-client.ts';
+import { expectNone } from '../request-error.ts';
+
+type Request = EncodableRequestOf<typeof schedulesApi>;
+type Response = DecodedResponseOf<typeof schedulesApi>;
+
+export type Definition = NonNullable<Request['definition']>;
+export type StoredSchedule = Response['schedules'][number];
+
+const NO_DEFINITION: Definition = { everyMs: 0, cron: '', timeZone: '', value: null, headers: [] };
+
+export async function setSchedule(
+  client: KafkaClient,
+  topic: string,
+  id: string,
+  definition: Definition,
+): Promise<StoredSchedule> {
+  const response = await ask(client, { topic, action: SCHEDULE_ACTION.set, id, definition });
+  if (response.errorCode === ErrorCode.INVALID_REQUEST) throw new TypeError(response.errorMessage ?? undefined);
+  return schedulesIn(response, topic)[0]!;
+}
+
+/** In the order of their ids. */
+export async function listSchedules(client: KafkaClient, topic: string): Promise<StoredSchedule[]> {
+  const response = await ask(client, { topic, action: SCHEDULE_ACTION.list, id: '', definition: NO_DEFINITION });
+  return schedulesIn(response, topic).toSorted((some, other) => (some.id < other.id ? -1 : 1));
+}
+
+/** Returns false if there was no such schedule. */
+export async function removeSchedule(client: KafkaClient, topic: string, id: string): Promise<boolean> {
+  const response = await ask(client, { topic, action: SCHEDULE_ACTION.remove, id, definition: NO_DEFINITION });
+  if (response.errorCode === ErrorCode.RESOURCE_NOT_FOUND) return false;
+  expectNone(`Schedules of topic ${topic}`, response.errorCode, response.errorMessage);
+  return true;
+}
+
+async function ask(client: KafkaClient, body: Request): Promise<Response> {
+  // An older broker would close the connection, and say nothing.
+  const { before, highest } = await readFeatureLevel(client);
+  if (before < LEVEL.schedules) {
+    const advice = highest < LEVEL.schedules ? '' : '. Run flotilla cluster raise';
+    throw new Error(`Repeating jobs need Flotilla at feature level ${LEVEL.schedules}${advice}`);
+  }
+  return client.askLeader(body.topic, 0, { api: schedulesApi, body, codeOf: ({ errorCode }) => errorCode });
+}
+
+function schedulesIn({ errorCode, errorMessage, schedules }: Response, topic: string): readonly StoredSchedule[] {
+  expectNone(`Schedules of topic ${topic}`, errorCode, errorMessage);
+  return schedules;
+}
