@@ -156,6 +156,7 @@ groups:
         expr: >-
           max by (job, group) (flotilla_share_group_oldest_running_seconds) > 600
           and max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 60
+          unless max by (job, group) (flotilla_share_group_paused) == 1
         for: 5m
         labels:
           severity: warning
@@ -166,7 +167,9 @@ groups:
           runbook_url: docs/alerts/FlotillaJobsHung.md
 
       - alert: FlotillaJobsOld
-        expr: max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 3600
+        expr: >-
+          max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 3600
+          unless max by (job, group) (flotilla_share_group_paused + flotilla_share_group_limited) > 0
         for: 5m
         labels:
           severity: warning
@@ -175,6 +178,19 @@ groups:
           description: >-
             The workers of {{ $labels.group }} are stopped, paused or too slow.
           runbook_url: docs/alerts/FlotillaJobsOld.md
+
+      - alert: FlotillaJobsHeldBack
+        expr: >-
+          max by (job, group) (flotilla_share_group_oldest_waiting_seconds) > 3600
+          and max by (job, group) (flotilla_share_group_paused + flotilla_share_group_limited) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A pause or a limit has held jobs back for more than an hour
+          description: >-
+            Group {{ $labels.group }} is paused or at one of its limits, so more workers would not help.
+          runbook_url: docs/alerts/FlotillaJobsHeldBack.md
 
       # The count moves with the leader, so increase() would miss a loss before the new leader's first sample.
       - alert: FlotillaJobsDeleted

@@ -472,6 +472,32 @@ tests:
               runbook_url: docs/alerts/FlotillaJobsOld.md
       - { alertname: FlotillaJobsOld, eval_time: 73m, exp_alerts: [] }
 
+  - name: A pause and then a limit hold old jobs back
+    interval: 1m
+    input_series:
+      - series: 'flotilla_share_group_oldest_waiting_seconds{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0+60x90'
+      - series: 'flotilla_share_group_oldest_running_seconds{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0+60x70 0x20'
+      - series: 'flotilla_share_group_paused{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '1x70 0x20'
+      - series: 'flotilla_share_group_limited{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0x70 1x9 0x10'
+    alert_rule_test:
+      - { alertname: FlotillaJobsHung, eval_time: 67m, exp_alerts: [] }
+      - { alertname: FlotillaJobsOld, eval_time: 67m, exp_alerts: [] }
+      - { alertname: FlotillaJobsOld, eval_time: 79m, exp_alerts: [] }
+      - { alertname: FlotillaJobsHeldBack, eval_time: 60m, exp_alerts: [] }
+      - alertname: FlotillaJobsHeldBack
+        eval_time: 73m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: A pause or a limit has held jobs back for more than an hour
+              description: Group mailer is paused or at one of its limits, so more workers would not help.
+              runbook_url: docs/alerts/FlotillaJobsHeldBack.md
+      - { alertname: FlotillaJobsHeldBack, eval_time: 83m, exp_alerts: [] }
+
   - name: An old count of deleted jobs moves to another leader, and a third leader deletes more at once
     interval: 1m
     input_series:

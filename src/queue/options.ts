@@ -10,6 +10,7 @@ const integer = (min: number, max = 2 ** 31 - 1): Rule => [
   `an integer from ${min} to ${max}`,
   (value) => typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max,
 ];
+const [POSITIVE, isPositive] = integer(1);
 const TEXT: Rule = ['a string that is not empty', isText];
 const REQUIRED: readonly string[] = ['brokers', 'topic', 'group'];
 const CLIENT_RULES: Readonly<Record<keyof ClientOptions, Rule>> = {
@@ -38,6 +39,14 @@ const WORKER_RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
   maxBackoffMs: integer(0),
   timeoutMs: integer(1),
   orderByKey: ['a boolean', (value) => typeof value === 'boolean'],
+  rateLimit: [
+    `{ max, perMs }, each ${POSITIVE}, or false`,
+    (value) => {
+      const { max, perMs, ...others } = Object(value);
+      return value === false || (isPositive(max) && isPositive(perMs) && Object.keys(others).length === 0);
+    },
+  ],
+  groupConcurrency: [`${POSITIVE}, or false`, (value) => value === false || isPositive(value)],
   deadLetterTopic: ['the name of a topic, or false', (value) => value === false || isTopic(value)],
   onError: ['a function', (value) => typeof value === 'function'],
 };

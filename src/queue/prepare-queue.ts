@@ -2,6 +2,7 @@
  * Turns the options into the group's configs and its dead-letter topic. What is already right needs no permission to
  * alter.
  */
+import { LIMIT_CONFIGS } from '../client/admin/group-limits.ts';
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
@@ -140,13 +141,16 @@ export class QueueSetup {
 }
 
 function changesFor(options: WorkerOptions, configs: readonly Config[]): ConfigChange[] {
-  const { attempts, backoffMs, maxBackoffMs, orderByKey, deadLetterTopic } = options;
+  const { attempts, backoffMs, maxBackoffMs, orderByKey, rateLimit, groupConcurrency, deadLetterTopic } = options;
   const wanted = [
     // With one attempt, the worker itself rejects a job that fails.
     ['attempts', LIMIT, attempts === 1 ? undefined : attempts],
     ['backoffMs', 'share.retry.backoff.ms', backoffMs],
     ['maxBackoffMs', 'share.retry.backoff.max.ms', maxBackoffMs],
     ['orderByKey', 'share.key.ordering.enable', orderByKey],
+    ['rateLimit', LIMIT_CONFIGS.rateMax, rateLimit === false ? 0 : rateLimit?.max],
+    ['rateLimit', LIMIT_CONFIGS.rateIntervalMs, rateLimit ? rateLimit.perMs : undefined],
+    ['groupConcurrency', LIMIT_CONFIGS.concurrency, groupConcurrency === false ? 0 : groupConcurrency],
     ['deadLetterTopic', DEAD_LETTER_TOPIC, deadLetterTopic],
     ['deadLetterTopic', COPY, deadLetterTopic ? true : undefined],
   ] as const;

@@ -56,6 +56,13 @@ export interface WorkerOptions extends ClientOptions {
   timeoutMs?: number | undefined;
   /** The jobs of a key run one at a time, in order. Default: the group's config, which starts at `false`. */
   orderByKey?: boolean | undefined;
+  /**
+   * All workers of the group together start at most `max` attempts in any period of `perMs`. `false` removes the limit.
+   * Default: the group's config, or none.
+   */
+  rateLimit?: { max: number; perMs: number } | false | undefined;
+  /** How many jobs all workers of the group run at once. `false` removes the limit. Default: the group's config, or none. */
+  groupConcurrency?: number | false | undefined;
   /** Gets the jobs that are rejected or out of attempts. `false` drops them. Default: the group's config, or `dlq.GROUP`. */
   deadLetterTopic?: string | false | undefined;
   /** Gets each error of the handler with its job, and other problems without one. Default: prints to standard error. */

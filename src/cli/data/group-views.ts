@@ -1,9 +1,11 @@
 /** The output of `flotilla groups list` and `groups describe`. */
 
+import type { GroupLimits } from '../../client/admin/group-limits.ts';
 import { type CommittedOffset, committedOffsets } from '../../client/admin/group-positions.ts';
 import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
 import {
   type GroupFailure,
+  holdIn,
   type SharePosition,
   scheduledIn,
   sharePositions,
@@ -14,18 +16,23 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { measureLag, type Position } from '../../client/operations/measure-lag.ts';
 import { unlessRejected } from '../../client/request-error.ts';
 import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
+import type { ShareHold } from '../../kafka-protocol/messages/share-group-offsets.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
+import { counted } from '../../std/counted.ts';
 import { type Column, print, show, style, table } from '../terminal.ts';
 import { localTime } from './record-line.ts';
 
 /** A partition that is assigned, but has no committed offset, has only its name. */
 type PartitionRow = TopicPartition & Partial<Position>;
 
+/** Only share groups have the optional fields. */
+type GroupRow = ListedGroup & Pick<Position, 'lag'> & { scheduled?: number | null; isPaused?: boolean };
+
 const CALLS_MAX = 32;
 
-const LISTED: readonly Column<ListedGroup & Pick<Position, 'lag'>>[] = [
+const LISTED: readonly Column<GroupRow>[] = [
   { title: 'GROUP', text: ({ group }) => group },
-  { title: 'STATE', text: ({ state }) => state },
+  { title: 'STATE', text: ({ state, isPaused }) => (isPaused ? 'Paused' : state) },
   { title: 'TYPE', text: ({ type }) => type },
   { title: 'PROTOCOL', text: ({ protocol }) => protocol || '-' },
   { title: 'LAG', align: 'right', text: ({ lag }) => `${lag ?? '-'}` },
@@ -72,9 +79,11 @@ export async function showGroups(client: KafkaClient, options: { json: boolean }
   const groups = await listGroups(client);
   const offsets: CommittedOffset[][] = [];
   const shares = new Map<string, SharePosition[] | undefined>();
+  const paused = new Set<string>();
   const offsetsOf = async ({ group, type }: ListedGroup): Promise<CommittedOffset[]> => {
     if (type !== 'share') return (await committedOffsets(client, group).catch(unlessRejected)) ?? [];
     const all = await sharePositions(client, group).catch(unlessRejected);
+    if (holdIn(all ?? []) === 'pause') paused.add(group);
     shares.set(
       group,
       all?.filter(({ start, isOffline }) => start !== null || isOffline),
@@ -84,12 +93,13 @@ export async function showGroups(client: KafkaClient, options: { json: boolean }
   for (let at = 0; at < groups.length; at += CALLS_MAX)
     offsets.push(...(await Promise.all(groups.slice(at, at + CALLS_MAX).map(offsetsOf))));
   const positions = await measureLag(client, offsets.flat());
-  const rows = groups.map((group, at) => {
+  const rows = groups.map((group, at): GroupRow => {
     const share = shares.get(group.group);
     const lag = totalLag(share ?? positions.splice(0, offsets[at]!.length));
-    return { ...group, lag, ...(share && { scheduled: lag === null ? null : scheduledIn(share) }) };
+    if (share === undefined) return { ...group, lag };
+    return { ...group, lag, scheduled: lag === null ? null : scheduledIn(share), isPaused: paused.has(group.group) };
   });
-  show<(typeof rows)[number]>(options, rows, rows.some(({ scheduled }) => scheduled) ? [...LISTED, SCHEDULED] : LISTED);
+  show<GroupRow>(options, rows, rows.some(({ scheduled }) => scheduled) ? [...LISTED, SCHEDULED] : LISTED);
 }
 
 function totalLag(positions: readonly Pick<Position, 'lag'>[]): number | null {
@@ -127,8 +137,12 @@ export async function showGroup(client: KafkaClient, group: DescribedGroup, opti
 async function showShareGroup(client: KafkaClient, group: DescribedGroup, options: { json: boolean }): Promise<void> {
   const { positions, failures } = await shareReport(client, group.group);
   const settings = await shareSettings(client, group.group).catch(unlessRejected);
-  if (options.json) return print(JSON.stringify({ ...group, ...settings, positions, failures }));
-  print(`${style('bold', group.group)}  ${group.state}  share group`);
+  const hold = holdIn(positions);
+  const isPaused = settings?.isPaused ?? hold === 'pause';
+  if (options.json) return print(JSON.stringify({ ...group, ...settings, isPaused, positions, failures }));
+  print(`${style('bold', group.group)}  ${isPaused ? 'Paused' : group.state}  share group`);
+  if (isPaused) print(`No job starts. To resume it: ${flotillaCommand('groups', 'resume', { operand: group.group })}`);
+  if (settings !== undefined) printLimits(settings.limits, hold);
   if (positions.length > 0) print(`\n${shareTable(positions)}`);
   if (failures.length > 0) print(`\n${table(FAILURES, failures)}`);
   if (group.members.length > 0) print(`\n${table(MEMBERS, group.members)}`);
@@ -138,6 +152,12 @@ async function showShareGroup(client: KafkaClient, group: DescribedGroup, option
   if (settings.deadLetterTopic === null)
     return print('\nThe group has no dead-letter topic, so it skips dead records.');
   print(`\nTo send the dead letters again: ${flotillaCommand('groups', 'resend', { operand: group.group })}`);
+}
+
+function printLimits({ rateLimit, concurrency }: GroupLimits, hold: ShareHold | undefined): void {
+  const note = (limit: ShareHold): string => (hold === limit ? ', which makes jobs wait' : '');
+  if (rateLimit !== null) print(`Rate limit: ${counted(rateLimit.max, 'job')} in ${rateLimit.perMs} ms${note('rate')}`);
+  if (concurrency !== null) print(`Concurrency: ${counted(concurrency, 'job')} at once${note('concurrency')}`);
 }
 
 export function shareTable(positions: readonly SharePosition[]): string {

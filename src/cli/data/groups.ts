@@ -15,6 +15,7 @@ import { pointInTimeOrUtcDate } from '../option-values.ts';
 import { print, printError, table } from '../terminal.ts';
 import { deleteEach } from './delete-each.ts';
 import { POSITIONS, shareTable, showGroup, showGroups } from './group-views.ts';
+import { addPauseCommands } from './pause-group.ts';
 import { addResendCommand } from './resend-dead-letters.ts';
 import { addResetCommand } from './reset-group.ts';
 
@@ -40,6 +41,7 @@ export function addGroupCommands(program: Command): void {
     .action((name: string, options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => showGroup(client, await existingGroup(client, name), options)),
     );
+  addPauseCommands(groups);
   addResetCommand(groups);
   command('reset-offsets', 'reset the committed offsets for one topic, without a dry run')
     .argument('<GROUP>')

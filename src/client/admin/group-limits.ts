@@ -1,5 +1,5 @@
 /** The group configs that pause a share group, and that limit its rate and its concurrency. */
-import { alterConfigs } from '../configs.ts';
+import { alterConfigs, type Config, type ConfigChange } from '../configs.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 
 export const LIMIT_CONFIGS = {
@@ -9,6 +9,26 @@ export const LIMIT_CONFIGS = {
   concurrency: 'share.max.record.locks',
 } as const;
 
+/** Null means no limit. */
+export interface GroupLimits {
+  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
+  readonly concurrency: number | null;
+}
+
+/** A cluster that lacks the configs has no limits. */
+export function limitsIn(configs: readonly Config[]): GroupLimits {
+  const numberOf = (name: string): number => Number(textOf(configs, name));
+  const max = numberOf(LIMIT_CONFIGS.rateMax);
+  return {
+    rateLimit: max > 0 ? { max, perMs: numberOf(LIMIT_CONFIGS.rateIntervalMs) } : null,
+    concurrency: numberOf(LIMIT_CONFIGS.concurrency) || null,
+  };
+}
+
+export function isPausedIn(configs: readonly Config[]): boolean {
+  return textOf(configs, LIMIT_CONFIGS.paused).toLowerCase() === 'true';
+}
+
 /**
  * Resolves once every live broker has applied the change, because a broker responds to a change of configs only then.
  * The group need not exist yet. This needs AlterConfigs on the group.
@@ -16,4 +36,20 @@ export const LIMIT_CONFIGS = {
 export function setGroupPaused(client: KafkaClient, group: string, isPaused: boolean): Promise<void> {
   const change = { name: LIMIT_CONFIGS.paused, value: isPaused ? 'true' : null };
   return alterConfigs(client, { kind: 'group', name: group }, [change]);
+}
+
+export function setGroupLimits(client: KafkaClient, group: string, limits: GroupLimits): Promise<void> {
+  const change = (name: string, value: number | null = null): ConfigChange => ({
+    name,
+    value: value?.toString() ?? null,
+  });
+  return alterConfigs(client, { kind: 'group', name: group }, [
+    change(LIMIT_CONFIGS.rateMax, limits.rateLimit?.max),
+    change(LIMIT_CONFIGS.rateIntervalMs, limits.rateLimit?.perMs),
+    change(LIMIT_CONFIGS.concurrency, limits.concurrency),
+  ]);
+}
+
+function textOf(configs: readonly Config[], name: string): string {
+  return configs.find((each) => each.name === name)?.value?.trim() ?? '';
 }

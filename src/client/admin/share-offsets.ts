@@ -8,6 +8,7 @@ import {
   describeShareGroupOffsetsApi,
   type ShareCounts,
   type ShareFailure,
+  type ShareHold,
 } from '../../kafka-protocol/messages/share-group-offsets.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { expectNone } from '../request-error.ts';
@@ -31,6 +32,8 @@ export interface SharePosition extends TopicPartition {
   readonly openDead: number | null;
   /** Many of the recent records were rejected or ran out of attempts. */
   readonly isDying: boolean;
+  /** Present if the group is paused, or if a limit has made jobs wait within the last minute. */
+  readonly heldBy?: ShareHold;
 }
 
 /** The failures of all partitions that have one reason. The partition is that of the latest. */
@@ -76,6 +79,7 @@ export function sharePositionsIn({ topics }: Described): SharePosition[] {
       ({
         partitionIndex: partition,
         errorCode,
+        heldBy,
         startOffset,
         lag,
         counts,
@@ -89,11 +93,24 @@ export function sharePositionsIn({ topics }: Described): SharePosition[] {
         const figures = { start: known(startOffset), lag: known(lag), counts: counts.waiting < 0 ? null : counts };
         const delays = { scheduled: figures.start === null ? null : scheduled, waitingMs: known(waitingMs) };
         const openDead = figures.counts && figures.counts.dead - handledDead;
-        return { topic, partition, isOffline, ...figures, ...delays, openDead, isDying };
+        return {
+          topic,
+          partition,
+          isOffline,
+          ...figures,
+          ...delays,
+          openDead,
+          isDying,
+          ...(heldBy && { heldBy: heldBy as ShareHold }),
+        };
       },
     ),
   );
   return positions.sort(byName);
+}
+
+export function holdIn(positions: readonly SharePosition[]): ShareHold | undefined {
+  return positions.find(({ heldBy }) => heldBy !== undefined)?.heldBy;
 }
 
 export function scheduledIn(positions: readonly SharePosition[]): number {

@@ -1,8 +1,11 @@
 import { describeConfigs } from '../configs.ts';
 import type { KafkaClient } from '../kafka-client.ts';
+import { type GroupLimits, isPausedIn, limitsIn } from './group-limits.ts';
 
 export interface ShareSettings {
   readonly deadLetterTopic: string | null;
+  readonly limits: GroupLimits;
+  readonly isPaused: boolean;
   /** The configs that decide about retries and order, and all that are set for the group. */
   readonly configs: Readonly<Record<string, string | null>>;
 }
@@ -18,5 +21,10 @@ export async function shareSettings(client: KafkaClient, group: string): Promise
   const all = await describeConfigs(client, { kind: 'group', name: group });
   const chosen = all.filter(({ name, source }) => source === 'group' || MAIN_CONFIGS.includes(name));
   const configs = Object.fromEntries(chosen.map(({ name, value }) => [name, value]));
-  return { deadLetterTopic: configs['errors.deadletterqueue.topic.name'] || null, configs };
+  return {
+    deadLetterTopic: configs['errors.deadletterqueue.topic.name'] || null,
+    limits: limitsIn(all),
+    isPaused: isPausedIn(all),
+    configs,
+  };
 }

@@ -1,9 +1,11 @@
 import * as v from 'valibot';
+import { setGroupLimits, setGroupPaused } from '../../client/admin/group-limits.ts';
 import { deleteGroup } from '../../client/admin/groups.ts';
 import { PartialResendError, resendDeadLetters } from '../../client/operations/dead-letters/resend.ts';
 import { applyReset, planReset } from '../../client/operations/reset-plan.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { counted, listed, MINUTE_MS, whole } from '../format.ts';
+import { limitTexts } from '../limit-texts.ts';
 import { countMoves } from '../records/count-moves.ts';
 import { change, INDEX, NAME, OFFSET, PartialChange, question } from './action.ts';
 
@@ -13,6 +15,13 @@ const TARGET = v.variant('kind', [
   v.object({ kind: v.literal('offset'), offset: OFFSET }),
 ]);
 const MOVE = v.object({ topic: NAME, partition: INDEX, from: v.nullable(OFFSET), to: OFFSET });
+const AT_LEAST_ONE = 'Enter a whole number from 1 to 2,147,483,647, or nothing for no limit';
+const LIMIT = v.pipe(
+  v.number(AT_LEAST_ONE),
+  v.integer(AT_LEAST_ONE),
+  v.minValue(1, AT_LEAST_ONE),
+  v.maxValue(2 ** 31 - 1, AT_LEAST_ONE),
+);
 /** How long to wait for members to stop. Browsers abort a request after five minutes. */
 const WAIT_MS = 4 * MINUTE_MS;
 
@@ -55,6 +64,23 @@ export const GROUP_ACTIONS = {
       throw error instanceof PartialResendError ? new PartialChange(error.message) : error;
     }
   }),
+
+  pauseGroup: change(v.object({ group: NAME, isPaused: v.boolean() }), async ({ group, isPaused }, { client }) => {
+    await setGroupPaused(client, group, isPaused);
+    return `Group \`${group}\` ${isPaused ? 'paused' : 'resumed'}`;
+  }),
+
+  limitGroup: change(
+    v.object({
+      group: NAME,
+      rateLimit: v.nullable(v.object({ max: LIMIT, perMs: LIMIT })),
+      concurrency: v.nullable(LIMIT),
+    }),
+    async ({ group, ...limits }, { client }) => {
+      await setGroupLimits(client, group, limits);
+      return `Group \`${group}\` runs ${limitTexts(limits).join(', and ') || 'without limits'}`;
+    },
+  ),
 
   deleteGroup: change(v.object({ group: NAME }), async ({ group }, { client }) => {
     await deleteGroup(client, group);

@@ -45,6 +45,7 @@ export function groupRow(track: GroupTrack, positions = track.positions) {
 
 function levelOf(outlook: Outlook): Problem['level'] {
   if (outlook.kind === 'stuck' || outlook.kind === 'dying') return 'act';
+  if (outlook.kind === 'limited') return outlook.isGrowing ? 'watch' : 'fine';
   const losesSoon = outlook.kind === 'no-members' && (outlook.losesInMs ?? LOSS_WARNING_MS) < LOSS_WARNING_MS;
   return losesSoon || ['falls-behind', 'no-coordinator', 'no-leader'].includes(outlook.kind) ? 'watch' : 'fine';
 }

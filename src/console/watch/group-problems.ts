@@ -1,5 +1,6 @@
 /** Groups that are stuck, fall behind, have stopped, or are about to lose records. */
 import { counted, DAY_MS, duration, listed, MINUTE_MS, whole } from '../format.ts';
+import { LIMIT_NAMES } from '../limit-texts.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
 import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
@@ -46,6 +47,17 @@ export function groupProblems(track: GroupTrack): Problem[] {
         cause: `Producers outpace its consumers: ${waiting}`,
         consequence: 'It catches up only if writes slow down',
         remedy: `Start more ${track.isShareGroup ? 'workers' : 'consumers, up to one per partition'}, or make them faster`,
+      },
+    ];
+  }
+  if (outlook.kind === 'limited' && outlook.isGrowing && behindMs > FAR_BEHIND_MS) {
+    return [
+      {
+        ...about,
+        title: `\`${name}\` lags by ${duration(behindMs)}, and growing`,
+        cause: `Jobs arrive faster than its ${LIMIT_NAMES[outlook.limit]} allows: ${waiting}`,
+        consequence: 'It catches up only if writes slow down. More workers would not help',
+        remedy: 'Raise the limit, if the jobs may run faster',
       },
     ];
   }

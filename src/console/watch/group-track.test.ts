@@ -141,3 +141,15 @@ it.each([0, 2])('does not count the delay of old jobs as time behind, when %i ha
   track.judge({ retentions: new Map([['t', MINUTE_MS]]) }, MINUTE_MS);
   expect([track.positions, groupProblems(track)]).toMatchObject([[{ lag, next: 9, behindMs: 10 * lag }], []]);
 });
+
+it.each([
+  ['pause', { kind: 'paused' }],
+  ['rate', { kind: 'limited', limit: 'rate', isGrowing: true }],
+] as const)('says that a share group is held back by its %s, and does not ask for workers', (heldBy, outlook) => {
+  const { track } = watch(60, (second) => ({ committed: second, end: 1000 + 3 * second }));
+  track.group = { ...track.group, shares: [{ ...SHARE, heldBy }] };
+  expect(track.outlook()).toEqual(outlook);
+  expect(groupProblems(track).map(({ remedy }) => remedy)).toEqual(
+    heldBy === 'pause' ? [] : ['Raise the limit, if the jobs may run faster'],
+  );
+});

@@ -1,4 +1,4 @@
-import type { SharePosition } from '../../client/admin/share-offsets.ts';
+import { holdIn, type SharePosition } from '../../client/admin/share-offsets.ts';
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
 import { sum } from '../sum.ts';
 import { hourSeries } from './hour-series.ts';
@@ -21,8 +21,10 @@ export type Outlook =
   | { readonly kind: 'stuck'; readonly at: Position; readonly count: number }
   | { readonly kind: 'no-members'; readonly losesInMs: number | undefined }
   | { readonly kind: 'catches-up'; readonly inMs: number }
+  | { readonly kind: 'limited'; readonly limit: 'rate' | 'concurrency'; readonly isGrowing: boolean }
   | {
       readonly kind:
+        | 'paused'
         | 'checking'
         | 'dying'
         | 'falls-behind'
@@ -167,6 +169,8 @@ export class GroupTrack {
   outlook(positions = this.positions): Outlook {
     if (!this.isCurrent) return { kind: 'no-coordinator' };
     if (this.group.shares === null) return { kind: 'no-leader' };
+    const hold = holdIn(this.group.shares ?? []);
+    if (hold === 'pause') return { kind: 'paused' };
     const stuck = positions.filter(({ isStuck }) => isStuck).sort((a, b) => b.behindMs! - a.behindMs!);
     if (stuck[0] !== undefined) return { kind: 'stuck', at: stuck[0], count: stuck.length };
     if (!this.group.isRunning) {
@@ -188,7 +192,9 @@ export class GroupTrack {
     );
     if (read > written * 1.02)
       return { kind: 'catches-up', inMs: (1000 * sum(positions, ({ lag }) => lag)) / (read - written) };
-    return { kind: read < written * 0.98 ? 'falls-behind' : 'behind' };
+    const isGrowing = read < written * 0.98;
+    if (hold !== undefined) return { kind: 'limited', limit: hold, isGrowing };
+    return { kind: isGrowing ? 'falls-behind' : 'behind' };
   }
 }
 

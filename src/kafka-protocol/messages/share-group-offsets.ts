@@ -21,6 +21,9 @@ export interface ShareCounts {
   readonly deleted: number;
 }
 
+/** What keeps a group from starting jobs: its pause, its rate limit or its limit on concurrency. */
+export type ShareHold = 'pause' | 'rate' | 'concurrency';
+
 /** The failed attempts that have one reason. The text, the offset and the time are those of the latest. */
 export interface ShareFailure {
   /** The worker's own text, which is untrusted. It is empty if the member gave none. */
@@ -89,6 +92,8 @@ export const describeShareGroupOffsetsApi = defineApi({
           scheduled: int64('0+', { default: 0, tag: 10_003 }),
           /** How long the oldest available job has waited. It is sent only for topics with delayed delivery. */
           waitingMs: int64('0+', { default: -1, tag: 10_004 }),
+          /** A {@link ShareHold}, or empty. A limit is named if it has made jobs wait within the last minute. */
+          heldBy: string('0+', { default: '', tag: 10_005 }),
           /** How many of the dead records have been retried, discarded or resent. */
           handledDead: int64('0+', { default: 0, tag: 10_010 }),
         }),

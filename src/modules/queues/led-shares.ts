@@ -189,6 +189,7 @@ export class LedShares {
       errorCode,
       progress: share?.progress(),
       ...(share?.health.dying && { isDying: true }),
+      ...(share?.permits.heldBy && { heldBy: share.permits.heldBy }),
       ...(share?.scheduler?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
       ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),
     };

@@ -5,10 +5,13 @@ import { ShareState } from '../../broker/partition/shares/share-state.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { ShareHealth } from './health/share-health.ts';
+import { Permits } from './limits/permits.ts';
 import { queueFindings } from './queue-findings.ts';
 
 function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
   const time = new SimulatedTime();
+  const configs: Record<string, unknown> = { 'errors.deadletterqueue.topic.name': deadLetterTopic };
+  const requests = { unansweredMs: 0 };
   const host = {
     groupId: 'mailer',
     log: { topic: 'emails', partition: 0, logStartOffset: 0, retention: { startAt: () => 0, requestedStart: -1 } },
@@ -16,14 +19,16 @@ function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
     clock: time,
     stampMs: () => time.wallMs(),
     hasLeases: () => hasLeases,
-    configs: () => ({ 'errors.deadletterqueue.topic.name': deadLetterTopic }),
+    configs: () => configs,
   };
   const health = new ShareHealth(host as never);
-  const share = { host, health, locks: { all: [] as object[] } };
-  const shares = { all: () => [share], configuredWaitingMax: 200_000 };
+  const share = { host, health, permits: new Permits(host as never), locks: { all: [] as object[] } };
+  const shares = { all: () => [share], configuredWaitingMax: 200_000, permits: { of: () => requests } };
   return {
     ...share,
     share,
+    configs,
+    requests,
     pass: (minutes: number) => time.runFor(60_000 * minutes),
     findings: () => [...queueFindings(shares as never, { stallOf() {} } as never)],
     settle: (count: number, outcome: ShareOutcome, reason = '') =>
@@ -160,4 +165,42 @@ test.each([
   const { share, findings } = queue();
   Object.assign(share, { isFull: true, waitingMax, dead: [{ from: 0, to: dead }] });
   expect(findings()[0]?.cause).toContain(cause);
+});
+
+test('a paused group is a notice, and after an hour a warning that does not ask for workers', async () => {
+  const { host, health, locks, configs, findings, pass } = queue();
+  configs['share.delivery.paused'] = true;
+  health.noteBacklog({ from: 0, to: 1 });
+  const command = 'flotilla groups resume mailer';
+  expect(findings()).toMatchObject([{ code: 'queue-paused', severity: 'notice', command }]);
+  locks.all.push({ from: 7, to: 8, value: { sinceMs: host.stampMs() } });
+  await pass(61);
+  expect(findings()).toMatchObject([
+    { code: 'queue-jobs-hung', severity: 'notice' },
+    { code: 'queue-jobs-held-back', severity: 'warning', command },
+  ]);
+});
+
+test.each([
+  ['rate', 'share.rate.limit.records'],
+  ['concurrency', 'share.max.record.locks'],
+] as const)('old jobs are blamed on the %s limit only while it makes them wait', async (limit, config) => {
+  const { health, permits, configs, findings, pass } = queue();
+  configs[config] = 5;
+  health.noteBacklog({ from: 0, to: 1 });
+  await pass(61);
+  permits.noteShortage(limit);
+  expect(findings()).toMatchObject([
+    { code: 'queue-jobs-held-back', command: `flotilla configs set --group mailer ${config}=COUNT` },
+  ]);
+  await pass(2);
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-old' }]);
+});
+
+test('a coordinator that is silent for longer than a failover is reported', () => {
+  const { requests, findings } = queue();
+  requests.unansweredMs = 5000;
+  expect(findings()).toEqual([]);
+  requests.unansweredMs = 11_000;
+  expect(findings()).toMatchObject([{ code: 'queue-limits-unavailable', group: 'mailer' }]);
 });

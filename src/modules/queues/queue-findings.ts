@@ -5,6 +5,7 @@ import { counted } from '../../std/counted.ts';
 import type { DeadLetters } from './dead-letters/dead-letters.ts';
 import { byGroup } from './health/affected-groups.ts';
 import { adviseDescribing, jobFindings } from './health/job-findings.ts';
+import { limitFindings } from './health/limit-findings.ts';
 import { retentionFindings } from './health/retention-findings.ts';
 import { schedulerFindings } from './health/scheduler-findings.ts';
 import type { LedShares } from './led-shares.ts';
@@ -41,6 +42,7 @@ export function* queueFindings(shares: LedShares, deadLetters: DeadLetters): Gen
     };
   }
   yield* jobFindings(all);
+  yield* limitFindings(all, shares.permits);
   yield* schedulerFindings(all);
   yield* retentionFindings(all);
 }

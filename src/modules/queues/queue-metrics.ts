@@ -67,6 +67,17 @@ function register(registry: Registry, sources: Sources): void {
     },
     () => perShare(({ health }) => Number(health.dying !== undefined)),
   );
+  registerGauge(registry, { name: 'share_group_paused', help: '1 if the group is paused' }, () =>
+    perShare(({ permits }) => Number(permits.isPaused)),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'share_group_limited',
+      help: "1 if the group's rate limit or its limit on concurrency has made jobs wait within the last minute",
+    },
+    () => perShare(({ permits: { heldBy } }) => Number(heldBy === 'rate' || heldBy === 'concurrency')),
+  );
   registerGauge(
     registry,
     {

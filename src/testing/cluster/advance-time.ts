@@ -9,6 +9,7 @@ import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
+import { skipRateLimits } from './skip-rate-limits.ts';
 import type { TestBrokers } from './test-brokers.ts';
 import { PATIENCE_MS } from './wait-until.ts';
 
@@ -29,6 +30,7 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
   skipped.add(atMs, byMs);
   noteLogEnds(brokers, byMs);
   await sleep(nodeTimers, GAP_MS);
+  await skipRateLimits(brokers, byMs);
   for (const share of sharesOn(brokers.majority())) share.sweepNow();
   await untilTicked(brokers);
   await brokers.until(async () => {

@@ -1,5 +1,5 @@
 /** Why a wait for a share group goes on. */
-import type { SharePosition } from '../../client/admin/share-offsets.ts';
+import { holdIn, type SharePosition } from '../../client/admin/share-offsets.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { counted } from '../../std/counted.ts';
 import type { Obstacle } from './wait-until.ts';
@@ -10,6 +10,12 @@ const STATES = [
   ['delayed', 'in a backoff that advanceTime can skip'],
   ['archiving', 'waiting for the dead-letter topic'],
 ] as const;
+
+const HOLDS = {
+  pause: '; the group is paused',
+  rate: '; the group is at its rate limit, whose interval advanceTime can skip',
+  concurrency: '; the group is at its limit on concurrency',
+};
 
 /** Once a group has started in a partition, it gets every later record. */
 export function checkStarted(positions: readonly SharePosition[]): Obstacle {
@@ -24,5 +30,7 @@ export function checkUnfinished(positions: readonly SharePosition[], lagMax: num
     const count = positions.reduce((sum, { counts }) => sum + (counts?.[name] ?? 0), 0);
     return count === 0 ? [] : `${count} ${text}`;
   });
-  return lag > lagMax ? `the lag is ${counted(lag, 'record')} (${states.join(', ')})` : checkStarted(positions);
+  if (lag <= lagMax) return checkStarted(positions);
+  const hold = holdIn(positions);
+  return `the lag is ${counted(lag, 'record')} (${states.join(', ')})${hold ? HOLDS[hold] : ''}`;
 }

@@ -1,4 +1,5 @@
 import { counted, duration, MINUTE_MS, short } from '../../format.ts';
+import { LIMIT_NAMES } from '../../limit-texts.ts';
 import { groupLink } from '../../links.ts';
 import type { GroupRow } from '../../views/groups-view.ts';
 import { About, Mark, Name, Spark } from '../parts/marks.tsx';
@@ -93,6 +94,12 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
           )}
         </>
       );
+    case 'limited':
+      return (
+        <>
+          {outlook.isGrowing ? 'Falling behind at' : 'Held back by'} its {LIMIT_NAMES[outlook.limit]}
+        </>
+      );
     case 'catches-up':
       return (
         <>
@@ -104,6 +111,7 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
         'falls-behind': 'Falling behind',
         behind: 'Behind',
         dying: 'Jobs are dying',
+        paused: 'Paused',
         checking: 'Checking its progress',
         'keeps-up': 'Keeping up',
         'no-coordinator': 'No coordinator',

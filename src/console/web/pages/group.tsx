@@ -10,6 +10,7 @@ import {
   short,
   whole,
 } from '../../format.ts';
+import { limitTexts } from '../../limit-texts.ts';
 import { recordLink, topicLink } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call } from '../api.ts';
@@ -21,6 +22,7 @@ import { Head, Section } from '../parts/layout.tsx';
 import { Bar, Name } from '../parts/marks.tsx';
 import { Table } from '../parts/table.tsx';
 import { useShell } from '../shell/use-frame.ts';
+import { LimitButtons } from './group-limits.tsx';
 import { behind, Outlook } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { ProblemList } from './problem-list.tsx';
@@ -59,10 +61,14 @@ export function Group({ data, query }: PageProps<'group'>) {
           share && 'share group',
           share ? counted(lag, 'unfinished record') : `${counted(lag, 'offset')} behind`,
           scheduled > 0 && `${whole(scheduled)} scheduled for later`,
-          members === 0 ? 'resumes when its application starts' : members && counted(members, 'member'),
+          ...(share?.settings ? limitTexts(share.settings.limits) : []),
+          members === 0 && outlook.kind !== 'paused'
+            ? 'resumes when its application starts'
+            : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
         ]}
       >
+        {share?.settings && <LimitButtons group={name} {...share.settings} />}
         {share?.settings?.deadLetterTopic && (
           <ChangeButton class="b" opens={<ResendDialog group={name} />}>
             Resend dead letters…

@@ -9,6 +9,8 @@ const FACTS = [
   [['keeps-up'], 'keeping up', 'keeping up'],
   [['catches-up'], 'catching up', 'catching up'],
   [['checking', 'behind', 'falls-behind'], 'is behind', 'are behind'],
+  [['limited'], 'is at a limit', 'are at a limit'],
+  [['paused'], 'is paused', 'are paused'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
   [['no-members'], 'has no members', 'have no members'],
   [['no-coordinator', 'no-leader'], 'has an unknown lag', 'have an unknown lag'],

@@ -102,6 +102,8 @@ async function describe(
       .topicsOf(groups, groupId)
       .filter(({ name }) => context.rights.has(TOPIC.describe, name))
       .map(({ name, partitions }) => ({ topicName: name, partitions: [...partitions.keys()] }));
+  // A partition that is offline or has not started is paused too.
+  const pause = groups.isPaused(groupId) && { heldBy: 'pause' };
   const topics = distinctBy(wanted, (each) => each.topicName).map(async ({ topicName, partitions: all }) => {
     const indexes = [...new Set(all)];
     const denial = context.isAllowed(TOPIC.describe, topicName) ? ErrorCode.NONE : TOPIC.describe.errorCode;
@@ -111,7 +113,7 @@ async function describe(
     const results = topic === undefined ? [] : await shareOffsets.describe(groupId, topic, indexes, withFailures);
     const partitions = indexes.map((partitionIndex, at) => {
       const { progress, ...result }: ShareResult = results[at] ?? { errorCode: denial };
-      return { partitionIndex, ...result, ...(progress ?? NOT_STARTED) };
+      return { partitionIndex, ...result, ...(progress ?? NOT_STARTED), ...pause };
     });
     return { topicName, topicId: topic?.topicId ?? ZERO_UUID, partitions };
   });

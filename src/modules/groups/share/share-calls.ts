@@ -1,7 +1,7 @@
 /** The calls between a share group's coordinator and the leaders of the partitions that it reads. */
 import { definePeerService, json } from '../../../broker/calls/peer-service.ts';
 import type { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import type { ShareCounts, ShareFailure } from '../../../kafka-protocol/messages/share-group-offsets.ts';
+import type { ShareCounts, ShareFailure, ShareHold } from '../../../kafka-protocol/messages/share-group-offsets.ts';
 import type { PartitionStart } from './share-group-state.ts';
 
 export const SHARE_CALL_TIMEOUT_MS = 10_000;
@@ -29,6 +29,7 @@ export interface ShareResult {
   /** Absent if the group has not started in the partition. */
   readonly progress?: ShareProgress | undefined;
   readonly isDying?: boolean;
+  readonly heldBy?: ShareHold;
   /** The whole milliseconds that the oldest available job has waited, if the topic has delayed delivery. */
   readonly waitingMs?: number;
   readonly failures?: readonly ShareFailure[];

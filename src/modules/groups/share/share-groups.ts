@@ -97,6 +97,10 @@ export class ShareGroups {
     return this.#state.shareGroups.has(groupId) || this.#joining.has(groupId);
   }
 
+  isPaused(groupId: string): boolean {
+    return this.#configsOf(groupId)['share.delivery.paused'];
+  }
+
   /** An unknown group is empty. */
   stateOf(groupId: string): ShareGroupState {
     return this.#state.shareGroups.get(groupId) ?? NO_SHARE_GROUP;

@@ -6,13 +6,13 @@ import { flotillaCommand } from '../../../std/command-text.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
-import { oldestLock, runningMs, waitingMs } from './job-ages.ts';
+import { OLD_MS, olderThan, oldestLock, runningMs, waitingMs } from './job-ages.ts';
+import { wayToSpeedUp } from './limit-findings.ts';
 
 const MINUTE_MS = 60_000;
-/** The alert rules have the same three thresholds. */
+/** The alert rules have the same two thresholds. */
 const HUNG_MS = 10 * MINUTE_MS;
 const HELD_UP_MS = MINUTE_MS;
-const OLD_MS = 60 * MINUTE_MS;
 const EARLY_REPORTED_MS = 24 * 60 * MINUTE_MS;
 
 export function* jobFindings(shares: readonly SharePartition[]): Generator<Finding> {
@@ -50,20 +50,22 @@ function* dyingJobs(shares: readonly SharePartition[]): Generator<Finding> {
 
 function* hungJobs(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(olderThan(HUNG_MS, runningMs, shares))) {
-    const holdsUp = shares.some((each) => each.host.groupId === first.host.groupId && waitingMs(each) > HELD_UP_MS);
+    const waiting = shares.find((each) => each.host.groupId === first.host.groupId && waitingMs(each) > HELD_UP_MS);
+    const holdsUp = waiting !== undefined && !waiting.permits.isPaused;
     yield {
       code: 'queue-jobs-hung',
       severity: holdsUp ? 'warning' : 'notice',
       ...about('has jobs that may be hung'),
       cause: `The job at offset ${oldestLock(first)!.from} of ${partitionName(first)} has been running for ${ageText(runningMs(first))}`,
       consequence: `A hung job takes up one of its worker's slots until the worker stops${holdsUp ? '. Other jobs are waiting' : ''}`,
-      remedy: `Restart the workers with the option timeoutMs, which fails such attempts. If the jobs need this long, ${holdsUp ? 'start more workers' : 'nothing needs to be done'}`,
+      remedy: `Restart the workers with the option timeoutMs, which fails such attempts. If the jobs need this long, ${holdsUp ? wayToSpeedUp(waiting).toLowerCase() : 'nothing needs to be done'}`,
     };
   }
 }
 
 function* oldJobs(shares: readonly SharePartition[]): Generator<Finding> {
-  for (const { first, about } of byGroup(olderThan(OLD_MS, waitingMs, shares))) {
+  const old = olderThan(OLD_MS, waitingMs, shares).filter(({ permits }) => permits.heldBy === undefined);
+  for (const { first, about } of byGroup(old)) {
     yield {
       code: 'queue-jobs-old',
       severity: 'warning',
@@ -92,17 +94,4 @@ function* earlyJobs(shares: readonly SharePartition[]): Generator<Finding> {
       ),
     };
   }
-}
-
-/** The oldest comes first. */
-function olderThan(
-  limitMs: number,
-  ageOf: (share: SharePartition) => number,
-  shares: readonly SharePartition[],
-): SharePartition[] {
-  return shares
-    .map((share) => ({ share, ageMs: ageOf(share) }))
-    .filter(({ ageMs }) => ageMs > limitMs)
-    .sort((some, other) => other.ageMs - some.ageMs)
-    .map(({ share }) => share);
 }

@@ -8,6 +8,7 @@ import { counted } from '../../../std/counted.ts';
 import { RETENTION_USED } from '../../../std/job-warnings.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
+import { wayToSpeedUp } from './limit-findings.ts';
 
 const REPORTED_MS = 24 * 3_600_000;
 
@@ -21,7 +22,7 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
       cause: `They have reached ${100 * RETENTION_USED}% of the topic's retention.bytes, or of its ${time}`,
       consequence: 'Deleted records are never delivered, and get no dead letters',
       ...adviseKeeping(
-        'Start more workers, delete the group if it is no longer used, or keep the records longer',
+        `${wayToSpeedUp(first)}, delete the group if it is no longer used, or keep the records longer`,
         first,
       ),
     };

@@ -64,7 +64,7 @@ export function* delayHoldFindings(logs: readonly Partition[]): Generator<Findin
 /** While other keys have deliverable jobs, the group lacks workers instead. */
 function isHeldUpByKey(share: SharePartition): boolean {
   const { scheduler } = share;
-  if (!scheduler?.isHeldUp || share.available(false) > 1 / HOT_SHARE) return false;
+  if (!scheduler?.isHeldUp || share.ready(false) > 1 / HOT_SHARE) return false;
   return (scheduler.busiestKey?.blockedCount ?? 0) >= HOT_SHARE * share.heldCount;
 }
 

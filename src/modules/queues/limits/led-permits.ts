@@ -15,6 +15,11 @@ export class LedPermits {
     };
   }
 
+  /** Some coordinator has not heard of all that has happened here. */
+  get hasNews(): boolean {
+    return [...this.#byGroup.values()].some(({ hasNews }) => hasNews);
+  }
+
   /** Undefined if the group has no limits. */
   of(groupId: string): PermitRequests | undefined {
     return this.#byGroup.get(groupId);
@@ -28,6 +33,11 @@ export class LedPermits {
       this.of(groupId)!.add(share);
     }
     this.of(groupId)?.review();
+  }
+
+  /** For a test that has skipped time. */
+  nudgeAll(): void {
+    for (const requests of this.#byGroup.values()) requests.nudge();
   }
 
   /** To be called when coordinators may have moved. */

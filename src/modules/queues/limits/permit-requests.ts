@@ -55,6 +55,10 @@ export class PermitRequests {
     return this.#unansweredSinceMs === undefined ? 0 : this.#host.clock.monotonicMs() - this.#unansweredSinceMs;
   }
 
+  get hasNews(): boolean {
+    return [...this.#accounts.values()].some(({ hasNews }) => hasNews);
+  }
+
   add(share: SharePartition): void {
     if (!this.#accounts.has(share)) this.#accounts.set(share, new PermitAccount(share, this.#host.nextSequence()));
   }

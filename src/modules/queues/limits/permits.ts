@@ -1,5 +1,6 @@
+import type { ShareHold } from '../../../kafka-protocol/messages/share-group-offsets.ts';
 import type { ShareHost } from '../share-host.ts';
-import { hasLimits, type LimitName } from './core/types.ts';
+import { hasLimits, LIMIT_CONFIGS, type LimitName } from './core/types.ts';
 
 /** Longer than the gaps between the shortages of a group that runs at its limit. */
 const SHORTAGE_REMEMBERED_MS = 60_000;
@@ -26,11 +27,13 @@ export class Permits {
     return hasLimits(this.#host.configs());
   }
 
-  /** The limit that has lately made this partition's jobs wait. */
-  get reachedLimit(): LimitName | undefined {
-    if (this.#shortage === undefined || !this.areNeeded) return undefined;
+  /** The pause, or the limit that has lately made this partition's jobs wait. */
+  get heldBy(): ShareHold | undefined {
+    if (this.isPaused) return 'pause';
+    if (this.#shortage === undefined) return undefined;
     const { limit, atMs } = this.#shortage;
-    return this.#host.clock.monotonicMs() - atMs < SHORTAGE_REMEMBERED_MS ? limit : undefined;
+    const isRecent = this.#host.clock.monotonicMs() - atMs < SHORTAGE_REMEMBERED_MS;
+    return isRecent && this.#host.configs()[LIMIT_CONFIGS[limit]] > 0 ? limit : undefined;
   }
 
   get unused(): number {

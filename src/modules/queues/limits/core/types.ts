@@ -9,7 +9,8 @@ export interface GroupLimits {
   readonly concurrency: number;
 }
 
-export type LimitName = 'rate' | 'concurrency';
+export const LIMIT_CONFIGS = { rate: 'share.rate.limit.records', concurrency: 'share.max.record.locks' } as const;
+export type LimitName = keyof typeof LIMIT_CONFIGS;
 
 /** What a leader says about one partition. It replaces the partition's row, so it is safe to lose or repeat. */
 export interface PartitionReport extends Omit<LedgerRow, 'sequence'> {

@@ -1,0 +1,96 @@
+/** Pauses a share group, and shows and edits its limits. */
+import { useState } from 'preact/hooks';
+import type { GroupLimits } from '../../../client/admin/group-limits.ts';
+import { PERIODS, periodText } from '../../limit-texts.ts';
+import { call } from '../api.ts';
+import { Command } from '../parts/command.tsx';
+import { ChangeButton, Dialog } from '../parts/dialog.tsx';
+import { Choice, Field } from '../parts/form.tsx';
+import { toast } from '../parts/toast.tsx';
+
+interface Props {
+  group: string;
+  limits: GroupLimits;
+  isPaused: boolean;
+}
+
+export function LimitButtons(props: Props) {
+  const { isPaused } = props;
+  return (
+    <>
+      <ChangeButton class={isPaused ? 'b go' : 'b'} opens={<PauseDialog {...props} />}>
+        {isPaused ? 'Resume…' : 'Pause…'}
+      </ChangeButton>
+      <ChangeButton class="b" opens={<LimitsDialog {...props} />}>
+        Limits…
+      </ChangeButton>
+    </>
+  );
+}
+
+function PauseDialog({ group, isPaused }: Props) {
+  async function submit(): Promise<void> {
+    const done = await call('pauseGroup', { group, isPaused: !isPaused });
+    toast(done, () => call('pauseGroup', { group, isPaused }));
+  }
+  return (
+    <Dialog
+      title={isPaused ? 'Resume the group?' : 'Pause the group?'}
+      confirm={isPaused ? 'Resume' : 'Pause'}
+      submit={submit}
+    >
+      <p>
+        {isPaused
+          ? 'Its workers start the waiting jobs at once, within its limits.'
+          : 'No worker starts another job until the group is resumed. Running jobs go on, and jobs can still be added.'}
+      </p>
+      <Command words={['groups', isPaused ? 'resume' : 'pause', { operand: group }]} />
+    </Dialog>
+  );
+}
+
+function LimitsDialog({ group, limits }: Props) {
+  const knownPerMs = limits.rateLimit?.perMs ?? 1000;
+  const [max, setMax] = useState(`${limits.rateLimit?.max ?? ''}`);
+  const [perMs, setPerMs] = useState(`${knownPerMs}`);
+  const [concurrency, setConcurrency] = useState(`${limits.concurrency ?? ''}`);
+  const periods = [...new Set([...PERIODS.keys(), knownPerMs])].sort((some, other) => some - other);
+  async function submit(): Promise<void> {
+    const done = await call('limitGroup', {
+      group,
+      rateLimit: max === '' ? null : { max: Number(max), perMs: Number(perMs) },
+      concurrency: concurrency === '' ? null : Number(concurrency),
+    });
+    toast(done, () => call('limitGroup', { group, ...limits }));
+  }
+  return (
+    <Dialog title="Limit the group" confirm="Save" submit={submit}>
+      <p>
+        These apply to all its workers together. A worker that starts with the option <code>rateLimit</code> or{' '}
+        <code>groupConcurrency</code> sets its own value again.
+      </p>
+      <div class="fields pair">
+        <Field label="Jobs that may start" type="number" placeholder="No limit" value={max} set={setMax} />
+        <Choice label="Per" value={perMs} set={setPerMs} of={periods.map((ms) => [`${ms}`, periodText(ms)] as const)} />
+        <Field
+          label="Jobs that may run at once"
+          type="number"
+          placeholder="No limit"
+          value={concurrency}
+          set={setConcurrency}
+        />
+      </div>
+      <Command
+        words={[
+          'configs',
+          'set',
+          '--group',
+          group,
+          `share.rate.limit.records=${max || 0}`,
+          `share.rate.limit.interval.ms=${perMs}`,
+          `share.max.record.locks=${concurrency || 0}`,
+        ]}
+      />
+    </Dialog>
+  );
+}
