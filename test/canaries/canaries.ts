@@ -11,6 +11,7 @@ import { CONFIG_CANARIES } from './config-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
+import { JOB_ID_CANARIES } from './job-id-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
@@ -1833,6 +1834,7 @@ export const CANARIES: readonly Canary[] = [
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
+  ...JOB_ID_CANARIES,
   ...LEASE_CANARIES,
   ...SCHEDULER_CANARIES,
   ...HOST_CANARIES,

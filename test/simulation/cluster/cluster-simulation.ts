@@ -60,7 +60,10 @@ import { ProgressCheck } from './progress/progress-check.ts';
 import { canHoldFault, drawProgress } from './progress/progress-plan.ts';
 import { BrokerClocks } from './queues/broker-clocks.ts';
 import { DelayedTopic } from './queues/delayed-topic.ts';
+import { IdAdders } from './queues/id-adders.ts';
+import { IdOracle } from './queues/id-oracle.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
+import { DELAYED } from './queues/queue-plan.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
 import { checkRestored } from './restored-point.ts';
 import { REGISTRY_PROPERTIES, SchemaWorkload } from './schemas/schema-workload.ts';
@@ -149,6 +152,7 @@ export class ClusterSimulation {
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #fleet: ConsumerFleet | undefined;
   readonly #queues: QueueWorkload | undefined;
+  #ids: IdOracle | undefined;
   readonly #schemas: SchemaWorkload | undefined;
   /** An entry is undefined if the plan lacks its feature. */
   readonly #workloads: readonly (Workload | undefined)[];
@@ -191,6 +195,7 @@ export class ClusterSimulation {
       this.#backup?.applied.add(groupId, baseOffset, bytes);
       this.#combined?.historyOf(groupId)?.add(baseOffset, bytes);
       this.#queues?.oracle.appended(groupId, baseOffset, bytes);
+      this.#ids?.appended(groupId, baseOffset, bytes);
       this.#kafkajs?.appended(groupId, bytes);
     };
     this.#oracle.onApplied = (groupId, machine) => {
@@ -245,6 +250,7 @@ export class ClusterSimulation {
             if (machine instanceof PartitionStateMachine) this.#combined?.watch(group.groupId, machine);
             this.#oracle.watch(node.brokerId, group, machine);
             if (machine instanceof PartitionStateMachine) this.#queues?.oracle.watch(group.groupId, machine);
+            if (machine instanceof PartitionStateMachine) this.#ids?.watch(group.groupId, machine);
           },
           failed: (node, error) => this.#faults.brokerFailed(node, error),
         }),
@@ -252,10 +258,9 @@ export class ClusterSimulation {
     this.#kafkajs = this.#createKafkajs();
     this.#fleet = this.#createFleet();
     const clocks = new BrokerClocks(this.#time, this.#nodes, plan.voters.length);
-    const delays = plan.queues?.delays;
-    const delayed = delays ? [new DelayedTopic(delays, { ...this.#workloadOptions(), tier: plan.tier, clocks })] : [];
-    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, ...delayed];
     this.#queues = this.#createQueues(clocks);
+    const delayed = this.#createDelayed(clocks);
+    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, ...delayed];
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -396,6 +401,18 @@ export class ClusterSimulation {
     const hasSteadyClocks = !faults.includes('clockJump') && clockRates.every((rate) => Math.abs(rate - 1) < 0.01);
     const oracle = new QueueOracle({ ...options, hasSteadyClocks });
     return new QueueWorkload({ ...options, oracle, image: () => newestImage(this.#nodes) });
+  }
+
+  #createDelayed(clocks: BrokerClocks): Workload[] {
+    const { queues, tier, faults } = this.plan;
+    if (queues?.delays === undefined) return [];
+    const options = { ...this.#workloadOptions(), clocks };
+    const topic = new DelayedTopic(queues.delays, { ...options, tier });
+    const { idsSeed: seed } = queues.delays;
+    if (seed === undefined) return [topic];
+    const hasSteadyClocks = !faults.includes('clockJump');
+    this.#ids = new IdOracle({ ...options, topic: DELAYED, queues: this.#queues!.oracle, hasSteadyClocks });
+    return [topic, new IdAdders({ ...options, seed, oracle: this.#ids, hasTopic: () => topic.isCreated })];
   }
 
   get #hasSlowCleaner(): boolean {

@@ -20,6 +20,7 @@ export const FEATURES = {
   queues: ({ queues }) => queues !== undefined,
   worker: ({ queues }) => queues?.hasWorker === true,
   delays: ({ queues }) => queues?.delays !== undefined,
+  jobIds: ({ queues }) => queues?.delays?.idsSeed !== undefined,
   keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,

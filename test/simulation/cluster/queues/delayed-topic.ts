@@ -38,6 +38,10 @@ export class DelayedTopic implements Workload {
     this.#random = new SeededRandom(plan.seed);
   }
 
+  get isCreated(): boolean {
+    return this.#isCreated;
+  }
+
   start(): void {
     this.#isActive = true;
     this.#ended = this.#run().catch(this.#options.client.broken);

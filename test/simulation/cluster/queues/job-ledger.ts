@@ -146,14 +146,14 @@ export class JobLedger {
   expire(offset: number): string | undefined {
     const runAtMs = this.timetable.runAtMs.get(offset);
     if (runAtMs === undefined || !this.history.has(offset, true)) return undefined;
-    const keptMs = this.#isOwed(offset) ? DUE_KEPT_MS : 0;
+    const keptMs = this.isOwed(offset) ? DUE_KEPT_MS : 0;
     return this.#clocks.latestMs < runAtMs + keptMs ? 'is a delayed job that retention deletes too soon' : undefined;
   }
 
   /** An unfinished delayed job that a copy of the group's state would never deliver. */
   lostIn(state: ShareState, logStartOffset: number): number | undefined {
     for (const offset of this.timetable.runAtMs.keys())
-      if (offset >= logStartOffset && this.#isOwed(offset) && !this.#isOwedIn(state, offset)) return offset;
+      if (offset >= logStartOffset && this.isOwed(offset) && !this.#isOwedIn(state, offset)) return offset;
     return undefined;
   }
 
@@ -179,14 +179,14 @@ export class JobLedger {
     for (const other of this.timetable.othersWithKeyOf(offset)) {
       const outcome = this.#settled.get(other)?.outcome;
       if (outcome === 'leased') return `starts while offset ${other} of its key runs`;
-      if (!this.#isOwed(other) || DEAD.includes(outcome)) continue;
+      if (!this.isOwed(other) || DEAD.includes(outcome)) continue;
       const isAhead = outcome !== undefined || (isFirstLease && this.timetable.mustPrecede(other, offset));
       if (isAhead && !this.#mayLack(other)) return `starts before offset ${other} of its key has ended`;
     }
     return undefined;
   }
 
-  #isOwed(offset: number): boolean {
+  isOwed(offset: number): boolean {
     return offset >= (this.#startOffset ?? 0) && !this.#isFinished(offset);
   }
 

@@ -24,6 +24,8 @@ export interface DelaysPlan {
   /** Some jobs wait for weeks, and so meet the recovery and the last backup of a run. */
   readonly hasDistantJobs: boolean;
   readonly retention: Readonly<Record<string, string>>;
+  /** Set if production queues also add jobs with ids, and declare schedules. */
+  readonly idsSeed?: number;
 }
 
 export interface QueuePlan {
@@ -64,6 +66,7 @@ function drawDelays(draw: Draw): DelaysPlan | undefined {
     compresses: draw('delays.compresses').chance(0.3),
     hasDistantJobs: draw('delays.hasDistantJobs').chance(0.5),
     retention: draw('delays.retention').pick([{}, { 'retention.bytes': '4000' }, { 'retention.ms': '1000' }]),
+    ...(draw('delays.hasIds').chance(0.5) && { idsSeed: draw('delays.idsSeed').uint32() }),
   };
 }
 

@@ -47,16 +47,21 @@ export class WorkerProcess {
     };
   }
 
-  async start(options: ProcessOptions, handler: ProcessHandler): Promise<this> {
+  get sasl(): WorkerOptions['sasl'] {
     const { login } = this.#client.network;
-    const sasl = login && {
-      mechanism: login.mechanism as 'plain',
-      username: login.user,
-      password: login.password.reveal(),
-    };
+    return (
+      login && {
+        mechanism: login.mechanism as 'plain',
+        username: login.user,
+        password: login.password.reveal(),
+      }
+    );
+  }
+
+  async start(options: ProcessOptions, handler: ProcessHandler): Promise<this> {
     const onError = ({ message }: Error, job?: Job): unknown => job ?? this.problems.push(message);
     this.worker = await QueueWorker.start(
-      { brokers: this.brokers, group: QUEUE_GROUP, sasl, onError, ...options },
+      { brokers: this.brokers, group: QUEUE_GROUP, sasl: this.sasl, onError, ...options },
       (job) => handler(job, this),
       this.newMachine(),
     );

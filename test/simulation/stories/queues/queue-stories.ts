@@ -2,6 +2,7 @@ import { jobsAddedOnce, queueOpensPastFrozenBroker } from './added-jobs.ts';
 import { grownQueue, resetQueue } from './administered-queues.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
+import { ID_STORIES } from './job-ids.ts';
 import * as orderedJobs from './ordered-jobs.ts';
 import {
   backoffAcrossFailover,
@@ -19,6 +20,7 @@ import {
 } from './queue-limits.ts';
 import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
+import * as repeatingJobs from './repeating-jobs.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
 import {
   brokenWorker,
@@ -34,7 +36,9 @@ import { workerUnderFault } from './worker-under-fault.ts';
 export const QUEUE_STORIES = {
   ...delayedJobs,
   ...heldKeys,
+  ...ID_STORIES,
   ...orderedJobs,
+  ...repeatingJobs,
   backoffAcrossFailover,
   blockedWorker,
   brokenWorker,
