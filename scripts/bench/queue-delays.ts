@@ -82,7 +82,7 @@ export async function measureDueBacklog(cluster: BenchCluster, { jobs }: QueueBe
     );
 }
 
-async function leaderOf({ endpoints }: BenchCluster, topic: string): Promise<number> {
+export async function leaderOf({ endpoints }: BenchCluster, topic: string): Promise<number> {
   const { topics } = await withClient({ bootstrapServer: endpoints, timeout: 60 }, (client) =>
     client.metadata([topic]),
   );

@@ -4,8 +4,10 @@
  * `crowd` starts 200 workers at once in this process, on a new group with three partitions.
  * `add` compares 100 concurrent calls of `add` with BullMQ's, `ordered` compares `orderByKey` with no order, and `baseline`
  * compares a plain topic and group with those of another build. `key-by-key` compares two ways to add ordered jobs.
+ * `add-ids` is `add` with a new id for each job, and `live-ids` is in queue-ids.ts.
  * For `delayed`, `due` and `lateness`, see queue-delays.ts.
  */
+
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -29,6 +31,7 @@ import { type Figures, inTurns } from './in-turns.ts';
 import { HEAP_PROBE } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
 import { againstDelayed, measureDueBacklog, measureLateness } from './queue-delays.ts';
+import { againstLiveIds } from './queue-ids.ts';
 import {
   addJobs,
   BATCH_JOBS,
@@ -55,6 +58,8 @@ const command = clusterCommand('queue')
       'backoff',
       'crowd',
       'add',
+      'add-ids',
+      'live-ids',
       'ordered',
       'key-by-key',
       'baseline',
@@ -137,7 +142,7 @@ function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Pro
   );
 }
 
-async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add'): Promise<void> {
+async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add' | 'add-ids'): Promise<void> {
   const program = join(TOOLS, 'redis-server');
   if (!existsSync(program)) execFileSync(join(ROOT, 'scripts/bench/install-bullmq.sh'), [TOOLS], { stdio: 'inherit' });
   const require = createRequire(program);
@@ -171,15 +176,17 @@ async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add'):
         return { stop: () => worker.close() };
       });
     };
-    if (measured === 'add') {
+    if (measured !== 'worker') {
+      let ids = 0;
+      const newId = (): string | undefined => (measured === 'add-ids' ? `order-${ids++}` : undefined);
       return await inTurns(options.rounds, {
         BullMQ() {
           const queue = new bullmq.Queue(`run-${groups++}`, { connection });
-          return addRate(() => queue.add('job', VALUE)).finally(() => queue.close());
+          return addRate(() => queue.add('job', VALUE, { jobId: newId() })).finally(() => queue.close());
         },
         async Flotilla() {
           const queue = await openQueue({ brokers: cluster.bootstrap, topic: 'jobs' });
-          return addRate(() => queue.add({ value: VALUE })).finally(queue.close);
+          return addRate(() => queue.add({ id: newId(), value: VALUE })).finally(queue.close);
         },
       });
     }
@@ -303,6 +310,9 @@ const nodeArguments = ['delayed', 'due'].includes(command.args[0]!) ? ['--expose
 const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   bullmq: (cluster) => againstBullmq(cluster, 'worker'),
   add: (cluster) => againstBullmq(cluster, 'add'),
+  'add-ids': (cluster) => againstBullmq(cluster, 'add-ids'),
+  'live-ids': (plain) =>
+    withCluster({ ...options, port: options.port + 10 }, (withIds) => againstLiveIds(plain, withIds, options)),
   ordered: againstOrdered,
   'key-by-key': againstKeyByKey,
   baseline: againstBaseline,

@@ -36,7 +36,8 @@ export async function ticksThroughFailovers(seed: number): Promise<void> {
     const group = cluster.replicaOf(leader, JOBS)!;
     const before = group[index];
     await cluster.until(() => group[index] > before, STEP_MS, 'The leader proposes no tick');
-    await stage.failOver();
+    leader.crash(cluster.random, true);
+    await cluster.until(() => stage.leader !== undefined, STEP_MS, 'No new leader is elected');
     leader.start();
     await cluster.time.runFor(EVERY_MS);
   }
