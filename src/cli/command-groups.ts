@@ -6,6 +6,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'produce',
     'consume',
     'groups',
+    'jobs',
     'schemas',
     'schedules',
     'transactions',

@@ -10,6 +10,7 @@ import { addConnectionOptions, CONNECTION_HEADING } from './connection-options.t
 import { addConfigCommands } from './data/configs.ts';
 import { addConsumeCommand } from './data/consume.ts';
 import { addGroupCommands } from './data/groups.ts';
+import { addJobCommands } from './data/jobs/jobs.ts';
 import { addLakeCommands } from './data/lake.ts';
 import { addProduceCommand } from './data/produce.ts';
 import { addScheduleCommands } from './data/schedules.ts';
@@ -46,6 +47,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addConsumeCommand(program);
   addSchemaCommands(program);
   addGroupCommands(program);
+  addJobCommands(program);
   addScheduleCommands(program);
   addTransactionCommands(program);
   addConfigCommands(program);
@@ -111,6 +113,12 @@ function examplesOf({ commands }: Command, path: string): string[] {
   return commands.flatMap((each) => examplesOf(each, `${path} ${each.name()}`).slice(0, 1));
 }
 
+const QUEUES_HINT = [
+  'A queue is a topic, and its workers are a share group:',
+  '  flotilla groups list      shows the groups and their backlogs',
+  '  flotilla jobs --help      shows how to see, retry and discard single jobs',
+].join('\n');
+
 /** Accepts connection options before the command, as in `flotilla -b HOST topics list`, by moving them after it. */
 class RootCommand extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
@@ -131,6 +139,8 @@ class RootCommand extends Command {
       names.push(rest.shift()!);
       command = next;
     }
+    if (command === this && /^queues?$/.test(rest[0] ?? ''))
+      this.error(`error: unknown command '${rest[0]}'\n${QUEUES_HINT}`);
     // Without a complete command, help or an error about the command follows, and the options would only obscure it.
     return super.parseOptions([...names, ...(command.commands.length === 0 ? moved : []), ...rest]);
   }

@@ -20,6 +20,7 @@ export function parseLink(href: string): { page: string; query: Query } {
 
 export const topicLink = (name: string): string => link('topic', { name });
 export const groupLink = (name: string): string => link('group', { name });
+export const jobsLink = (name: string, state: string): string => link('jobs', { name, state });
 
 export function recordLink({ topic, partition }: Place, offset: number): string {
   return link('messages', { topic, partition, from: 'offset', at: offset });

@@ -10,7 +10,12 @@ export const DEAD_LETTER_HEADER = {
   message: `${DEAD_LETTER_PREFIX}message`,
   /** Flotilla's own: why the last attempt failed. It is absent if the member has not said so. */
   reason: `${DEAD_LETTER_PREFIX}reason`,
+  /** Flotilla's own: how many earlier letters of the job had been handled. It is absent if none had. */
+  round: `${DEAD_LETTER_PREFIX}round`,
 } as const;
+
+/** A record that is younger than a letter by more than this is not the letter's, and has only taken over its offset. */
+export const LETTER_CLOCK_SKEW_MS = 60_000;
 
 const REASON_BYTES_MAX = 256;
 const ELLIPSIS = '…';

@@ -12,19 +12,20 @@ export const JOBS_MAX = 500;
 /** A response has at most so many bytes of a job's key, id and value. */
 export const JOB_EXCERPT_BYTES = 512;
 
-export type JobsAction =
+export const JOBS_ACTIONS = [
   /** Names the share groups that have started in the partition. */
-  | 'groups'
+  'groups',
   /** Returns up to `limit` jobs in one `state`, from `offset` on. */
-  | 'list'
+  'list',
   /** Returns the job at `offset`. */
-  | 'describe'
+  'describe',
   /** Tells which of the `letters` are handled, without reading any record. */
-  | 'check'
+  'check',
   /** Marks the `letters` with `how`, and retries their jobs if that is what it says. */
-  | 'mark'
+  'mark',
   /** Drops the marks that only letters from before `oldestLetterMs` need. */
-  | 'forget';
+  'forget',
+] as const;
 
 export const LISTED_STATES = ['running', 'retrying', 'scheduled'] as const;
 export type ListedState = (typeof LISTED_STATES)[number];
@@ -59,7 +60,7 @@ export type MarkOutcome = 'accepted' | Handling | MarkRejection;
 const nullable = { nullable: '0+', default: null } as const;
 
 export const jobsApi = defineApi({
-  key: 10_006,
+  key: 10_008,
   name: 'Jobs',
   versions: '0',
   flexible: '0+',

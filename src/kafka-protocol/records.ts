@@ -143,7 +143,7 @@ function offsetAt(batch: RecordBatch, { offsetDelta }: RecordCursor): number {
   return batch.baseOffset + offsetDelta;
 }
 
-function timestampAt(batch: RecordBatch, cursor: RecordCursor): number {
+export function timestampAt(batch: RecordBatch, cursor: RecordCursor): number {
   if (batch.isLogAppendTime) return batch.maxTimestamp;
   return boundedTime(batch.baseTimestamp + cursor.timestampDelta);
 }

@@ -2,6 +2,8 @@ import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinat
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
+import { jobsHandler } from '../../src/modules/queues/jobs/jobs-handler.ts';
+import { LetterMarker } from '../../src/modules/queues/jobs/letter-marker.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
 import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
 import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
@@ -40,6 +42,7 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
     lockHolders: () => new Set(),
   });
   for (const handler of shareHandlers({ ...broker.services, shares, sessions })) handlers.add(handler);
+  handlers.add(jobsHandler({ ...broker.services, shares, marker: new LetterMarker(broker.services.clock, () => []) }));
   return handlers;
 }
 

@@ -24,6 +24,7 @@
  *     evictProducers   10     beforeMs int64 | the leader's applied index int64
  *     60 to 63         15     see shares/share-command.ts
  *     64               16     see shares/share-command.ts
+ *     65 and 66        17     see shares/share-command.ts
  *     80 to 84         17     see jobs/job-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1

@@ -148,10 +148,10 @@ async function showShareGroup(client: KafkaClient, group: DescribedGroup, option
   if (group.members.length > 0) print(`\n${table(MEMBERS, group.members)}`);
   if (settings === undefined) return;
   print(`\n${table(CONFIGS, Object.entries(settings.configs))}`);
-  if (!positions.some(({ counts }) => counts?.dead)) return;
+  if (!positions.some(({ openDead }) => openDead)) return;
   if (settings.deadLetterTopic === null)
     return print('\nThe group has no dead-letter topic, so it skips dead records.');
-  print(`\nTo send the dead letters again: ${flotillaCommand('groups', 'resend', { operand: group.group })}`);
+  print(`\nTo see the dead jobs: ${flotillaCommand('jobs', 'list', { operand: group.group }, '--state', 'dead')}`);
 }
 
 function printLimits({ rateLimit, concurrency }: GroupLimits, hold: ShareHold | undefined): void {

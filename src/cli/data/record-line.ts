@@ -31,7 +31,7 @@ export function localTime(timestamp: number): string {
   return shifted.toISOString().replace('T', ' ').slice(0, -1);
 }
 
-function readable(bytes: Uint8Array | null): string {
+export function readable(bytes: Uint8Array | null): string {
   if (bytes === null) return '(null)';
   const text = textOf(bytes);
   if (text !== undefined) return printable(text);

@@ -39,8 +39,12 @@ async function resend(client: KafkaClient, group: string, { execute = false, jso
     printProblem([`${counted(resent.skipped, 'dead letter')} cannot be sent:`, ...resent.problems].join('\n  '));
 }
 
-function summaryOf({ group, deadLetterTopic, topics, records, duplicates }: Resent, isDone: boolean): string {
-  const without = duplicates === 0 ? '' : `, leaving out ${counted(duplicates, 'duplicate')}`;
+function summaryOf({ group, deadLetterTopic, topics, records, duplicates, handled }: Resent, isDone: boolean): string {
+  const omitted = [
+    ...(duplicates > 0 ? [counted(duplicates, 'duplicate')] : []),
+    ...(handled > 0 ? [`${counted(handled, 'job')} already retried or discarded`] : []),
+  ];
+  const without = omitted.length === 0 ? '' : `, leaving out ${omitted.join(' and ')}`;
   if (records === 0) return `${printable(group)} has nothing new to send in ${deadLetterTopic}${without}.`;
   const what = `${counted(records, 'record')} from ${deadLetterTopic} to ${topics.join(', ')}${without}`;
   const others = `Other groups that read ${topics.join(' or ')}`;

@@ -3,6 +3,7 @@ import { question } from './action.ts';
 import { BROKER_ACTIONS } from './broker-actions.ts';
 import { EMPTY_ACTIONS } from './empty-actions.ts';
 import { GROUP_ACTIONS } from './group-actions.ts';
+import { JOB_ACTIONS } from './job-actions.ts';
 import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
@@ -18,6 +19,7 @@ export const ACTIONS = {
   ...BROKER_ACTIONS,
   ...EMPTY_ACTIONS,
   ...GROUP_ACTIONS,
+  ...JOB_ACTIONS,
   ...LAKE_ACTIONS,
   ...RECORD_ACTIONS,
   ...TOPIC_ACTIONS,

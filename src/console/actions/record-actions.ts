@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { registryPath, type VersionJson } from '../../admin-api/registry-client.ts';
+import { copyOnce } from '../../client/operations/dead-letters/copy-letter.ts';
 import type { OutgoingRecord } from '../../client/outgoing-record.ts';
 import { compressionOfCopies, Producer } from '../../client/producer.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
@@ -14,6 +15,7 @@ import type { Context } from '../context.ts';
 import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
 import { countByTime } from '../records/count-by-time.ts';
 import { readDecoded } from '../records/read-decoded.ts';
+import { recordJobs } from '../records/record-jobs.ts';
 import { excerptOf, type RecordRow } from '../records/record-row.ts';
 import { POLL_MS } from '../watch/poll.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
@@ -40,7 +42,8 @@ const ENCODE_MS_MAX = 2_000;
 
 export const RECORD_ACTIONS = {
   record: question(v.object({ ...PLACE.entries, isWhole: v.boolean() }), async (input, context) => {
-    const { key, value, headers, decoding } = await readRecord(input, context);
+    const record = await readRecord(input, context);
+    const { key, value, headers, decoding } = record;
     const origin = headers.findLast((each) => each.key === DEAD_LETTER_HEADER.topic)?.value ?? null;
     return {
       // A letter without a copy of its record would become an empty job.
@@ -55,6 +58,7 @@ export const RECORD_ACTIONS = {
         .slice(0, HEADERS_MAX)
         .map((each) => ({ name: each.key.slice(0, KEY_BYTES), value: excerptOf(shownValue(each), KEY_BYTES) })),
       moreHeaders: Math.max(0, headers.length - HEADERS_MAX),
+      jobs: await recordJobs(input, storedOf(record), context),
     };
   }),
 
@@ -129,8 +133,11 @@ export const RECORD_ACTIONS = {
   }),
 
   resendRecord: change(v.object({ source: PLACE, ...DESTINATION }), async ({ source, topic, partition }, context) => {
-    const { key, value, headers } = storedOf(await readRecord(source, context));
-    const place = await write(topic, { key, value, headers, partition }, context);
+    const record = storedOf(await readRecord(source, context));
+    const { key, value, headers } = record;
+    const place = await copyOnce(context.client, { record, from: source, toTopic: topic }, () =>
+      write(topic, { key, value, headers, partition }, context),
+    );
     return `Offset ${whole(source.offset)} of \`${nameOf(source)}\` sent to ${place}`;
   }),
 };

@@ -43,7 +43,10 @@ export function recordRow(
 }
 
 function lineOf(bytes: Uint8Array, filter: RecordFilter): string {
-  const from = Math.max(0, filter.indexIn(bytes) - BEFORE_MATCH_BYTES);
+  return lineFrom(bytes, Math.max(0, filter.indexIn(bytes) - BEFORE_MATCH_BYTES));
+}
+
+export function lineFrom(bytes: Uint8Array, from: number): string {
   const part = bytes.subarray(from, from + LINE_BYTES);
   const text = textIn(bytes, from, from + LINE_BYTES) ?? `${hex(part.subarray(0, 4))} ${printable(part)}`;
   return from === 0 ? text : `…${text}`;

@@ -3,6 +3,7 @@ import { brokersView } from './brokers-view.ts';
 import { clusterView } from './cluster-view.ts';
 import { groupView } from './group-view.ts';
 import { groupsView } from './groups-view.ts';
+import { jobsView } from './jobs-view.ts';
 import { lakeView } from './lake-view.ts';
 import { messagesView } from './messages-view.ts';
 import { overviewView } from './overview-view.ts';
@@ -25,6 +26,7 @@ export const VIEWS = {
   subject: { data: subjectView },
   groups: { data: groupsView },
   group: { data: groupView },
+  jobs: { data: jobsView },
   transactions: { data: transactionsView },
   brokers: { data: brokersView },
   cluster: { data: clusterView, everyMs: 1000 },

@@ -6,7 +6,7 @@ import { mergeAlike } from '../../client/operations/merge-findings.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { counted, DAY_MS, duration, listed } from '../format.ts';
-import { groupLink, link, topicLink } from '../links.ts';
+import { groupLink, jobsLink, link, topicLink } from '../links.ts';
 import type { BrokerTrack } from './broker-track.ts';
 import type { History } from './history.ts';
 import type { Partition, Poll } from './poll.ts';
@@ -39,7 +39,19 @@ function problemOf(finding: Finding): Problem {
       cause: `${cause}. This affects ${names}`,
       buttons: [{ text: 'View the group', href: groupLink(group) }],
     }),
+    // The finding points to the command line for the reasons, which the console shows itself.
+    ...(code === 'queue-jobs-dying' && {
+      remedy: 'Fix what makes them fail, and then retry the dead jobs. That needs a dead-letter topic',
+      buttons: dyingButtons(group!),
+    }),
   };
+}
+
+export function dyingButtons(group: string): Problem['buttons'] {
+  return [
+    { text: 'View the dead jobs', href: jobsLink(group, 'dead') },
+    { text: 'View the group', href: groupLink(group) },
+  ];
 }
 
 function silentBrokers({ brokers }: Poll): Finding[] {

@@ -3,6 +3,7 @@ import { counted, DAY_MS, duration, listed, MINUTE_MS, whole } from '../format.t
 import { LIMIT_NAMES } from '../limit-texts.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
+import { dyingButtons } from './broker-problems.ts';
 import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
 import type { Problem } from './problem.ts';
 
@@ -36,6 +37,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
         cause: 'They were rejected or ran out of attempts',
         consequence: 'These jobs stay undone',
         remedy: 'Fix what makes them fail',
+        buttons: dyingButtons(name),
       },
     ];
   }

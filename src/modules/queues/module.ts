@@ -8,6 +8,8 @@ import { storeDeadLetters, WRITE_DEAD_LETTERS } from './dead-letters/dead-letter
 import { DeadLetters } from './dead-letters/dead-letters.ts';
 import { unreadJobFindings } from './health/retention-findings.ts';
 import { delayHoldFindings } from './health/scheduler-findings.ts';
+import { jobsHandler } from './jobs/jobs-handler.ts';
+import { LetterMarker } from './jobs/letter-marker.ts';
 import { LedShares } from './led-shares.ts';
 import { GroupLedgers } from './limits/group-ledgers.ts';
 import { serveLimits } from './limits/serve-limits.ts';
@@ -59,6 +61,7 @@ export function queuesModule(
       Promise.all(shares.ofGroup(groupId).map((share) => share.releaseAll(memberId, cause))),
     lockHolders: () => new Set(shares.all().flatMap(({ locks }) => locks.all.map(({ value }) => value.memberId))),
   });
+  const marker = new LetterMarker(environment.clock, () => shares.all());
   return {
     shares,
     ledgers,
@@ -78,9 +81,12 @@ export function queuesModule(
       });
       for (const log of cluster.partitions()) shares.resume(log);
       return {
-        handlers: (services) => shareHandlers({ ...services, shares, sessions }),
+        handlers: (services) => [
+          ...shareHandlers({ ...services, shares, sessions }),
+          jobsHandler({ ...services, shares, marker }),
+        ],
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
-        limits: [...sessions.limits, ...shares.limits],
+        limits: [...sessions.limits, ...shares.limits, marker.limit],
         *findings() {
           const logs = [...cluster.partitions()].filter((log) => log instanceof Partition);
           yield* queueFindings(shares, deadLetters);

@@ -48,7 +48,7 @@ function heaviestGroup({ shares }: Partition): Holder | undefined {
   return heaviestOf(shares.keys(), (groupId) => `group ${namePattern(groupId)}`);
 }
 
-function subjectOf({ host }: SharePartition): string {
+export function subjectOf({ host }: SharePartition): string {
   return `In ${nameOf(host.log)}, share group ${shortened(host.groupId)}`;
 }
 

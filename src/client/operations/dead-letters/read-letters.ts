@@ -1,6 +1,10 @@
 /** Reads dead letters, and the records that they stand for. */
 import { createHash } from 'node:crypto';
-import { DEAD_LETTER_HEADER, DEAD_LETTER_PREFIX } from '../../../kafka-protocol/dead-letter-headers.ts';
+import {
+  DEAD_LETTER_HEADER,
+  DEAD_LETTER_PREFIX,
+  LETTER_CLOCK_SKEW_MS,
+} from '../../../kafka-protocol/dead-letter-headers.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { textOf } from '../../bytes-as-text.ts';
 import { type Piece, type ReadRange, readPartitions } from '../../consumer/read-partitions.ts';
@@ -12,32 +16,52 @@ export interface Letter extends LogRecord {
   readonly origin: TopicPartition & { readonly offset: number };
   /** Duplicates share it. It covers the content, because a topic that is created again reuses its offsets. */
   readonly identity: string;
+  /** How many earlier letters of the job had been handled when it died. */
+  readonly round: number;
+  readonly attempts: number | null;
+  readonly reason: string | null;
 }
 
+/** A letter may be the duplicate of one that `groups resend` has sent, so this many before its offset are read again. */
+export const LOOK_BACK = 10_000;
 const READ_AHEAD = 1000;
-const CLOCK_SKEW_MS = 60_000;
 
 /** The letter without the broker's headers. Undefined for any record that is not a dead letter of this group. */
 export function letterOf(record: LogRecord, group: string): Letter | undefined {
-  const header = (name: keyof typeof DEAD_LETTER_HEADER): string => {
-    const value = record.headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value;
-    return (value && textOf(value)) ?? '';
-  };
+  const header = (name: keyof typeof DEAD_LETTER_HEADER): string => letterHeader(record, name);
   const topic = header('topic');
   const partition = header('partition');
   const offset = header('offset');
-  const place = `${topic} ${partition} ${offset} `;
-  if (header('group') !== group || !/^[\w.-]{1,249} \d{1,9} \d{1,15} $/.test(place)) return undefined;
+  const round = header('round') || '0';
+  const place = `${topic} ${partition} ${offset} ${round} `;
+  if (header('group') !== group || !/^[\w.-]{1,249} \d{1,9} \d{1,15} \d{1,9} $/.test(place)) return undefined;
   const hash = createHash('sha256');
   for (const part of [place, record.key, record.value]) hash.update(part ?? '');
   const origin = { topic, partition: Number(partition), offset: Number(offset) };
-  return { ...withOwnHeaders(record), origin, identity: hash.digest('base64') };
+  return {
+    ...withOwnHeaders(record),
+    origin,
+    identity: hash.digest('base64'),
+    round: Number(round),
+    attempts: /^\d{1,9}$/.test(header('deliveryCount')) ? Number(header('deliveryCount')) : null,
+    reason: header('reason') || header('message') || null,
+  };
+}
+
+/** It is empty if the record lacks the header. */
+export function letterHeader({ headers }: LogRecord, name: keyof typeof DEAD_LETTER_HEADER): string {
+  const value = headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value;
+  return (value && textOf(value)) ?? '';
+}
+
+export function hasCopy({ key, value, headers }: Letter): boolean {
+  return key !== null || value !== null || headers.length > 0;
 }
 
 /** Passes over deleted records, but throws for those that cannot be read now. */
-export async function* readWhole(client: KafkaClient, range: ReadRange): AsyncGenerator<Piece> {
+export async function* readWhole(client: KafkaClient, range: ReadRange, signal?: AbortSignal): AsyncGenerator<Piece> {
   let position = range.from;
-  for await (const piece of readPartitions(client, [range])) {
+  for await (const piece of readPartitions(client, [range], { signal })) {
     if (piece.problem === undefined) yield piece;
     else if (piece.next === position || piece.next > (await requireOffsets(client, [range], 'earliest'))[0]!)
       throw new Error(piece.problem);
@@ -55,15 +79,14 @@ export class Payloads {
 
   /** The letter's copy of its record, or else the original. Undefined if there is neither. */
   async of(letter: Letter): Promise<LogRecord | undefined> {
-    const { key, value, headers, origin, timestamp } = letter;
-    if (key !== null || value !== null || headers.length > 0) return letter;
+    const { origin, timestamp } = letter;
+    if (hasCopy(letter)) return letter;
     if (this.#find(origin) === undefined) {
       const range = { ...origin, from: origin.offset, to: origin.offset + READ_AHEAD };
       for await (this.#piece of readWhole(this.#client, range)) break;
     }
     const record = this.#find(origin);
-    // A record that is younger than the letter has only taken over the offset.
-    return record && record.timestamp <= timestamp + CLOCK_SKEW_MS ? withOwnHeaders(record) : undefined;
+    return record && record.timestamp <= timestamp + LETTER_CLOCK_SKEW_MS ? withOwnHeaders(record) : undefined;
   }
 
   #find(origin: Letter['origin']): LogRecord | undefined {

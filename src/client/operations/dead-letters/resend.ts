@@ -1,6 +1,7 @@
 /**
  * Appends the records of a share group's dead letters to the partitions that they came from. It reads the letters as a
- * member of a consumer group, so runs at the same time divide the work, and a later one continues it.
+ * member of a consumer group, so runs at the same time divide the work, and a later one continues it. It leaves out the
+ * letters that were retried or discarded.
  */
 
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -21,7 +22,9 @@ import { type OutgoingRecord, sizeOf } from '../../outgoing-record.ts';
 import { compressionOfCopies, fitsAlone, Producer } from '../../producer.ts';
 import { expectNone } from '../../request-error.ts';
 import { nameOf, partitionsOf, type TopicPartition } from '../../topic-partition.ts';
-import { type Letter, letterOf, Payloads, readWhole } from './read-letters.ts';
+import { forgetOldMarks } from '../jobs/forget-marks.ts';
+import { type Letter, LOOK_BACK, letterOf, Payloads, readWhole } from './read-letters.ts';
+import { ResendMarks } from './resend-marks.ts';
 
 export interface Resent {
   readonly group: string;
@@ -30,6 +33,8 @@ export interface Resent {
   readonly topics: string[];
   records: number;
   duplicates: number;
+  /** The number of letters that had been retried, discarded or sent by themselves. */
+  handled: number;
   /** The number of letters that cannot be sent. `problems` explains the first few. */
   skipped: number;
   readonly problems: string[];
@@ -38,8 +43,6 @@ export interface Resent {
 /** Records were sent before the failure, or may have been. */
 export class PartialResendError extends Error {}
 
-/** A letter may be the duplicate of one that an earlier run has sent, so this many are read again. */
-const LOOK_BACK = 10_000;
 const BATCH_BYTES = 500_000;
 const PROBLEMS_MAX = 5;
 
@@ -56,15 +59,27 @@ export async function resendDeadLetters(
   if (deadLetterTopic === null) throw new Error(`Group ${group} has no dead-letter topic`);
   const partitions = await partitionsOf(client, deadLetterTopic);
   const ends = await requireOffsets(client, partitions, 'latest');
-  const sources = new Set((await sharePositions(client, group)).map(nameOf));
-  const resent: Resent = { group, deadLetterTopic, topics: [], records: 0, duplicates: 0, skipped: 0, problems: [] };
-  const run = new Run({ client, resent, ends, sources, isDryRun });
+  const positions = await sharePositions(client, group);
+  const sources = new Set(positions.map(nameOf));
+  const marks = await ResendMarks.open(client, group);
+  const resent: Resent = {
+    group,
+    deadLetterTopic,
+    topics: [],
+    records: 0,
+    duplicates: 0,
+    handled: 0,
+    skipped: 0,
+    problems: [],
+  };
+  const run = new Run({ client, resent, ends, sources, marks, isDryRun });
   if (isDryRun) {
     const offsets = await committedOffsets(client, resendGroupOf(group));
     const committed = new Map(offsets.map((each) => [nameOf(each), each.offset]));
     await run.consume({ partitions, committed, revoked: signal, advance() {} });
     return resent;
   }
+  if (marks.areKept) await forgetOldMarks(client, { group, positions }, partitions);
   const failures: string[] = [];
   await runGroupMember(client, {
     group: resendGroupOf(group),
@@ -87,6 +102,7 @@ interface RunOptions {
   readonly ends: readonly number[];
   /** The names of the partitions that the group reads. */
   readonly sources: ReadonlySet<string>;
+  readonly marks: ResendMarks;
   readonly isDryRun: boolean;
 }
 
@@ -99,7 +115,7 @@ class Run {
   readonly #configs = new Map<string, ReturnType<typeof visibleTopicConfigs>>();
   readonly #producers = new Map<string, Promise<Producer>>();
   /** It is for one partition, so that a failure does not leave a part of it stored. */
-  #batch: { readonly to: TopicPartition; readonly records: OutgoingRecord[]; bytes: number } | undefined;
+  #batch: { readonly to: TopicPartition; readonly records: Map<Letter, OutgoingRecord>; bytes: number } | undefined;
 
   constructor(options: RunOptions) {
     this.#options = options;
@@ -107,7 +123,7 @@ class Run {
   }
 
   async consume({ partitions, committed, revoked, advance }: Assignment): Promise<boolean> {
-    const { client, resent, ends } = this.#options;
+    const { client, resent, ends, sources, marks } = this.#options;
     for (const each of partitions) {
       const first = committed.get(nameOf(each)) ?? 0;
       const to = ends[each.partition] ?? 0;
@@ -118,9 +134,12 @@ class Run {
         return !revoked.aborted;
       };
       for await (const { records, next } of readWhole(client, { ...each, from: Math.max(0, first - LOOK_BACK), to })) {
-        for (const letter of records.flatMap((record) => letterOf(record, resent.group) ?? [])) {
+        const letters = records.flatMap((record) => letterOf(record, resent.group) ?? []);
+        const candidates = letters.filter(({ offset, origin }) => offset >= first && sources.has(nameOf(origin)));
+        const handled = await marks.handledAmong(candidates, { isDryRun: true });
+        for (const letter of letters) {
           if (!this.#hasRoomFor(letter) && !(await mayGoOnAt(letter.offset))) return false;
-          if (letter.offset >= first) await this.#add(letter);
+          if (letter.offset >= first) await this.#add(letter, handled.has(letter));
           this.#seen.add(letter.identity);
         }
         if (!(await mayGoOnAt(next))) return false;
@@ -133,10 +152,11 @@ class Run {
     return this.#batch === undefined || (nameOf(this.#batch.to) === nameOf(origin) && this.#batch.bytes < BATCH_BYTES);
   }
 
-  async #add(letter: Letter): Promise<void> {
+  async #add(letter: Letter, isHandled: boolean): Promise<void> {
     const { client, resent, sources } = this.#options;
     const { origin } = letter;
     if (this.#seen.has(letter.identity)) return void resent.duplicates++;
+    if (isHandled) return void resent.handled++;
     // Any producer can write such headers, and must not get records into other topics with this user's permissions.
     if (!sources.has(nameOf(origin))) {
       const { errorCode } = (await client.metadata([origin.topic])).topics[0]!;
@@ -150,8 +170,8 @@ class Run {
     // A past time would let the job pass the backlog, and a malformed one would have its batch rejected.
     const isEarly = (runAtIn(payload.headers) ?? 0) > timestamp;
     const headers = payload.headers.filter((header) => isEarly || header.key !== RUN_AT_HEADER);
-    this.#batch ??= { to: origin, records: [], bytes: 0 };
-    this.#batch.records.push({ key, value, headers, partition: origin.partition, timestamp });
+    this.#batch ??= { to: origin, records: new Map(), bytes: 0 };
+    this.#batch.records.set(letter, { key, value, headers, partition: origin.partition, timestamp });
     this.#batch.bytes += sizeOf(payload);
   }
 
@@ -164,27 +184,32 @@ class Run {
     if (this.#batch === undefined) return;
     const { resent } = this.#options;
     const { to, records } = this.#batch;
-    await this.#send(to.topic, records);
+    const count = await this.#send(to.topic, records);
     this.#batch = undefined;
-    resent.records += records.length;
-    if (!resent.topics.includes(to.topic)) resent.topics.push(to.topic);
+    resent.records += count;
+    resent.handled += records.size - count;
+    if (count > 0 && !resent.topics.includes(to.topic)) resent.topics.push(to.topic);
   }
 
-  /** A dry run only checks the sizes. */
-  async #send(topic: string, records: readonly OutgoingRecord[]): Promise<void> {
-    const { client, isDryRun } = this.#options;
+  /** Returns how many it has sent, because some may have been handled meanwhile. A dry run only checks the sizes. */
+  async #send(topic: string, batch: ReadonlyMap<Letter, OutgoingRecord>): Promise<number> {
+    const { client, marks, isDryRun } = this.#options;
+    const records = [...batch.values()];
     const configs = await entryOf(this.#configs, topic, () => visibleTopicConfigs(client, topic));
     const bytesMax = Number(configs.get('max.message.bytes') ?? Number.POSITIVE_INFINITY);
     const compression = compressionOfCopies(records, bytesMax);
     // The producer would store the records before it, in every run.
     if (!records.every((record) => fitsAlone(record, bytesMax, compression)))
       throw new Error(`A record is too large for topic ${topic}, even with gzip: raise its max.message.bytes`);
-    if (isDryRun) return;
+    if (isDryRun) return records.length;
     const producer = await entryOf(this.#producers, `${topic} ${compression?.codec}`, () =>
       Producer.open(client, topic, compression),
     );
-    this.inDoubt = records.length;
-    await producer.send(records);
+    const handled = await marks.handledAmong([...batch.keys()], { isDryRun: false });
+    const open = [...batch].flatMap(([letter, record]) => (handled.has(letter) ? [] : record));
+    this.inDoubt = open.length;
+    if (open.length > 0) await producer.send(open);
     this.inDoubt = 0;
+    return open.length;
   }
 }

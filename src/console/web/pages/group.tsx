@@ -11,7 +11,7 @@ import {
   whole,
 } from '../../format.ts';
 import { limitTexts } from '../../limit-texts.ts';
-import { recordLink, topicLink } from '../../links.ts';
+import { jobsLink, recordLink, topicLink } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call } from '../api.ts';
 import { Chart, Legend } from '../parts/chart.tsx';
@@ -70,6 +70,11 @@ export function Group({ data, query }: PageProps<'group'>) {
       >
         {share?.settings && <LimitButtons group={name} {...share.settings} />}
         {share?.settings?.deadLetterTopic && (
+          <a class="b" href={jobsLink(name, 'dead')}>
+            Dead jobs
+          </a>
+        )}
+        {share?.settings?.deadLetterTopic && (
           <ChangeButton class="b" opens={<ResendDialog group={name} />}>
             Resend dead letters…
           </ChangeButton>
@@ -90,8 +95,8 @@ export function Group({ data, query }: PageProps<'group'>) {
           <ProblemList problems={problems} />
         </Section>
       )}
-      {share && <ShareTotals {...share} />}
-      {share && <ShareFailures {...share} />}
+      {share && <ShareTotals group={name} {...share} />}
+      {share && <ShareFailures group={name} {...share} />}
       <div class="cols">
         <Section title="Behind" aside="how long the oldest unread record has waited">
           <Chart

@@ -5,6 +5,7 @@ import { Brokers } from './brokers.tsx';
 import { Cluster } from './cluster.tsx';
 import { Group } from './group.tsx';
 import { Groups } from './groups.tsx';
+import { Jobs } from './jobs.tsx';
 import { Lake } from './lake.tsx';
 import { Messages } from './messages.tsx';
 import { Overview } from './overview.tsx';
@@ -37,6 +38,7 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   subject: { title: 'Subject', View: Subject, under: 'schemas' },
   groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
+  jobs: { title: 'Jobs', View: Jobs, under: 'groups' },
   transactions: { title: 'Transactions', View: Transactions, rail: { section: 2, letter: 'x' } },
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
   cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },

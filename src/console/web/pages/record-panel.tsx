@@ -14,6 +14,7 @@ import { toastFailure } from '../parts/toast.tsx';
 import { saveFile } from '../save-file.ts';
 import { useShell } from '../shell/use-frame.ts';
 import { clockTime, day, isTime } from '../time.ts';
+import { JobFacts } from './job-facts.tsx';
 import { marked } from './record-columns.tsx';
 import { ResendRecord } from './resend-record.tsx';
 import { SchemaOfRecord } from './schema-note.tsx';
@@ -38,7 +39,8 @@ const WARNINGS: Partial<Record<Outcome, string>> = {
 export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome, sought, groups, close }: Props) {
   const place = { topic, partition, offset };
   const [isWhole, setWhole] = useState(false);
-  const { answer: record, error } = useAnswer('record', { ...place, isWhole });
+  const [version, setVersion] = useState(0);
+  const { answer: record, error } = useAnswer('record', { ...place, isWhole }, version);
   const { isReadOnly } = useShell();
   const warning = outcome && WARNINGS[outcome];
   const value = record?.value;
@@ -102,6 +104,18 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
           </div>
         ))}
       <Refusal text={error} />
+      {record && record.jobs.length > 0 && (
+        <div class="jobs">
+          {record.jobs.map((job) => (
+            <JobFacts
+              key={`${job.group} ${job.topic}`}
+              group={job.group}
+              job={job}
+              changed={() => setVersion(version + 1)}
+            />
+          ))}
+        </div>
+      )}
       {record && (
         <dl>
           <dt>Written</dt>

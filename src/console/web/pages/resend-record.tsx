@@ -37,7 +37,8 @@ export function ResendRecord({ source, warning }: Props) {
       </p>
       {origin && (
         <p>
-          This is a dead letter from <code>{origin}</code>. Resending all of the group's letters does not leave it out.
+          This is a dead letter from <code>{origin}</code>. All groups of that topic get the copy, whereas a retry
+          reaches only the job's own group.
         </p>
       )}
       <div class="fields">

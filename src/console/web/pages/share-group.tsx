@@ -1,7 +1,7 @@
 /** The parts of a group's page that only share groups have. */
 import { printable } from '../../../std/printable.ts';
 import { counted, listed, short, whole } from '../../format.ts';
-import { link, recordLink, topicLink } from '../../links.ts';
+import { jobsLink, link, recordLink, topicLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call, useAnswer } from '../api.ts';
@@ -18,13 +18,13 @@ type Row = Share['positions'][number];
 
 const COUNTS = [
   { name: 'waiting', title: 'Waiting', meaning: 'for a worker' },
-  { name: 'running', title: 'Running', meaning: 'locked by a worker' },
-  { name: 'delayed', title: 'Delayed', meaning: 'until the next attempt' },
+  { name: 'running', title: 'Running', meaning: 'locked by a worker', list: 'running' },
+  { name: 'delayed', title: 'Delayed', meaning: 'until the next attempt', list: 'retrying' },
   { name: 'archiving', title: 'Archiving', meaning: 'dead letter pending', isRare: true },
-  { name: 'scheduled', title: 'Scheduled', meaning: 'not due yet', isRare: true },
+  { name: 'scheduled', title: 'Scheduled', meaning: 'not due yet', isRare: true, list: 'scheduled' },
   { name: 'accepted', title: 'Accepted', meaning: 'so far' },
   { name: 'retried', title: 'Retried', meaning: 'attempts so far' },
-  { name: 'dead', title: 'Dead', meaning: 'given up so far' },
+  { name: 'dead', title: 'Dead', meaning: 'given up so far', list: 'dead' },
   { name: 'deleted', title: 'Deleted', meaning: 'never processed', isRare: true },
 ] as const;
 
@@ -38,16 +38,27 @@ function countsOf(positions: readonly Row[]) {
   return totals.filter((each) => each.total > 0 || !('isRare' in each));
 }
 
-export function ShareTotals({ positions }: Share) {
+export function ShareTotals({ group, positions }: Share & { group: string }) {
   const counts = countsOf(positions);
+  const openDead = sum(positions, (row) => row.openDead ?? 0);
   return counts.length === 0 ? null : (
     <Section title="Records" aside={positions.some(({ isOffline }) => isOffline) && 'without the offline partitions'}>
       <dl class="totals">
-        {counts.map(({ title, meaning, total }) => (
+        {counts.map(({ name, title, meaning, total, ...rest }) => (
           <div key={title}>
             <dt>{title}</dt>
-            <dd class="big">{short(total)}</dd>
-            <dd class="sub">{meaning}</dd>
+            <dd class="big">
+              {'list' in rest ? (
+                <a href={jobsLink(group, rest.list)} aria-label={`${title}: ${short(total)}. List the jobs`}>
+                  {short(total)}
+                </a>
+              ) : (
+                short(total)
+              )}
+            </dd>
+            <dd class="sub">
+              {name === 'dead' && openDead < total ? `so far, ${short(openDead)} not handled` : meaning}
+            </dd>
           </div>
         ))}
       </dl>
@@ -55,7 +66,7 @@ export function ShareTotals({ positions }: Share) {
   );
 }
 
-export function ShareFailures({ failures }: Share) {
+export function ShareFailures({ group, failures, settings }: Share & { group: string }) {
   return failures.length === 0 ? null : (
     <Section title="Latest failures" aside="by reason, since the partitions' leaders last changed">
       <Table
@@ -73,7 +84,14 @@ export function ShareFailures({ failures }: Share) {
             cell: ({ attempts }) => short(attempts),
             sortBy: ({ attempts }) => attempts,
           },
-          { title: 'Dead', class: 'r', width: 64, cell: ({ dead }) => short(dead), sortBy: ({ dead }) => dead },
+          {
+            title: 'Dead',
+            class: 'r',
+            width: 64,
+            cell: ({ dead }) =>
+              dead > 0 && settings?.deadLetterTopic ? <a href={jobsLink(group, 'dead')}>{short(dead)}</a> : short(dead),
+            sortBy: ({ dead }) => dead,
+          },
           { title: 'Latest', class: 'r m', width: 120, cell: ({ timeMs }) => <Time ms={timeMs} precision="seconds" /> },
           { title: 'Record', class: 'r', width: 64, cell: (row) => <a href={recordLink(row, row.offset)}>View</a> },
         ]}
@@ -166,6 +184,7 @@ export function ResendDialog({ group }: { group: string }) {
               From: plan.deadLetterTopic,
               ...(plan.records > 0 && { To: listed(plan.topics) }),
               ...(plan.duplicates > 0 && { 'Duplicates left out': whole(plan.duplicates) }),
+              ...(plan.handled > 0 && { 'Already retried or discarded': whole(plan.handled) }),
               ...(plan.skipped > 0 && { 'Cannot be sent': whole(plan.skipped) }),
             }}
           />

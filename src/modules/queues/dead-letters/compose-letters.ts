@@ -19,7 +19,7 @@ export type DeadLetter = LogRecord;
 
 /** Yields the letters in batches. Ends with a reason if a record cannot be read. */
 export async function* composeLetters(
-  { log, groupId, configs, stampMs }: ShareHost,
+  { log, groupId, state, configs, stampMs }: ShareHost,
   dead: readonly ValuedRange<LastAttempt>[],
 ): AsyncGenerator<DeadLetter[] | string> {
   const reader = configs()['errors.deadletterqueue.copy.record.enable'] ? new RecordReader(log) : undefined;
@@ -38,6 +38,7 @@ export async function* composeLetters(
         deliveryCount: attempt.deliveries,
         message,
         reason: attempt.details.reason,
+        round: state.marks.roundOf(offset) || '',
       };
       letters.push({ offset, timestamp: stampMs(), ...contentOf(record, origin) });
       bytes += letterBytes(letters.at(-1)!);

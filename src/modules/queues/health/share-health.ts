@@ -6,6 +6,7 @@ import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BacklogAge } from './backlog-age.ts';
 import { IgnoredDelays } from './ignored-delays.ts';
+import { LatestReasons } from './latest-reasons.ts';
 import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
 
 const REASONS_MAX = 10;
@@ -15,6 +16,7 @@ export type Deletion = 'lost' | 'trimmed';
 
 export class ShareHealth {
   readonly failures = new LatestFailures(REASONS_MAX);
+  readonly reasons = new LatestReasons();
   readonly ignoredDelays: IgnoredDelays;
   readonly #host: ShareHost;
   readonly #outcomes = new RecentOutcomes();
@@ -50,7 +52,9 @@ export class ShareHealth {
   noteSettled(settlements: readonly Settlement[]): void {
     const { clock, stampMs } = this.#host;
     const outcomes: Outcomes = { ended: 0, dead: 0 };
-    for (const { from, to, outcome, details } of settlements) {
+    for (const settlement of settlements) {
+      const { from, to, outcome, details } = settlement;
+      this.reasons.note(settlement);
       const attempts = to - from;
       const dead = outcome === 'rejected' || outcome === 'exhausted' ? attempts : 0;
       outcomes.ended += outcome === 'accepted' ? attempts : dead;

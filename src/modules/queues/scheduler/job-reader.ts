@@ -137,7 +137,7 @@ function keyText(key: Uint8Array): string {
 }
 
 /** A malformed time is from before the topic had delays, and means nothing. */
-function timeOf(record: RecordCursor | undefined): number | undefined {
+export function timeOf(record: RecordCursor | undefined): number | undefined {
   const runAtMs = record && runAtOf(record);
   return Number.isNaN(runAtMs) ? undefined : runAtMs;
 }

@@ -1,0 +1,104 @@
+/** The output of `flotilla jobs list` and `jobs show`. */
+import { recordToJson } from '../../../client/consumer/record-to-json.ts';
+import type { KafkaClient } from '../../../client/kafka-client.ts';
+import { readWhole } from '../../../client/operations/dead-letters/read-letters.ts';
+import { openJobGroup } from '../../../client/operations/jobs/ask-jobs.ts';
+import { type DescribedJob, describeJob } from '../../../client/operations/jobs/describe-job.ts';
+import { type JobState, type Place, placeName, type StateWithList } from '../../../client/operations/jobs/job.ts';
+import { listJobs } from '../../../client/operations/jobs/list-jobs.ts';
+import { unlessRejected } from '../../../client/request-error.ts';
+import type { LogRecord } from '../../../kafka-protocol/records.ts';
+import { flotillaCommand } from '../../../std/command-text.ts';
+import { counted } from '../../../std/counted.ts';
+import type { ConnectionOptions } from '../../connection-options.ts';
+import { print, printable, printProblem, progress, style } from '../../terminal.ts';
+import { readable } from '../record-line.ts';
+import { type JobName, placeOf } from './job-names.ts';
+import { jobJson, jobTable, timeText } from './job-table.ts';
+
+export interface ShowOptions extends ConnectionOptions {
+  readonly json: boolean;
+}
+
+export interface ListOptions extends ShowOptions {
+  readonly state: StateWithList;
+  readonly limit: number;
+  readonly from?: Place;
+  readonly key?: string;
+  readonly reason?: string;
+}
+
+const SINCE: Partial<Record<JobState, string>> = { running: 'Started', retrying: 'Failed', dead: 'Died' };
+const NEVER = new AbortController().signal;
+
+export async function showJobs(client: KafkaClient, group: string, options: ListOptions): Promise<void> {
+  const { state, limit, from, key, reason, json } = options;
+  const isFiltered = key !== undefined || reason !== undefined;
+  if (isFiltered && state !== 'dead') throw new Error('--key and --reason need --state dead');
+  const jobGroup = await openJobGroup(client, group);
+  progress(`Searching for ${state} jobs`);
+  const page = { state, limit, from, selection: { key, reason }, signal: NEVER };
+  const { jobs, next, problems } = await listJobs(client, jobGroup, page);
+  if (json) print(JSON.stringify({ group, state, jobs: jobs.map(jobJson), next: next && placeName(next) }));
+  else if (jobs.length > 0) print(jobTable(state, jobs));
+  else print(`Group ${printable(group)} has no ${from ? 'further ' : ''}${isFiltered ? 'such ' : ''}${state} jobs.`);
+  if (!json && next !== null) print(`\nThere are more. For the next page, use --from ${placeName(next)}`);
+  for (const problem of problems) printProblem(problem);
+}
+
+export async function showJob(client: KafkaClient, group: string, name: JobName, { json }: ShowOptions): Promise<void> {
+  const jobGroup = await openJobGroup(client, group);
+  progress('Searching for the job');
+  const job = await describeJob(client, jobGroup, placeOf(name, jobGroup), NEVER);
+  const stored = await readRecord(client, job);
+  if (json) {
+    const members = JSON.stringify({ group, ...jobJson(job) }).slice(1, -1);
+    return print(`{${members},"record":${stored ? recordToJson(stored.place, stored.record) : null}}`);
+  }
+  const lines = [...factsOf(job), ...(stored ? contentOf(stored.record) : [])];
+  const width = Math.max(0, ...lines.map(([label]) => label.length));
+  print(`${style('bold', placeName(job))}  ${job.state} in group ${printable(group)}\n`);
+  for (const [label, text] of lines) print(`${style('dim', label.padEnd(width))}  ${text}`);
+  if (job.mayBeDead) print('\nIt may be dead. To tell, you need permission to read the dead letters.');
+  if (job.letter !== null)
+    print(
+      `\nTo retry it: ${flotillaCommand('jobs', 'retry', { operand: group }, { operand: placeName(job) }, '--execute')}`,
+    );
+}
+
+/** The job's own record, or else the copy in its dead letter. */
+async function readRecord(client: KafkaClient, job: DescribedJob) {
+  const read = async (place: Place): Promise<LogRecord | undefined> => {
+    for await (const { records } of readWhole(client, { ...place, from: place.offset, to: place.offset + 1 }))
+      if (records[0] !== undefined) return records[0];
+    return undefined;
+  };
+  for (const place of job.content === null ? [] : [job, job.letter ?? []].flat()) {
+    const record = await read(place).catch(unlessRejected);
+    if (record !== undefined) return { place, record };
+  }
+  return undefined;
+}
+
+function factsOf(job: DescribedJob): [label: string, text: string][] {
+  const { state, attempts, round, memberId, sinceMs, nextMs, reason, letter, content } = job;
+  const facts = {
+    Id: content?.id && readable(content.id),
+    Attempts: attempts === null ? null : `${attempts}`,
+    'Died before': round === 0 ? null : counted(round, 'time'),
+    Member: memberId && printable(memberId),
+    [SINCE[state] ?? 'Since']: sinceMs === null ? null : timeText(sinceMs),
+    [state === 'scheduled' ? 'Due' : 'Next attempt']: nextMs === null ? null : timeText(nextMs),
+    Reason: reason && printable(reason),
+    'Dead letter': letter && placeName(letter),
+  };
+  return Object.entries(facts).flatMap(([label, text]) => (text ? [[label, text]] : []));
+}
+
+function contentOf({ key, value, headers }: LogRecord): [label: string, text: string][] {
+  return [
+    ['Key', readable(key)],
+    ...headers.map((each): [string, string] => ['Header', `${printable(each.key)}=${readable(each.value)}`]),
+    ['Value', readable(value)],
+  ];
+}

@@ -1,0 +1,174 @@
+/**
+ * Finds a group's dead jobs. They are its letters from the committed offset of `groups resend` on, without the
+ * duplicates and without those that are marked as handled.
+ */
+import { limitedReason } from '../../../kafka-protocol/dead-letter-headers.ts';
+import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
+import { JOB_EXCERPT_BYTES, JOBS_MAX } from '../../../kafka-protocol/jobs-api.ts';
+import type { LogRecord } from '../../../kafka-protocol/records.ts';
+import { committedOffsets } from '../../admin/group-positions.ts';
+import { resendGroupOf } from '../../admin/resend-group.ts';
+import { shareSettings } from '../../admin/share-settings.ts';
+import type { KafkaClient } from '../../kafka-client.ts';
+import { requireOffsets } from '../../list-offsets.ts';
+import { sizeOf } from '../../outgoing-record.ts';
+import { unlessRejected } from '../../request-error.ts';
+import { nameOf, partitionsOf, type TopicPartition } from '../../topic-partition.ts';
+import { type Letter, letterOf, Payloads, readWhole } from '../dead-letters/read-letters.ts';
+import type { JobGroup } from './ask-jobs.ts';
+import { type Job, type Place, placeName } from './job.ts';
+import { checkLetters } from './mark-letters.ts';
+
+const STEP_BYTES = 4 * 2 ** 20;
+
+/** A job must match all that is given. */
+export interface Selection {
+  /** With a `round`, a job that has died again since then does not match. */
+  readonly jobs?: readonly (Place & { readonly round?: number | undefined })[] | undefined;
+  readonly key?: string | undefined;
+  /** A part of the reason. */
+  readonly reason?: string | undefined;
+}
+
+export interface Search {
+  readonly selection: Selection;
+  /** The letter to start at. */
+  readonly from?: Place | undefined;
+  /** How many records before the first letter are read, to recognize its duplicates. */
+  readonly lookBack: number;
+  readonly signal: AbortSignal;
+}
+
+export interface DeadJob {
+  readonly job: Job;
+  readonly letter: Letter;
+}
+
+/** What a part of the dead-letter topic has of the selection. */
+export interface Found {
+  readonly dead: readonly DeadJob[];
+  /** The letters that are marked, including `resending`. */
+  readonly handled: readonly Letter[];
+  /** How many letters a resend has marked, but may not have sent. */
+  readonly resending: number;
+  /** The letters whose marks cannot be checked, because their jobs' partitions are offline. */
+  readonly offline: readonly Letter[];
+  readonly next: Place;
+}
+
+/** Undefined if the group has no dead-letter topic. */
+export async function letterPartitionsOf(client: KafkaClient, group: string): Promise<TopicPartition[] | undefined> {
+  const { deadLetterTopic } = await shareSettings(client, group);
+  return deadLetterTopic === null ? undefined : partitionsOf(client, deadLetterTopic);
+}
+
+/** It ends where the topic ended at its start, so a job that dies again does not go round in circles. */
+export async function* findDeadJobs(
+  client: KafkaClient,
+  jobGroup: JobGroup,
+  partitions: readonly TopicPartition[],
+  { selection, from, lookBack, signal }: Search,
+): AsyncGenerator<Found> {
+  const ends = await requireOffsets(client, partitions, 'latest');
+  const committed = await committedOffsets(client, resendGroupOf(jobGroup.group));
+  const finder = new Finder(client, jobGroup, selection);
+  for (const [at, each] of partitions.entries()) {
+    const resentTo = committed.find((offset) => nameOf(offset) === nameOf(each))?.offset ?? 0;
+    const first = Math.max(resentTo, from?.partition === each.partition ? from.offset : 0);
+    const to = ends[at]!;
+    if (each.partition < (from?.partition ?? 0) || first >= to) continue;
+    for await (const { records } of readWhole(client, { ...each, from: Math.max(0, first - lookBack), to }, signal)) {
+      for (const record of records) {
+        finder.add(record, record.offset >= first);
+        if (finder.isDue && record.offset >= first) yield await finder.take({ ...each, offset: record.offset + 1 });
+      }
+    }
+    if (signal.aborted) return;
+    yield await finder.take({ ...each, offset: to });
+  }
+}
+
+/** Collects letters, so that their marks are checked together. */
+class Finder {
+  readonly #client: KafkaClient;
+  readonly #group: string;
+  readonly #selection: Selection;
+  /** Whether each of the group's partitions is offline. */
+  readonly #sources: ReadonlyMap<string, boolean>;
+  readonly #named: ReadonlyMap<string, number | undefined> | undefined;
+  readonly #payloads: Payloads;
+  readonly #seen = new Set<string>();
+  #step = { letters: [] as Letter[], records: 0, bytes: 0 };
+
+  constructor(client: KafkaClient, { group, positions }: JobGroup, selection: Selection) {
+    this.#client = client;
+    this.#group = group;
+    this.#selection = selection;
+    this.#sources = new Map(positions.map((each) => [nameOf(each), each.isOffline]));
+    this.#named = selection.jobs && new Map(selection.jobs.map((job) => [placeName(job), job.round]));
+    this.#payloads = new Payloads(client);
+  }
+
+  get isDue(): boolean {
+    return this.#step.records >= JOBS_MAX || this.#step.bytes >= STEP_BYTES;
+  }
+
+  add(record: LogRecord, isWanted: boolean): void {
+    if (isWanted) this.#step.records++;
+    if (isWanted) this.#step.bytes += sizeOf(record);
+    const letter = letterOf(record, this.#group);
+    if (letter === undefined || !this.#mayMatch(letter) || this.#seen.has(letter.identity)) return;
+    this.#seen.add(letter.identity);
+    if (isWanted) this.#step.letters.push(letter);
+  }
+
+  async take(next: Place): Promise<Found> {
+    const { letters } = this.#step;
+    this.#step = { letters: [], records: 0, bytes: 0 };
+    const offline = letters.filter(({ origin }) => this.#sources.get(nameOf(origin)));
+    const online = letters.filter((letter) => !offline.includes(letter));
+    const outcomes = await checkLetters(this.#client, this.#group, online);
+    const dead: DeadJob[] = [];
+    for (const letter of online.filter((each) => outcomes.get(each) === 'accepted')) {
+      const payload = await this.#payloads.of(letter).catch(unlessRejected);
+      if (this.#hasKey(payload)) dead.push({ letter, job: deadJobOf(letter, payload, next) });
+    }
+    const handled = online.filter((letter) => (outcomes.get(letter) ?? 'accepted') !== 'accepted');
+    const resending = handled.filter((letter) => outcomes.get(letter) === 'resent').length;
+    return { dead, handled, resending, offline, next };
+  }
+
+  /** Any producer can write such headers, so a letter counts only for a partition that the group reads. */
+  #mayMatch(letter: Letter): boolean {
+    const { origin, round, reason, key } = letter;
+    const name = placeName(origin);
+    const named = this.#named;
+    if (!this.#sources.has(nameOf(origin)) || (key !== null && !this.#hasKey(letter))) return false;
+    if (named !== undefined && (!named.has(name) || (named.get(name) ?? round) !== round)) return false;
+    return (reason ?? '').includes(this.#selection.reason ?? '');
+  }
+
+  #hasKey(record: LogRecord | undefined): boolean {
+    const { key } = this.#selection;
+    return key === undefined || (record?.key != null && Buffer.from(key).equals(record.key));
+  }
+}
+
+function deadJobOf(letter: Letter, payload: LogRecord | undefined, { topic, partition }: TopicPartition): Job {
+  const { origin, attempts, round, timestamp, reason, offset } = letter;
+  const cut = (bytes: Uint8Array | null | undefined): Uint8Array | null =>
+    bytes ? Buffer.from(bytes.subarray(0, JOB_EXCERPT_BYTES)) : null;
+  const id = payload?.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value;
+  return {
+    ...origin,
+    state: 'dead',
+    attempts,
+    round,
+    memberId: null,
+    sinceMs: timestamp,
+    nextMs: null,
+    reason: reason && limitedReason(reason),
+    letter: { topic, partition, offset },
+    content: payload === undefined ? null : { id: cut(id), key: cut(payload.key), value: cut(payload.value) },
+  };
+}

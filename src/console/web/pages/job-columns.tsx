@@ -1,0 +1,41 @@
+import { placeName, type StateWithList } from '../../../client/operations/jobs/job.ts';
+import { inWrittenOrder } from '../../../std/printable.ts';
+import type { JobRow } from '../../records/job-row.ts';
+import { Name, Time } from '../parts/marks.tsx';
+import type { Column } from '../parts/table.tsx';
+import { NextTime } from './job-facts.tsx';
+
+const text = (title: string, style: string, of: (job: JobRow) => string | null): Column<JobRow> => ({
+  title,
+  class: style,
+  cell: (job) => <span class="mono">{inWrittenOrder(of(job) ?? '')}</span>,
+});
+const since = (title: string): Column<JobRow> => ({
+  title,
+  class: 'm',
+  width: 112,
+  cell: ({ sinceMs }) => sinceMs !== null && <Time ms={sinceMs} precision="seconds" />,
+});
+const next = (title: string): Column<JobRow> => ({
+  title,
+  width: 176,
+  cell: ({ nextMs }) => nextMs !== null && <NextTime ms={nextMs} />,
+});
+const ATTEMPTS: Column<JobRow> = { title: 'Attempts', class: 'r m', width: 80, cell: ({ attempts }) => attempts };
+const REASON = text('Reason', '', ({ reason }) => reason);
+const COLUMNS: Readonly<Record<StateWithList, readonly Column<JobRow>[]>> = {
+  running: [{ ...ATTEMPTS, title: 'Attempt' }, since('Started'), text('Member', '', ({ memberId }) => memberId)],
+  retrying: [ATTEMPTS, next('Next attempt'), REASON],
+  scheduled: [next('Due')],
+  dead: [ATTEMPTS, since('Died'), REASON],
+};
+
+/** Beside a panel, there is no room for the parts of the record. */
+export function jobColumns(state: StateWithList, jobs: readonly JobRow[], isNarrow: boolean): Column<JobRow>[] {
+  const parts = [
+    text('Id', 'm', ({ id }) => id),
+    text('Key', 'm', ({ key }) => key),
+    text('Value', 'w', ({ value }) => value),
+  ].filter((_, at) => !isNarrow && jobs.some(({ id, key, value }) => [id, key, value][at] !== null));
+  return [{ title: 'Job', width: 150, cell: (job) => <Name text={placeName(job)} /> }, ...COLUMNS[state], ...parts];
+}

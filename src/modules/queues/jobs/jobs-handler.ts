@@ -1,0 +1,121 @@
+/** Jobs (10,008): shows the single jobs of a share group, and handles its dead ones. */
+import type { HandlerServices } from '../../../broker/handlers/handler-services.ts';
+import { confirmed } from '../../../broker/handlers/partition-access.ts';
+import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
+import { GROUP, type Right, TOPIC } from '../../../broker/security/rights.ts';
+import { shortened } from '../../../broker/security/shortened.ts';
+import type { ResponseOf } from '../../../kafka-protocol/api.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import {
+  HANDLINGS,
+  type Handling,
+  JOBS_ACTIONS,
+  JOBS_MAX,
+  type JobsRequest,
+  jobsApi,
+  LISTED_STATES,
+  type ListedState,
+} from '../../../kafka-protocol/jobs-api.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import type { LedShares } from '../led-shares.ts';
+import type { SharePartition } from '../share-partition.ts';
+import type { LetterMarker } from './letter-marker.ts';
+import { describeJob, listJobs } from './list-jobs.ts';
+
+type Response = ResponseOf<typeof jobsApi>;
+
+export interface JobsServices extends Pick<HandlerServices, 'cluster' | 'audit'> {
+  readonly shares: LedShares;
+  readonly marker: LetterMarker;
+}
+
+/** Far below the end of the type, because each mark adds one. */
+const ROUND_MAX = 2 ** 30;
+const TRY_AGAIN: Response = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+
+export function jobsHandler(services: JobsServices): AnyHandler {
+  return defineHandler({
+    api: jobsApi,
+    access: [GROUP.describe, GROUP.read, TOPIC.describe, TOPIC.read],
+    handle: (request, context) => handle(services, request, context),
+  });
+}
+
+async function handle(services: JobsServices, request: JobsRequest, context: RequestContext): Promise<Response> {
+  const { cluster, shares } = services;
+  const { action, groupId, partition } = request;
+  const denied = deniedRight(request, context);
+  if (denied !== undefined) return { errorCode: denied.errorCode };
+  const problem = problemOf(request);
+  if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
+  const { featureLevel, topics } = cluster.image;
+  if (featureLevel < LEVEL.deadJobs) {
+    const errorMessage = needsLevel('Access to single jobs', LEVEL.deadJobs, featureLevel);
+    return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage };
+  }
+  const topicId = topics.get(request.topic)?.topicId;
+  const log = topicId === undefined ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : shares.partitionOf({ topicId, partition });
+  if (typeof log === 'number') return { errorCode: log };
+  if (!(await confirmed(log))) return TRY_AGAIN;
+  if (action === 'groups')
+    return { groupIds: [...log.shares.keys()].filter((each) => context.rights.has(GROUP.describe, each)) };
+  if (!log.shares.has(groupId))
+    return { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: 'The group has not started in the partition' };
+  const share = shares.find(log, groupId);
+  return share === undefined ? TRY_AGAIN : serve(services, share, request, context);
+}
+
+async function serve(
+  services: JobsServices,
+  share: SharePartition,
+  request: JobsRequest,
+  context: RequestContext,
+): Promise<Response> {
+  const { action, topic, offset, limit, letters } = request;
+  if (action === 'mark') return mark(services, share, request, context);
+  if (action === 'check')
+    return { outcomes: letters.map((letter) => share.host.state.marks.handlingOf(letter) ?? 'accepted') };
+  if (action === 'forget') return { errorCode: await services.marker.forget(share, request.oldestLetterMs) };
+  const page = { offset, limit, showsContent: context.rights.has(TOPIC.read, topic) };
+  const response = await (action === 'list'
+    ? listJobs(share, request.state as ListedState, page)
+    : describeJob(share, page));
+  return share.host.isCurrent() ? response : TRY_AGAIN;
+}
+
+async function mark(
+  { marker, audit }: JobsServices,
+  share: SharePartition,
+  { groupId, topic, partition, how, letters, isDryRun }: JobsRequest,
+  context: RequestContext,
+): Promise<Response> {
+  const outcomes = await marker.mark(share, { how: how as Handling, letters, isDryRun });
+  if (outcomes === undefined) return TRY_AGAIN;
+  const offsets = letters.filter((_, at) => outcomes[at] === 'accepted').map(({ offset }) => offset);
+  if (!isDryRun && offsets.length > 0)
+    audit.changed(context, 'jobs', { group: shortened(groupId), topic, partition, [how]: offsets });
+  return { outcomes };
+}
+
+/** A change needs what an acknowledgement needs. So does its dry run, which compares the records. */
+function deniedRight({ action, groupId, topic }: JobsRequest, context: RequestContext): Right | undefined {
+  const operation = action === 'mark' || action === 'forget' ? 'read' : 'describe';
+  if (action !== 'groups' && !context.isAllowed(GROUP[operation], groupId)) return GROUP[operation];
+  return context.isAllowed(TOPIC[operation], topic) ? undefined : TOPIC[operation];
+}
+
+function problemOf({ action, state, offset, limit, how, letters, oldestLetterMs }: JobsRequest): string | undefined {
+  const unlessOneOf = (field: string, value: string, values: readonly string[]): string | undefined =>
+    values.includes(value) ? undefined : `${field} must be one of ${values.join(', ')}`;
+  if (offset < 0 || oldestLetterMs < 0) return 'Offset and OldestLetterMs must not be negative';
+  if (letters.length > JOBS_MAX) return `Letters must have at most ${JOBS_MAX} entries`;
+  if (letters.some((each) => each.offset < 0 || each.round < 0 || each.round > ROUND_MAX))
+    return `Each of the Letters needs an offset that is not negative, and a round from 0 to ${ROUND_MAX}`;
+  if (action === 'list')
+    return limit < 1 || limit > JOBS_MAX
+      ? `Limit must be from 1 to ${JOBS_MAX}`
+      : unlessOneOf('State', state, LISTED_STATES);
+  if (action !== 'mark') return unlessOneOf('Action', action, JOBS_ACTIONS);
+  const isAscending = letters.every((each, at) => at === 0 || each.offset > letters[at - 1]!.offset);
+  return isAscending ? unlessOneOf('How', how, HANDLINGS) : 'The offsets of the Letters must ascend';
+}
