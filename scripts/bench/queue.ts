@@ -5,7 +5,7 @@
  * `add` compares 100 concurrent calls of `add` with BullMQ's, `ordered` compares `orderByKey` with no order, and `baseline`
  * compares a plain topic and group with those of another build. `key-by-key` compares two ways to add ordered jobs.
  * `add-ids` is `add` with a new id for each job, and `live-ids` is in queue-ids.ts.
- * For `delayed`, `due` and `lateness`, see queue-delays.ts.
+ * For `delayed`, `due` and `lateness`, see queue-delays.ts, and for `many-queues`, many-queues.ts.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -30,6 +30,7 @@ import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.
 import { type Figures, inTurns } from './in-turns.ts';
 import { HEAP_PROBE } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
+import { measureManyQueues } from './many-queues.ts';
 import { againstDelayed, measureDueBacklog, measureLateness } from './queue-delays.ts';
 import { againstLiveIds } from './queue-ids.ts';
 import {
@@ -57,6 +58,7 @@ const command = clusterCommand('queue')
       'backlog',
       'backoff',
       'crowd',
+      'many-queues',
       'add',
       'add-ids',
       'live-ids',
@@ -71,6 +73,7 @@ const command = clusterCommand('queue')
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
+  .option('--processes <N>', 'for many-queues: the applications that start at once', Number, 5)
   .option('--keys <N>', 'for ordered', Number, 1000)
   .option('--baseline <FILE>', 'for baseline: the broker to compare with')
   .option('--delayed <N>', 'for delayed: the jobs that wait', Number, 10_000_000)
@@ -324,4 +327,5 @@ const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   backoff: againstBackoff,
   crowd: startCrowd,
 };
-await withCluster({ ...options, nodeArguments }, COMPARISONS[command.args[0]!]!);
+if (command.args[0] === 'many-queues') await measureManyQueues((work) => withCluster(options, work), options);
+else await withCluster({ ...options, nodeArguments }, COMPARISONS[command.args[0]!]!);

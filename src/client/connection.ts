@@ -15,7 +15,7 @@ const HTTP_START = Buffer.from('HTTP');
 
 /** Shared instances: a simulation closes thousands of connections, and stack traces would dominate the cost. */
 export const CLOSED = new Error('The broker closed the connection');
-const CLOSED_HERE = new Error('The client closed the connection');
+export const CLOSED_HERE = new Error('The client closed the connection');
 export const TIMED_OUT = new Error('The request timed out');
 
 export function isConnectionRefused(error: unknown): boolean {

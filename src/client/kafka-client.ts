@@ -36,7 +36,12 @@ export interface KafkaClientOptions {
   readonly onUnanswered?: ((endpoint: Endpoint, reason: string) => void) | undefined;
   /** Called whenever a connection has ended. */
   readonly onDisconnected?: ((error: Error) => void) | undefined;
+  /** With this, the client opens no connections of its own. */
+  readonly newCarrier?: () => Carrier;
 }
+
+/** Sends a client's requests on connections that belong to something else. */
+export type Carrier = Pick<KafkaClient, 'askOnce' | 'close'>;
 
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
 
@@ -60,6 +65,8 @@ export interface ClientRequest<A extends AnyApi> {
   readonly maxVersion?: number;
   /** How long the broker may hold the request, in addition to the timeout. */
   readonly waitMs?: number;
+  /** A carrier must not merge it with requests about other topics, which could delay it. */
+  readonly isUrgent?: boolean;
   readonly codeOf?: (response: DecodedResponseOf<A>) => number | undefined;
 }
 
@@ -74,6 +81,7 @@ export class KafkaClient {
   readonly #options: KafkaClientOptions;
   /** Includes connections that are still opening, so that concurrent requests share one. */
   readonly #open = new Map<string, Promise<OpenBroker>>();
+  readonly #carrier: Carrier | undefined;
   /** From the latest Metadata response. */
   #brokers: Metadata['brokers'] = [];
   #lastAnswering: Endpoint | undefined;
@@ -82,6 +90,7 @@ export class KafkaClient {
 
   constructor(options: KafkaClientOptions) {
     this.#options = options;
+    this.#carrier = options.newCarrier?.();
   }
 
   get timeoutMs(): number {
@@ -177,9 +186,12 @@ export class KafkaClient {
   /** A single attempt, for callers with their own retry logic. */
   async askOnce<A extends AnyApi>(
     endpoint: Endpoint,
-    { api, body, maxVersion = Number.POSITIVE_INFINITY, waitMs = 0 }: ClientRequest<A>,
+    question: ClientRequest<A>,
     timeoutMs: number,
   ): Promise<DecodedResponseOf<A>> {
+    this.#expectOpen();
+    if (this.#carrier !== undefined) return this.#carrier.askOnce(endpoint, question, timeoutMs);
+    const { api, body, maxVersion = Number.POSITIVE_INFINITY, waitMs = 0 } = question;
     const { connection, versions } = await this.#connect(endpoint, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
     const served = api.isPrivate ? api.versions : versions.get(api.key);
     const version = Math.min(api.versions.max, maxVersion, served?.max ?? -1);
@@ -194,6 +206,7 @@ export class KafkaClient {
   /** Rejects in-flight requests. */
   close(): void {
     this.#isClosed = true;
+    this.#carrier?.close();
     this.disconnect();
   }
 
@@ -283,7 +296,6 @@ export class KafkaClient {
   }
 
   async #connect(endpoint: Endpoint, timeoutMs: number): Promise<OpenBroker> {
-    this.#expectOpen();
     const name = addressOf(endpoint);
     for (;;) {
       const known = this.#open.get(name);

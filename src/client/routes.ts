@@ -86,7 +86,7 @@ export class Routes {
     this.#asking.add(addressOf(server));
     const body = { topics: [{ name: this.#owner.topic }], allowAutoTopicCreation: false };
     void this.#client
-      .askOnce(server, { api: metadataApi, body }, TIMEOUT_MS)
+      .askOnce(server, { api: metadataApi, body, isUrgent: true }, TIMEOUT_MS)
       .then((metadata) => this.learn(metadata))
       .catch((error: Error) => isFinalError(error) && this.#owner.report(error))
       .finally(() => this.#asking.delete(addressOf(server)));

@@ -1,26 +1,23 @@
 /**
  * The connections to one leader. The first carries the share session, one request at a time. Giving up on a slow
- * response would only add load, so a second connection tells whether the broker is slow or silent.
+ * response would only add load, so a second connection tells whether the broker is slow or silent. Other workers
+ * may use that one too.
  */
 import type { ClientRequest, Endpoint, KafkaClient } from '../client/kafka-client.ts';
 import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
-import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
+import type { Clients } from './clients.ts';
+import { CONNECT_TIMEOUT_MS, isAnswered, PROBE, type Prober } from './connections/prober.ts';
+import type { Held } from './connections/shared-values.ts';
 
 export const TICK_MS = 100;
 /** Time is counted in ticks, so that a handler that blocks the event loop does not look like a silent broker. */
 const TICKS = { probe: 5, late: 8, silent: 30, keepAlive: 100 };
-const CONNECT_TIMEOUT_MS = 3000;
-/** Longer than any request of the session may take. */
-const PROBE_TIMEOUT_MS = 2 ** 31;
-const PROBE = { api: apiVersionsApi, body: {}, maxVersion: 0 };
-
-export type NewClient = (onDisconnected?: (error: Error) => void) => KafkaClient;
 
 export class LeaderLink {
   readonly #leader: Endpoint;
-  readonly #newClient: NewClient;
+  readonly #clients: Clients;
   readonly #client: KafkaClient;
-  readonly #prober: KafkaClient;
+  readonly #prober: Held<Prober>;
   #dialler: KafkaClient | undefined;
   #isProbing = false;
   #ticks = 0;
@@ -30,11 +27,11 @@ export class LeaderLink {
   #dueTick = Number.POSITIVE_INFINITY;
   #mayInterrupt = false;
 
-  constructor(leader: Endpoint, newClient: NewClient, onDisconnected: (error: Error) => void) {
+  constructor(leader: Endpoint, clients: Clients, onDisconnected: (error: Error) => void) {
     this.#leader = leader;
-    this.#newClient = newClient;
-    this.#client = newClient(onDisconnected);
-    this.#prober = newClient();
+    this.#clients = clients;
+    this.#client = clients.own(onDisconnected);
+    this.#prober = clients.holdProber(leader);
   }
 
   get isLate(): boolean {
@@ -52,7 +49,8 @@ export class LeaderLink {
 
   async connect(): Promise<void> {
     // The prober connects first. Otherwise it could reach the broker at a new address, and vouch for a dead session.
-    for (const client of [this.#prober, this.#client]) await client.askOnce(this.#leader, PROBE, CONNECT_TIMEOUT_MS);
+    await this.#prober.value.connected;
+    await this.#client.askOnce(this.#leader, PROBE, CONNECT_TIMEOUT_MS);
   }
 
   async ask<A extends AnyApi>(request: ClientRequest<A>, timeoutMs: number): Promise<DecodedResponseOf<A>> {
@@ -72,28 +70,31 @@ export class LeaderLink {
   interrupt(): void {
     this.#mayInterrupt = false;
     this.#dueTick = Math.min(this.#dueTick, this.#ticks);
-    void this.#isAnswered(this.#client);
+    void isAnswered(this.#client, this.#leader);
   }
 
   /** Neither connection may be closed as idle. */
   tick(): void {
     this.#ticks++;
     if (this.#silentTicks >= TICKS.probe || this.#ticks % TICKS.keepAlive === 0) void this.#probe();
-    if ((this.#ticks - this.#usedTick) % TICKS.keepAlive === 0) void this.#isAnswered(this.#client);
+    if ((this.#ticks - this.#usedTick) % TICKS.keepAlive === 0) void isAnswered(this.#client, this.#leader);
   }
 
   /** Resolves true if a new connection gets through while these stay silent, as after a change of address. */
   async isOutdated(): Promise<boolean> {
     if (this.#dialler !== undefined) return false;
-    this.#dialler = this.#newClient();
-    const isReached = await this.#isAnswered(this.#dialler, CONNECT_TIMEOUT_MS);
+    this.#dialler = this.#clients.own();
+    const isReached = await isAnswered(this.#dialler, this.#leader, CONNECT_TIMEOUT_MS);
     this.#dialler.close();
     this.#dialler = undefined;
     return isReached && this.isSilent;
   }
 
   close(): void {
-    for (const client of [this.#client, this.#prober, this.#dialler]) client?.close();
+    for (const client of [this.#client, this.#dialler]) client?.close();
+    // The prober's connection may be dead too, and would then make the next session look silent whenever it is slow.
+    if (this.#silentTicks >= TICKS.late) this.#prober.retire();
+    this.#prober.release();
   }
 
   get #silentTicks(): number {
@@ -103,14 +104,7 @@ export class LeaderLink {
   async #probe(): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;
-    if (await this.#isAnswered(this.#prober)) this.#heardTick = this.#ticks;
+    if (await this.#prober.value.isAnswered()) this.#heardTick = this.#ticks;
     this.#isProbing = false;
-  }
-
-  #isAnswered(client: KafkaClient, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {
-    return client.askOnce(this.#leader, PROBE, timeoutMs).then(
-      () => true,
-      () => false,
-    );
   }
 }

@@ -18,7 +18,8 @@ import type { LogRecord } from '../kafka-protocol/records.ts';
 import { assert } from '../std/assert.ts';
 import type { Clock } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
-import { LeaderLink, type NewClient } from './leader-link.ts';
+import type { Clients } from './clients.ts';
+import { LeaderLink } from './leader-link.ts';
 import { RENEWAL_MS_MAX, renewalIntervalMs } from './lock-times.ts';
 import type { Membership } from './membership.ts';
 import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
@@ -40,7 +41,7 @@ export interface SessionHost extends LockHolder {
   readonly rules: GroupRules;
   readonly membership: Membership;
   readonly routes: Routes;
-  readonly newClient: NewClient;
+  readonly clients: Clients;
   readonly locksOf: (target: Target) => PartitionLocks;
   readonly run: (lock: Lock, record: LogRecord) => void;
   readonly wake: () => void;
@@ -93,7 +94,7 @@ export class LeaderSession {
     this.#host = host;
     this.#lockMs = host.rules.lockMs;
     this.#deliveryLimit = host.rules.deliveryLimit;
-    this.#link = new LeaderLink(leader, host.newClient, (error) => {
+    this.#link = new LeaderLink(leader, host.clients, (error) => {
       // A request in flight fails by itself, and knows the cause better.
       if (this.#sentMs === undefined) this.#abandon(error);
     });

@@ -1,21 +1,26 @@
 /** Puts a queue together from its writer and its other methods. */
 
 import { DISPOSE } from '../std/dispose.ts';
-import { type QueueMachine, QueueWriter } from './adding/queue-writer.ts';
-import { clientsFor } from './clients.ts';
+import { QueueWriter } from './adding/queue-writer.ts';
+import { type ClientMachine, clientsFor } from './clients.ts';
+import { countJobs } from './groups/count-jobs.ts';
+import { pauseGroup } from './groups/pause-group.ts';
 import type { OpenQueue, QueueOptions } from './queue.d.cts';
 import { QueueCalls } from './queue-calls.ts';
 import { scheduleMethods } from './schedule-methods.ts';
 
 /** The options must be valid. */
-export async function openQueueOn(machine: QueueMachine, options: QueueOptions): Promise<OpenQueue> {
+export async function openQueueOn(machine: ClientMachine, options: QueueOptions): Promise<OpenQueue> {
   const writer = await QueueWriter.open(options, machine);
-  const calls = new QueueCalls(clientsFor(options, machine)(), machine);
+  const calls = new QueueCalls(clientsFor(options, machine).pooled(), machine);
   const close = async (): Promise<void> => {
     await Promise.all([writer.close(), calls.close()]);
   };
   const methods: Omit<OpenQueue, keyof AsyncDisposable> = {
     add: writer.add,
+    counts: calls.method((client, group: string) => countJobs(client, options.topic, group)),
+    pause: calls.method((client, group: string) => pauseGroup(client, group, true)),
+    resume: calls.method((client, group: string) => pauseGroup(client, group, false)),
     close,
     ...scheduleMethods(calls, options.topic),
   };

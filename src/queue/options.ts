@@ -73,6 +73,10 @@ export function checkQueueOptions(options: QueueOptions): void {
   check(options, QUEUE_RULES);
 }
 
+export function checkGroup(group: unknown): void {
+  if (!isText(group)) throw new TypeError("The argument must be the name of the workers' group");
+}
+
 export function checkOptions(options: WorkerOptions, handler: unknown): void {
   check(options, WORKER_RULES);
   if (options.deadLetterTopic === options.topic)

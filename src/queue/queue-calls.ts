@@ -1,14 +1,14 @@
 /** Runs the methods of a queue that do not add jobs. */
 import type { KafkaClient } from '../client/kafka-client.ts';
-import type { QueueMachine } from './adding/queue-writer.ts';
+import type { ClientMachine } from './clients.ts';
 
 export class QueueCalls {
   readonly #client: KafkaClient;
-  readonly #machine: QueueMachine;
+  readonly #machine: ClientMachine;
   readonly #running = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor(client: KafkaClient, machine: QueueMachine) {
+  constructor(client: KafkaClient, machine: ClientMachine) {
     this.#client = client;
     this.#machine = machine;
   }

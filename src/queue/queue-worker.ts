@@ -6,10 +6,10 @@ import type { LogRecord } from '../kafka-protocol/records.ts';
 import { DISPOSE } from '../std/dispose.ts';
 import { entryOf } from '../std/entry-of.ts';
 import type { TimerHandle } from '../std/environment.ts';
-import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from './clients.ts';
+import { bootstrapOf, type ClientMachine, type Clients, clientsFor, suggestSecurity } from './clients.ts';
 import { divideSlots } from './divide-slots.ts';
 import { type JobMachine, JobRunner } from './job-runner.ts';
-import { type NewClient, TICK_MS } from './leader-link.ts';
+import { TICK_MS } from './leader-link.ts';
 import { LeaderSession, type SessionHost } from './leader-session.ts';
 import { Membership } from './membership.ts';
 import { handBack, type Lock, PartitionLocks } from './partition-locks.ts';
@@ -29,7 +29,7 @@ export interface WorkerMachine extends JobMachine, ClientMachine {
 }
 
 interface Parts {
-  readonly newClient: NewClient;
+  readonly clients: Clients;
   readonly client: KafkaClient;
   readonly reporter: Reporter;
   readonly setup: QueueSetup;
@@ -59,28 +59,34 @@ export class QueueWorker {
 
   /** The options must be valid. */
   static async start(options: WorkerOptions, handler: Handler, machine: WorkerMachine): Promise<Worker> {
-    const newClient = clientsFor(options, machine);
-    const client = newClient();
+    const clients = clientsFor(options, machine);
+    const client = clients.pooled();
     const reporter = new Reporter(options.onError, machine);
     const setup = new QueueSetup(client, options, reporter.report);
+    // After the start, the timer of the ticks does this.
+    const keepAlive = machine.keepAlive?.();
     try {
       const metadata = await client.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       const rules = await setup.prepare();
-      const worker = new QueueWorker(options, handler, machine, { newClient, client, reporter, setup, rules });
+      const worker = new QueueWorker(options, handler, machine, { clients, client, reporter, setup, rules });
       await worker.#host.membership.join(rules.sessionMs).catch(needs(`Read on group ${options.group}`));
       await setup.warnOfOtherTopics();
-      worker.#host.routes.learn(metadata);
+      // A queue that was opened at the same time may have created the topic by now.
+      const wasMissing = metadata.topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+      worker.#host.routes.learn(wasMissing ? await client.metadata([options.topic]).catch(() => metadata) : metadata);
       worker.#tick();
       return worker.#controls();
     } catch (error) {
       setup.close();
       client.close();
       throw error;
+    } finally {
+      keepAlive?.cancel();
     }
   }
 
   private constructor(options: WorkerOptions, handler: Handler, machine: WorkerMachine, parts: Parts) {
-    const { newClient, client, reporter, setup, rules } = parts;
+    const { clients, client, reporter, setup, rules } = parts;
     const { report, reportFailure } = reporter;
     const memberId = Buffer.from(machine.random.bytes(16)).toString('base64url');
     const member = { groupId: options.group, memberId, topic: options.topic, report };
@@ -95,10 +101,10 @@ export class QueueWorker {
       ...member,
       clock: machine.clock,
       rules,
-      newClient,
+      clients,
       wake,
       membership: new Membership(client, member),
-      routes: new Routes(newClient(), bootstrapOf(options), {
+      routes: new Routes(clients.pooled(), bootstrapOf(options), {
         ...member,
         onLearned: ({ name, errorCode }) => {
           if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)

@@ -196,8 +196,27 @@ export interface Schedule {
   readonly isWaiting: boolean;
 }
 
+export interface JobCounts {
+  /** Due, and not taken by a worker. */
+  readonly waiting: number;
+  readonly running: number;
+  /** Failed, and in the backoff before their next attempt. */
+  readonly retrying: number;
+  /** Delayed, and not due yet. */
+  readonly scheduled: number;
+  /** Given up, and neither retried nor discarded since. */
+  readonly dead: number;
+  /** Whether the whole group is paused. A single worker's `pause()` does not count. */
+  readonly isPaused: boolean;
+}
+
 /** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
 export interface OpenQueue extends Queue {
+  /** The jobs of the queue's topic in the workers' group. It rejects while a partition is offline. */
+  counts(group: string): Promise<JobCounts>;
+  /** No worker of the group gets another job, of any topic, until `resume`. The running ones go on, and `add` works. */
+  pause(group: string): Promise<void>;
+  resume(group: string): Promise<void>;
   /** The brokers add a job at each tick, until the schedule is removed. Setting the same one again changes nothing. */
   setSchedule(schedule: NewSchedule): Promise<Schedule>;
   /** The topic's schedules, in the order of their ids. */

@@ -5,7 +5,8 @@ import { createSecureContext } from 'node:tls';
 import { type ClientTls, connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { backgroundTimers, nodeClock, realClock, realTimers } from '../node/node-time.ts';
-import type { QueueMachine } from './adding/queue-writer.ts';
+import type { ClientMachine } from './clients.ts';
+import { SharedConnections } from './connections/shared-connections.ts';
 import { openQueueOn } from './open-queue.ts';
 import { checkOptions, checkQueueOptions } from './options.ts';
 import type { ClientOptions, Handler, JobTrace, OpenQueue, QueueOptions, Worker, WorkerOptions } from './queue.d.cts';
@@ -19,16 +20,15 @@ const traces = tracingChannel<unknown, JobTrace>(NAME);
 /** The async context in which the module was loaded. It has nothing of `startWorker`'s caller, or of any job. */
 const cleanContext = new AsyncResource(NAME);
 const newContext = (): AsyncResource => new AsyncResource(NAME);
+const shared = new SharedConnections({ clock: realClock, timers: backgroundTimers });
 
 export async function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker> {
   checkOptions(options, handler);
   const { group } = options;
-  const tls = tlsOf(options);
   return QueueWorker.start({ ...options }, handler, {
+    ...machineFor(options),
     clock: nodeClock,
     timers: realTimers,
-    random: nodeRandom,
-    connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs, tls),
     print: (line, error) => console.error('flotilla/queue, group %s: %s', group, line, ...(error ? [error] : [])),
     inContext: (job, attempt) =>
       cleanContext.runInAsyncScope(newContext).runInAsyncScope(() => traces.tracePromise(attempt, { group, job })),
@@ -37,15 +37,20 @@ export async function startWorker(options: WorkerOptions, handler: Handler): Pro
 
 export async function openQueue(options: QueueOptions): Promise<OpenQueue> {
   checkQueueOptions(options);
+  return openQueueOn(machineFor(options), { ...options });
+}
+
+/** No socket keeps the process alive, because a queue may share it with a worker. A worker's timers do. */
+function machineFor(options: ClientOptions): ClientMachine {
   const tls = tlsOf(options);
-  const machine: QueueMachine = {
+  return {
+    shared,
     clock: realClock,
     timers: backgroundTimers,
     random: nodeRandom,
     connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs, tls, { keepsProcessAlive: false }),
     keepAlive: () => realTimers.after(Number.POSITIVE_INFINITY, () => {}),
   };
-  return openQueueOn(machine, { ...options });
 }
 
 function tlsOf(options: ClientOptions): ClientTls | undefined {

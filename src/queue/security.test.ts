@@ -81,7 +81,7 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   expect(await incomplete).toEqual([expect.stringMatching(/option ssl$/), expect.stringMatching(/option sasl$/)]);
 });
 
-test('a queue needs only Write, and DescribeConfigs for delays', async () => {
+test('a queue needs only Write, DescribeConfigs for delays, and names what its calls about a group need', async () => {
   const { admin, as } = await secureQueue();
   const allow = (operation: number) =>
     admin.createAcls({ acl: [{ ...rule, resourceType: RESOURCE.TOPIC, resourceName: 'later', operation }] });
@@ -90,12 +90,24 @@ test('a queue needs only Write, and DescribeConfigs for delays', async () => {
   await allow(OPERATION.WRITE);
   await expect(open('alice')).rejects.toThrow('The queue needs the permission Create on topic later');
   await (await open('admin')).close();
-  const { add, close } = await open('alice');
+  const { add, counts, pause, close } = await open('alice');
   onTestFinished(close);
   await add([{ value: 'first' }, { value: 'second' }]);
   await expect(add({ value: 'third', delayMs: 1000 })).rejects.toThrow('DescribeConfigs on topic later');
   await allow(OPERATION.DESCRIBE_CONFIGS);
-  await add({ value: 'third', delayMs: 1000 });
+  await add({ value: 'third', delayMs: 3_600_000 });
+
+  for (const [call, permission, resourceType, resourceName, operation] of [
+    [counts, 'Describe on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.DESCRIBE],
+    [counts, 'DescribeConfigs on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.DESCRIBE_CONFIGS],
+    [counts, 'Read on topic later', RESOURCE.TOPIC, 'later', OPERATION.READ],
+    [pause, 'AlterConfigs on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.ALTER_CONFIGS],
+  ] as const) {
+    await expect(call('mailer')).rejects.toThrow(`The queue needs the permission ${permission}`);
+    await admin.createAcls({ acl: [{ ...rule, resourceType, resourceName, operation }] });
+  }
+  await pause('mailer');
+  expect(await counts('mailer')).toMatchObject({ waiting: 2, scheduled: 1, isPaused: true });
 });
 
 test('sending dead letters again needs each permission of the manual, and a denied run skips no letter', async () => {

@@ -8,6 +8,7 @@ import type { StoryName } from '../simulation/stories/stories.ts';
 import { CARELESS_CANARIES } from './careless-canaries.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
+import { CONNECTION_CANARIES } from './connection-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
@@ -1836,6 +1837,7 @@ export const CANARIES: readonly Canary[] = [
   ...QUEUE_CANARIES,
   ...JOB_ID_CANARIES,
   ...LEASE_CANARIES,
+  ...CONNECTION_CANARIES,
   ...SCHEDULER_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,

@@ -1,12 +1,9 @@
 /** The broker properties and group configs of share groups. */
+import { offsetResetIn } from '../../kafka-protocol/share-offset-reset.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
-/** Java's Duration, without negative parts. */
-const DURATION =
-  /^\+?P(?!$)(?:\+?(\d{1,19})D)?(?:T(?!$)(?:\+?(\d{1,19})H)?(?:\+?(\d{1,19})M)?(?:\+?(\d{1,19}(?:[.,]\d{0,9})?)S)?)?$/i;
-const UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
 /** A delivery count has 16 bits on the wire. */
 export const DELIVERIES_MAX = 10_000;
 export const RECORD_LOCKS_MAX = 100_000;
@@ -180,11 +177,9 @@ function withGroupLimits<Value>(definition: ConfigDefinition<Value>): ConfigDefi
 
 /** A duration becomes milliseconds. */
 function parseOffsetReset(given: string): 'earliest' | 'latest' | number {
-  const value = given.trim();
-  if (value === 'earliest' || value === 'latest') return value;
-  const parts = value.startsWith('by_duration:') ? DURATION.exec(value.slice('by_duration:'.length)) : null;
-  if (parts === null) throw new RefusedConfigError('The value is not recognized');
-  return UNITS_MS.reduce((sum, unitMs, at) => sum + unitMs * Number(parts[at + 1]?.replace(',', '.') ?? 0), 0);
+  const reset = offsetResetIn(given);
+  if (reset === undefined) throw new RefusedConfigError('The value is not recognized');
+  return reset;
 }
 
 function parseDeadLetterTopic(name: string): string {

@@ -43,8 +43,13 @@ const REASONS_MAX = 20;
 
 type Described = DecodedResponseOf<typeof describeShareGroupOffsetsApi>['groups'][number];
 
-export async function sharePositions(client: KafkaClient, group: string): Promise<SharePosition[]> {
-  return sharePositionsIn(await describeOffsets(client, group, false));
+/** Without `partitions`, it describes those of all topics that the group has read. */
+export async function sharePositions(
+  client: KafkaClient,
+  group: string,
+  partitions?: readonly TopicPartition[],
+): Promise<SharePosition[]> {
+  return sharePositionsIn(await describeOffsets(client, group, false, partitions));
 }
 
 /** The latest failure comes first. Kafka reports none, and neither do topics that the client may not read. */
@@ -63,10 +68,18 @@ export async function shareReport(
   return { positions: sharePositionsIn(described), failures: merged.all.slice(0, REASONS_MAX) };
 }
 
-async function describeOffsets(client: KafkaClient, group: string, includeFailures: boolean): Promise<Described> {
+async function describeOffsets(
+  client: KafkaClient,
+  group: string,
+  includeFailures: boolean,
+  wanted?: readonly TopicPartition[],
+): Promise<Described> {
+  const topics =
+    wanted &&
+    perTopic(wanted, ({ partition }) => partition).map(({ name, partitions }) => ({ topicName: name, partitions }));
   const { groups } = await client.askCoordinator(group, {
     api: describeShareGroupOffsetsApi,
-    body: { groups: [{ groupId: group, topics: null }], includeFailures },
+    body: { groups: [{ groupId: group, topics: topics ?? null }], includeFailures },
     codeOf: (response) => response.groups[0]?.errorCode,
   });
   expectNone(`Offsets of group ${group}`, groups[0]!.errorCode, groups[0]!.errorMessage);

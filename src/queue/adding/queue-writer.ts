@@ -9,6 +9,7 @@ import { DISPOSE } from '../../std/dispose.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from '../clients.ts';
+import { IDLE_MS_MAX } from '../connections/broker-pool.ts';
 import { TICK_MS } from '../leader-link.ts';
 import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
@@ -26,21 +27,14 @@ const ATTEMPT_MS = { first: 5000, max: 60_000 };
  * equal delays keep their order. A larger step is taken for the correction of a wrong clock, and is followed.
  */
 const STEP_BACK_MS_MAX = 10_000;
-/** A firewall may have silently dropped a connection that was idle for this long, and a new one is faster than a timeout. */
-const IDLE_MS_MAX = 30_000;
 /** When jobs have waited for this many ticks, the queue checks whether their partition has another leader. */
 const LATE_TICKS = 3;
 
-export interface QueueMachine extends ClientMachine {
-  /** Keeps the process from ending until it is cancelled, if timers and sockets do not. */
-  readonly keepAlive?: () => TimerHandle;
-}
-
 export class QueueWriter {
-  readonly #machine: QueueMachine;
+  readonly #machine: ClientMachine;
   readonly #timeoutMs: number;
   readonly #bufferBytesMax: number;
-  /** The client for metadata and configs. It has its own connections, so that its requests do not wait for batches. */
+  /** The client for metadata and configs. It borrows shared connections, so its requests do not wait for batches. */
   readonly #lookups: KafkaClient;
   readonly #layout: TopicLayout;
   readonly #host: WriterHost<JobRecord>;
@@ -70,7 +64,7 @@ export class QueueWriter {
   #onDrained: (() => void) | undefined;
 
   /** The options must be valid. */
-  static async open(options: QueueOptions, machine: QueueMachine): Promise<Queue> {
+  static async open(options: QueueOptions, machine: ClientMachine): Promise<Queue> {
     const queue = new QueueWriter(options, machine);
     const close = (): Promise<void> => (queue.#closed ??= queue.#close());
     const keepAlive = machine.keepAlive?.();
@@ -86,18 +80,18 @@ export class QueueWriter {
     }
   }
 
-  private constructor(options: QueueOptions, machine: QueueMachine) {
+  private constructor(options: QueueOptions, machine: ClientMachine) {
     const { topic } = options;
-    const newClient = clientsFor(options, machine);
+    const clients = clientsFor(options, machine);
     const wake = (): void => this.#wake();
     const firstTurn = Buffer.from(machine.random.bytes(2)).readUInt16BE();
     this.#machine = machine;
     this.#usedMs = machine.clock.wallMs();
     this.#timeoutMs = options.timeoutMs ?? DEFAULTS.timeoutMs;
     this.#bufferBytesMax = options.maxBufferBytes ?? DEFAULTS.maxBufferBytes;
-    this.#lookups = newClient();
+    this.#lookups = clients.pooled();
     this.#layout = new TopicLayout(this.#lookups, { topic, bootstrap: bootstrapOf(options), firstTurn, wake });
-    const client = newClient();
+    const client = clients.own();
     this.#host = {
       client,
       topic,
@@ -146,7 +140,6 @@ export class QueueWriter {
 
   #dropIdleConnections(): void {
     if (this.#machine.clock.wallMs() - this.#usedMs < IDLE_MS_MAX) return;
-    this.#lookups.disconnect();
     this.#host.client.disconnect();
   }
 

@@ -1,4 +1,5 @@
 /** The production worker in a process of its own, which can block, die, or lose its network. */
+import { SharedConnections } from '../../../../src/queue/connections/shared-connections.ts';
 import type { Job, Worker, WorkerOptions } from '../../../../src/queue/queue.d.cts';
 import { QueueWorker, type WorkerMachine } from '../../../../src/queue/queue-worker.ts';
 import type { Socket } from '../../../../src/std/network.ts';
@@ -23,15 +24,22 @@ export class WorkerProcess {
   /** While it is paused, nothing passes in either direction, not even the end of a connection. */
   readonly #wire: SimulatedMachineTime;
   readonly #sockets = new Set<Socket>();
+  readonly #silenced = new Set<Socket>();
+  readonly #shared: SharedConnections;
 
   constructor(client: VirtualClientOptions) {
     this.#client = client;
     this.#eventLoop = client.time.machine();
     this.#wire = client.time.machine();
+    this.#shared = new SharedConnections({ clock: this.#eventLoop, timers: this.#eventLoop });
   }
 
   get state(): SimulatedMachineTime['state'] {
     return this.#eventLoop.state;
+  }
+
+  get connectionCount(): number {
+    return this.#sockets.size;
   }
 
   get brokers(): string[] {
@@ -43,6 +51,7 @@ export class WorkerProcess {
       clock: this.#eventLoop,
       timers: this.#eventLoop,
       random: this.#client.random.fork(),
+      shared: this.#shared,
       connect: ({ port }, timeoutMs) => this.#connect(port, timeoutMs),
     };
   }
@@ -89,6 +98,11 @@ export class WorkerProcess {
     for (const socket of this.#sockets) this.#wire.deliver(() => socket.destroy());
   }
 
+  /** As after a change of address, the open connections swallow their requests, and new ones work. */
+  silenceConnections(): void {
+    for (const socket of this.#sockets) this.#silenced.add(socket);
+  }
+
   /** Never resolves, so that a handler can end with it. */
   crash(): Promise<never> {
     this.#eventLoop.kill();
@@ -121,7 +135,7 @@ export class WorkerProcess {
       handlers: socket.handlers,
       write: (pieces, written) => {
         this.requests++;
-        this.#wire.deliver(() => socket.write(pieces, written));
+        this.#wire.deliver(() => (this.#silenced.has(socket) ? written() : socket.write(pieces, written)));
       },
       destroy: () => this.#wire.deliver(() => socket.destroy()),
       end: () => this.#wire.deliver(() => socket.end()),

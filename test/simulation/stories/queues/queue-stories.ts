@@ -21,6 +21,7 @@ import {
 import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
 import * as repeatingJobs from './repeating-jobs.ts';
+import * as sharedConnections from './shared-connections.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
 import {
   brokenWorker,
@@ -39,6 +40,7 @@ export const QUEUE_STORIES = {
   ...ID_STORIES,
   ...orderedJobs,
   ...repeatingJobs,
+  ...sharedConnections,
   backoffAcrossFailover,
   blockedWorker,
   brokenWorker,

@@ -1,0 +1,34 @@
+import type { Canary } from './canaries.ts';
+
+const SHARED = 'src/queue/connections/shared-values.ts';
+
+/** The connections that the queues and workers of a process share, and the calls that use them. */
+export const CONNECTION_CANARIES: readonly Canary[] = [
+  {
+    name: 'shared-connections-closed-early',
+    bug: 'The first queue that closes takes the shared connections with it',
+    harness: 'story',
+    story: 'queuesOfOneProcess',
+    file: SHARED,
+    find: ' || entry.holders.size > 0',
+    replace: '',
+  },
+  {
+    name: 'shared-connections-left-open',
+    bug: 'The last queue that closes leaves the shared connections open',
+    harness: 'story',
+    story: 'queuesOfOneProcess',
+    file: SHARED,
+    find: 'entry.value.close();',
+    replace: '',
+  },
+  {
+    name: 'offline-jobs-uncounted',
+    bug: 'The counts of a queue leave out an offline partition',
+    harness: 'story',
+    story: 'countsOfOfflinePartition',
+    file: 'src/queue/groups/count-jobs.ts',
+    find: 'if (offline === undefined) return positions;',
+    replace: 'return positions.filter(({ isOffline }) => !isOffline);',
+  },
+];
