@@ -123,12 +123,13 @@ groups:
           runbook_url: docs/alerts/FlotillaWalDiskFull.md
 
       # Compares committed offsets with the high watermark of 10 minutes ago, which only the leader at the time exports.
+      # The group in which `flotilla groups resend` keeps its progress has no consumers, and is behind by design.
       - alert: FlotillaGroupBehind
         expr: |
           count by (job, group, topic) (
             min by (job, topic, partition) (min_over_time(flotilla_partition_high_watermark[10m]))
               > on (job, topic, partition) group_right ()
-            max by (job, group, topic, partition) (flotilla_consumer_group_offset)
+            max by (job, group, topic, partition) (flotilla_consumer_group_offset{group!~".+[.]resent-dead-letters"})
           )
         for: 5m
         labels:

@@ -202,6 +202,8 @@ tests:
       - { series: 'flotilla_consumer_group_offset{job="flotilla", instance="3", group="soon", topic="orders", partition="0"}', values: '0x5 0+100x60' }
       - { series: 'flotilla_partition_high_watermark{job="flotilla", instance="1", topic="old", partition="0"}', values: '900x70' }
       - { series: 'flotilla_consumer_group_offset{job="flotilla", instance="3", group="done", topic="old", partition="0"}', values: '900x70' }
+      # The progress of a resend never causes the alert.
+      - { series: 'flotilla_consumer_group_offset{job="flotilla", instance="3", group="mailer.resent-dead-letters", topic="old", partition="0"}', values: '20x70' }
       # Deleted and created again in minute 30.
       - { series: 'flotilla_partition_high_watermark{job="flotilla", instance="1", topic="new", partition="0"}', values: '900x29 0+10x40' }
       - { series: 'flotilla_consumer_group_offset{job="flotilla", instance="3", group="soon", topic="new", partition="0"}', values: '900x29 0 0+10x39' }

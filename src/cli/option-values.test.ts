@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
+  collectConfig,
   commaList,
   pointInTimeOrUtcDate,
   positiveNumber,
@@ -17,6 +18,14 @@ describe('option values', () => {
     expect(seedRange('3..3')).toEqual([3, 3]);
     expect(commaList('a,,b')).toEqual(['a', 'b']);
     expect(commaList('')).toEqual([]);
+  });
+
+  it.each([
+    ['retention.ms=7d', '604800000'],
+    ['retention.ms=-1', '-1'],
+    ['retention.bytes=7m', '7m'],
+  ])('passes the config %s on as %s', (text, value) => {
+    expect(collectConfig(text)).toMatchObject([{ value }]);
   });
 
   it.each(['', '-1', '1.5', '0x10', '1e3', '8', 'seven'])('rejects "%s" as a whole number from 1 to 7', (text) => {

@@ -76,10 +76,11 @@ export function keyAndValue(text: string): readonly [key: string, value: string]
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** `KEY=` resets the config to its default. */
+/** `KEY=` resets the config to its default. A config in milliseconds also takes a duration, such as `7d`. */
 export function collectConfig(text: string, previous: readonly ConfigChange[] = []): ConfigChange[] {
   const [name, value] = keyAndValue(text);
-  return [...previous, { name, value: value === '' ? null : value }];
+  const durationMs = name.endsWith('.ms') ? durationOf(value) : undefined;
+  return [...previous, { name, value: value === '' ? null : `${durationMs ?? value}` }];
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };

@@ -288,7 +288,7 @@ export class KafkaClient {
       if (isLast) {
         const servers = bootstrap.map(addressOf).join(', ');
         const message = `No response to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`;
-        throw new Error(message, { cause });
+        throw new NoResponseError(message, { cause });
       }
       // Back off only after all bootstrap servers have been tried.
       if ((attempt + 1) % bootstrap.length === 0) await this.pause();
@@ -366,6 +366,9 @@ export function isFinalError(error: unknown): boolean {
 export function addressOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
+
+/** The retries of a request have used up the timeout. Its `cause` is the last failure, unless that was an error code. */
+export class NoResponseError extends Error {}
 
 export class UnsupportedApiError extends Error {
   override name = 'UnsupportedApiError';

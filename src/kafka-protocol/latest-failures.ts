@@ -23,7 +23,15 @@ export class LatestFailures<Failure extends ShareFailure = ShareFailure> {
   }
 }
 
-/** Numbers, ids and addresses differ from job to job, although the cause is the same. */
+/** As in HTTP and SMTP. Other numbers count only after a word that announces a code. */
+const STATUS = /^[1-5]\d\d\.?$/;
+const SHORT_NUMBER = /^\d{1,5}\.?$/;
+const BEFORE_CODE = /(?:code|status|errno)\W{1,3}$/i;
+
+/** Numbers, ids and addresses differ from job to job, although the cause is the same. A status code names a cause. */
 function patternOf(reason: string): string {
-  return reason.replace(/[\w.@+-]+/g, (word) => (/[\d@]/.test(word) ? '#' : word));
+  return reason.replace(/[\w.@+-]+/g, (word, at: number) => {
+    const isCode = STATUS.test(word) || (SHORT_NUMBER.test(word) && BEFORE_CODE.test(reason.slice(0, at)));
+    return /[\d@]/.test(word) && !isCode ? '#' : word;
+  });
 }

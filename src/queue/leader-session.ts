@@ -22,6 +22,7 @@ import type { Clients } from './clients.ts';
 import { LeaderLink } from './leader-link.ts';
 import { RENEWAL_MS_MAX, renewalIntervalMs } from './lock-times.ts';
 import type { Membership } from './membership.ts';
+import { outageError } from './outage-error.ts';
 import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
 
@@ -343,10 +344,7 @@ export class LeaderSession {
     if (this.isClosed) return;
     if (isFinalError(error)) this.#pausedUntilMs = this.#nowMs + REJECTED_PAUSE_MS;
     // Locks that are no leases end with the session, and their report has the cause.
-    if (this.givesLeases || !this.hasLocks)
-      this.#host.report(
-        new Error(`Fetching from ${this.#address} failed, and is retried. ${error.message}`, { cause: error }),
-      );
+    if (this.givesLeases || !this.hasLocks) this.#host.report(outageError(`fetch jobs from ${this.#address}`, error));
     this.#abandon(error);
   }
 

@@ -10,6 +10,7 @@ import { shareGroupHeartbeatApi } from '../kafka-protocol/messages/share-group-h
 import type { TimerHandle } from '../std/environment.ts';
 import { messageOf } from '../std/message-of.ts';
 import { sleep } from '../std/sleep.ts';
+import { outageError } from './outage-error.ts';
 import { hasCode } from './permissions.ts';
 
 const EPOCH = { join: 0, leave: -1 };
@@ -90,7 +91,7 @@ export class Membership {
       this.#heartbeat().catch((error: Error) => {
         if (this.#epoch === EPOCH.leave) return;
         this.#schedule(RETRY_MS);
-        this.#member.report(error);
+        this.#member.report(outageError(`report to group ${this.#member.groupId}`, error));
       }),
     );
   }

@@ -121,6 +121,7 @@ test('a letter without a copy is read from its source, and those that cannot be 
     ['bad 2', 'bad 2'],
     [],
   ]);
+  expect(groups('delete mailer.resent-dead-letters').stderr).toContain('finished jobs run twice');
 });
 
 test("doctor's advice explains dying jobs, and keeps further jobs from being deleted", async () => {
@@ -187,6 +188,11 @@ test('delayed jobs are produced only where they wait, are no lag, and are not gi
   expect(groups('list').stdout).toMatch(/LAG +SCHEDULED\nmailer .* 0 +2\n/);
   expect(groups('reset mailer --to latest').stdout).toContain('skip up to 2 scheduled jobs');
   expect(await planReset(client, 'mailer', { target: { kind: 'earliest' } })).toMatchObject({ scheduledSkipped: 0 });
+  expect(flotilla('topics trim emails --all --dry-run').stderr).toContain('include 2 scheduled jobs');
+  const lines = [{ value: 'fine' }, { value: 'odd', headers: { 'flotilla-run-at': 'tomorrow' } }];
+  expect(flotilla('produce emails --input json', lines.map((each) => JSON.stringify(each)).join('\n')).stderr).toMatch(
+    /Line 2: The header flotilla-run-at must be.*up to line 1 was written/s,
+  );
   await cluster.advanceTime('39d');
   expect(groups('delete mailer').stderr).toMatch(/even the finished ones.*include 1 scheduled job/s);
 });

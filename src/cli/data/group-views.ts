@@ -19,7 +19,7 @@ import { byName, nameOf, type TopicPartition } from '../../client/topic-partitio
 import type { ShareHold } from '../../kafka-protocol/messages/share-group-offsets.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
-import { type Column, print, show, style, table } from '../terminal.ts';
+import { type Column, hint, print, show, style, table } from '../terminal.ts';
 import { localTime } from './record-line.ts';
 
 /** A partition that is assigned, but has no committed offset, has only its name. */
@@ -144,6 +144,7 @@ async function showShareGroup(client: KafkaClient, group: DescribedGroup, option
   if (isPaused) print(`No job starts. To resume it: ${flotillaCommand('groups', 'resume', { operand: group.group })}`);
   if (settings !== undefined) printLimits(settings.limits, hold);
   if (positions.length > 0) print(`\n${shareTable(positions)}`);
+  if (positions.some(({ counts }) => counts?.delayed)) hint('DELAYED counts the failed jobs that are in backoff');
   if (failures.length > 0) print(`\n${table(FAILURES, failures)}`);
   if (group.members.length > 0) print(`\n${table(MEMBERS, group.members)}`);
   if (settings === undefined) return;

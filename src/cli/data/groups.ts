@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { committedOffsets } from '../../client/admin/group-positions.ts';
 import { type DescribedGroup, deleteGroup, describeGroup, listGroups } from '../../client/admin/groups.ts';
+import { isResendGroup } from '../../client/admin/resend-group.ts';
 import { scheduledIn, sharePositions } from '../../client/admin/share-offsets.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { measureLag } from '../../client/operations/measure-lag.ts';
@@ -67,6 +68,10 @@ function deleteGroups(client: KafkaClient, names: readonly string[], options: De
   return deleteEach(names, options, {
     contents: 'the committed offsets',
     async check(name) {
+      if (isResendGroup(name))
+        printError(
+          `Group ${name} records which dead letters groups resend has sent. Without it, the next run may send them again, so that finished jobs run twice.`,
+        );
       if ((await deletableGroup(client, name)).type !== 'share') return;
       if (!hasWarned) printError(SHARE_DELETION_WARNING);
       hasWarned = true;

@@ -11,6 +11,7 @@ import { counted } from '../../std/counted.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { hint, printError } from '../terminal.ts';
+import { checkRunAt } from './check-run-at.ts';
 import { failWith } from './fail-with.ts';
 import { ENCODING_ADVICE, type InputFormat, type InputRecord, inputRecords } from './input/input-records.ts';
 import { mapLines } from './input/map-lines.ts';
@@ -79,7 +80,8 @@ async function check({ client, producer, input, options, encode }: Job): Promise
       throw new Error(`The record is too large for ${topic}, which has max.message.bytes=${bytesMax}`);
   };
   const nowMs = Math.floor(client.clock.wallMs());
-  for await (const _ of mapLines(inputRecords(chunks, options, { nowMs: () => nowMs, onBlank() {} }), checkRecord));
+  const records = inputRecords(chunks, options, { nowMs: () => nowMs, onBlank() {} });
+  for await (const _ of mapLines(checkRunAt(client, topic, records), checkRecord));
 }
 
 async function write({ client, producer, input, options, encode }: Job, tally: ProduceTally): Promise<void> {
@@ -93,7 +95,7 @@ async function write({ client, producer, input, options, encode }: Job, tally: P
   });
   let blankLines = 0;
   let binaryLines = 0;
-  const batches = inputRecords(chunks, options, {
+  const parsed = inputRecords(chunks, options, {
     nowMs: () => Math.floor(client.clock.wallMs()),
     onBlank: () => blankLines++,
     onBinary(line) {
@@ -102,6 +104,7 @@ async function write({ client, producer, input, options, encode }: Job, tally: P
       printError(`flotilla: Line ${line} is not UTF-8 text, and is written unchanged. ${advice}`);
     },
   });
+  const batches = checkRunAt(client, topic, parsed);
   for await (const records of encode === undefined ? batches : mapLines(batches, encode)) {
     if (records.length === 0) continue;
     tally.sending(records);

@@ -36,7 +36,7 @@ export function addTopicCommands(program: Command): void {
     );
   command('create', "create a topic; omitted options use the cluster's defaults")
     .argument('<TOPIC>')
-    .option('--partitions <N>', 'number of partitions', wholeNumber(1))
+    .option('-p, --partitions <N>', 'number of partitions', wholeNumber(1))
     .option('--replication-factor <N>', 'number of replicas per partition', wholeNumber(1))
     .option('--config <KEY=VALUE>', 'topic config (repeatable)', collectConfig, [])
     .option('--if-not-exists', 'succeed if the topic already exists', false)
@@ -47,7 +47,7 @@ export function addTopicCommands(program: Command): void {
   command('alter', 'set topic configs (KEY= resets one), or add partitions')
     .argument('<TOPIC>')
     .addArgument(new Argument('[KEY=VALUE...]').argParser(collectConfig).default([], 'none'))
-    .option('--partitions <N>', 'new total number of partitions', wholeNumber(1))
+    .option('-p, --partitions <N>', 'new total number of partitions', wholeNumber(1))
     .action((name: string, configs: ConfigChange[], options: ConnectionOptions & { partitions?: number }) =>
       withClient(options, (client) => alter(client, name, configs, options.partitions)),
     );

@@ -1,6 +1,7 @@
 /** `flotilla topics trim`. It deletes up to the offsets that it showed, so records that arrive meanwhile are kept. */
 import { type Command, Option } from 'commander';
 import { visibleTopicConfigs } from '../../client/configs.ts';
+import { DELAYS } from '../../client/expect-delays.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
@@ -61,10 +62,12 @@ export function addTrimCommand(topics: Command): void {
 async function trim(client: KafkaClient, topic: string, options: TrimOptions): Promise<void> {
   const { dryRun, json } = options;
   const cuts = await plan(client, topic, options);
-  await checkConfigs(client, topic);
+  const configs = await visibleTopicConfigs(client, topic);
+  checkConfigs(topic, configs);
   const records = cuts.reduce((sum, { start, newStart }) => sum + newStart - start, 0);
   const what = `${counted(records, 'record')} of ${topic}`;
   if (!json) print(`${table(CUTS, cuts)}\n`);
+  if (configs.get(DELAYS)?.trim().toLowerCase() === 'true') await warnOfScheduled(client, topic, cuts);
   if (!dryRun && records > 0) {
     await confirmDeletion(what, options);
     await apply(client, topic, cuts);
@@ -91,12 +94,22 @@ async function plan(client: KafkaClient, topic: string, options: TrimOptions): P
   });
 }
 
-async function checkConfigs(client: KafkaClient, topic: string): Promise<void> {
-  const config = await visibleTopicConfigs(client, topic);
+function checkConfigs(topic: string, config: ReadonlyMap<string, string | null>): void {
   if (config.get('cleanup.policy')?.trim() === 'compact')
     throw new Error(`Topic ${topic} has cleanup.policy=compact. Trimming requires delete or compact,delete`);
   if (config.get('iceberg.enable') === 'true')
     printError('flotilla: The Iceberg table keeps its rows, and will lack deleted records that were not exported yet');
+}
+
+/** Records that cannot be read must not prevent the trim that removes them. */
+async function warnOfScheduled(client: KafkaClient, topic: string, cuts: readonly Cut[]): Promise<void> {
+  // Imported lazily, so that other commands do not load the codecs.
+  const { countScheduled } = await import('../../client/consumer/count-scheduled.ts');
+  const ranges = cuts.map(({ partition, start, newStart }) => ({ topic, partition, from: start, to: newStart }));
+  const { count, isComplete } = await countScheduled(client, ranges).catch(() => ({ count: 0, isComplete: false }));
+  const jobs = `${isComplete ? '' : 'at least '}${counted(count, 'scheduled job')}`;
+  if (count > 0) printError(`flotilla: These records include ${jobs}, which would never run`);
+  else if (!isComplete) printError('flotilla: These records may include scheduled jobs, which would never run');
 }
 
 async function apply(client: KafkaClient, topic: string, cuts: readonly Cut[]): Promise<void> {

@@ -9,6 +9,9 @@ import type { ViewContext } from './view.ts';
 /** The list carries the text of every subject, so a long one is read less often. */
 const AGE_MS_PER_SUBJECT = 10;
 
+/** Brokers write the dead letters, so such a topic is no example for a schema. */
+const DEAD_LETTER_PREFIX = 'dlq.';
+
 const answers = new WeakMap<ClusterWatch, LatestAnswer<SubjectSummary[]>>();
 
 export async function schemasView(context: ViewContext) {
@@ -21,7 +24,7 @@ export async function schemasView(context: ViewContext) {
   const subjects = isOff ? [] : (latest.answer ?? (await read()));
   return {
     isOff,
-    someTopic: [...look.topics.keys()][0] ?? 'orders',
+    someTopic: [...look.topics.keys()].find((name) => !name.startsWith(DEAD_LETTER_PREFIX)) ?? 'orders',
     subjects: subjects.map(({ subject: name, ...rest }) => {
       const topic = topicOfSubject(name);
       return { ...rest, name, topic: look.topics.has(topic) ? topic : undefined };

@@ -10,6 +10,7 @@ export interface SlowestReader {
   readonly group: string;
   readonly behindMs: number | undefined;
   readonly isStuck: boolean;
+  readonly isDying: boolean;
   readonly keepsUp: boolean;
   readonly hasMembers: boolean;
 }
@@ -45,16 +46,18 @@ export function topicFacts({ name, partitions }: Topic, { history, storage }: Cl
 /** The slowest group per topic or per partition, depending on `keyOf`. */
 export function slowestReaders({ groups }: History, keyOf: typeof nameOf): Map<string, SlowestReader> {
   const slowest = new Map<string, SlowestReader>();
-  const rank = ({ isStuck, keepsUp, hasMembers, behindMs = KEEPS_UP_MS }: SlowestReader): number => {
-    if (isStuck) return Number.POSITIVE_INFINITY;
+  const rank = ({ isStuck, isDying, keepsUp, hasMembers, behindMs = KEEPS_UP_MS }: SlowestReader): number => {
+    if (isStuck || isDying) return Number.POSITIVE_INFINITY;
     // A group that has read everything and left matters only if the topic has no other.
     return keepsUp && !hasMembers ? -1 : behindMs;
   };
   for (const [group, track] of groups) {
+    const dying = new Set(track.group.shares?.filter(({ isDying }) => isDying).map(nameOf));
     for (const position of track.positions) {
       const { behindMs, isStuck } = position;
-      const keepsUp = !isStuck && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS;
-      const reader = { group, behindMs, isStuck, keepsUp, hasMembers: track.group.isRunning };
+      const isDying = dying.has(nameOf(position));
+      const keepsUp = !isStuck && !isDying && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS;
+      const reader = { group, behindMs, isStuck, isDying, keepsUp, hasMembers: track.group.isRunning };
       const known = slowest.get(keyOf(position));
       if (known === undefined || rank(reader) > rank(known)) slowest.set(keyOf(position), reader);
     }

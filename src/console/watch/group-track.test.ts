@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { slowestReaders } from '../views/topics-view.ts';
 import { groupProblems } from './group-problems.ts';
 import { GroupTrack } from './group-track.ts';
 import type { Poll } from './poll.ts';
@@ -131,6 +132,8 @@ it('does not say that a share group keeps up while its jobs die', () => {
   const topics = new Map([['t', { partitions: [{ end: 9 }] }]]);
   track.see({ ...track.group, shares }, { atMs: START_MS + 10_000, topics } as never);
   expect([track.outlook(), groupProblems(track)]).toMatchObject([{ kind: 'dying' }, [{ level: 'act' }]]);
+  const readers = slowestReaders({ groups: new Map([['g', track]]) } as never, ({ topic }) => topic);
+  expect(readers.get('t')).toMatchObject({ isDying: true, keepsUp: false });
 });
 
 it.each([0, 2])('does not count the delay of old jobs as time behind, when %i have just become due', (lag) => {

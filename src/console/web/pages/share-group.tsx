@@ -19,7 +19,7 @@ type Row = Share['positions'][number];
 const COUNTS = [
   { name: 'waiting', title: 'Waiting', meaning: 'for a worker' },
   { name: 'running', title: 'Running', meaning: 'locked by a worker', list: 'running' },
-  { name: 'delayed', title: 'Delayed', meaning: 'until the next attempt', list: 'retrying' },
+  { name: 'delayed', title: 'In backoff', meaning: 'until the next attempt', list: 'retrying' },
   { name: 'archiving', title: 'Archiving', meaning: 'dead letter pending', isRare: true },
   { name: 'scheduled', title: 'Scheduled', meaning: 'not due yet', isRare: true, list: 'scheduled' },
   { name: 'accepted', title: 'Accepted', meaning: 'so far' },

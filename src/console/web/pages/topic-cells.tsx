@@ -14,10 +14,10 @@ export function readersCell({ reader }: { readonly reader: SlowestReader | undef
   return (
     <span class="gauge">
       <Name text={reader.group} />
-      {reader.isStuck ? (
+      {reader.isStuck || reader.isDying ? (
         <span class="act-t">
           <Mark level="act" />
-          stuck
+          {reader.isStuck ? 'stuck' : 'jobs are dying'}
         </span>
       ) : (
         behind(reader.behindMs)
