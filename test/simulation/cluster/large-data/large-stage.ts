@@ -127,8 +127,8 @@ export class LargeStage {
     return machine instanceof PartitionStateMachine ? machine : undefined;
   }
 
-  leaderOf(topic: string): SimulatedNode | undefined {
-    return this.nodes.find((node) => this.groupOn(node, topic)?.isReady === true);
+  leaderOf(topic: string, partition = 0): SimulatedNode | undefined {
+    return this.nodes.find((node) => this.groupOn(node, topic, partition)?.isReady === true);
   }
 
   async restart(node: SimulatedNode): Promise<void> {

@@ -42,12 +42,23 @@ async function fill(stage: LargeStage, partition: number): Promise<void> {
     await stage.append(TOPIC, partition, [{ value: 'x'.repeat(stage.random.between(1_000, 2_500)) }]);
 }
 
-/** Each Fetch asks for all partitions that have not ended. A slow consumer outwaits the cache between two of them. */
-async function replay(stage: LargeStage, { port }: SimulatedNode, share: readonly number[]): Promise<void> {
+/**
+ * Each Fetch asks for all of a broker's partitions that have not ended. A slow consumer outwaits the cache between two of
+ * them. It follows the partitions that the controller moves meanwhile.
+ */
+async function replay(stage: LargeStage, first: SimulatedNode, share: readonly number[]): Promise<void> {
   const positions = new Map(share.map((partition) => [partition, 0]));
-  const connection = (await stage.newClient().connect(port))!;
+  const client = stage.newClient();
+  let node = first;
+  let connection = (await client.connect(node.port))!;
   const handlingMs = stage.random.pick([0, 0, 1_000]);
   const poll = async (): Promise<boolean> => {
+    const leaders = [...positions.keys()].flatMap((partition) => stage.leaderOf(TOPIC, partition) ?? []);
+    if (leaders.length > 0 && !leaders.includes(node)) {
+      connection.close();
+      node = leaders[0]!;
+      connection = (await client.connect(node.port))!;
+    }
     const partitions = [...positions].map(([partition, fetchOffset]) => ({
       partition,
       fetchOffset,
