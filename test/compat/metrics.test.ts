@@ -339,6 +339,8 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   // test/compat/share-groups.test.ts
   'share_sessions',
   'share_group_schedule_mismatches_total',
+  // test/compat/schedules.test.ts
+  'schedule_ticks_total',
   // test/compat/schema-registry.test.ts
   'schema_registry_schemas',
   'schema_registry_bytes',

@@ -1,3 +1,5 @@
+import type { LedSchedules } from '../../src/modules/schedules/led-schedules.ts';
+import { schedulesHandler } from '../../src/modules/schedules/schedules-handler.ts';
 import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinator.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
@@ -43,6 +45,8 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   });
   for (const handler of shareHandlers({ ...broker.services, shares, sessions })) handlers.add(handler);
   handlers.add(jobsHandler({ ...broker.services, shares, marker: new LetterMarker(broker.services.clock, () => []) }));
+  // The fake broker's logs are no partitions, so no request gets as far as the schedules.
+  handlers.add(schedulesHandler({ ...broker.services, schedules: {} as LedSchedules }));
   return handlers;
 }
 
