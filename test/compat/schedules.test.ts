@@ -1,0 +1,79 @@
+/** Schedules in the command line, the metrics, doctor and the authorizer. The simulation has the faults. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { withClient } from '../../src/cli/connection-options.ts';
+import { OPERATION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
+import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
+import { openQueue } from '../../src/queue/queue.ts';
+import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
+import { until } from '../support/until.ts';
+
+let cluster: InspectedCluster;
+
+beforeAll(async () => {
+  cluster = await InspectedCluster.start(1, {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': true,
+  });
+});
+afterAll(() => cluster.close());
+
+async function open(topic: string) {
+  const queue = await openQueue({ brokers: cluster.bootstrap, topic });
+  onTestFinished(queue.close);
+  return queue;
+}
+
+const flotilla = async (...words: string[]) => (await runFlotilla(cluster, ...words)).output;
+
+test('an operator sees schedules and their ticks, and deletes them', async () => {
+  const queue = await open('reports');
+  await queue.setSchedule({ id: 'often', everyMs: 1000 });
+  await queue.setSchedule({ id: 'night\u001b[2J', cron: '0 30 2 1 1 * 2200', timeZone: 'Europe/Berlin' });
+  const ticks = async () => [...(await cluster.metric(1, 'schedule_ticks_total')).values()];
+  await until(async () => (await ticks())[1]! > 0);
+  expect((await ticks())[0]).toBe(1);
+
+  const listed = await flotilla('schedules', 'list', 'reports');
+  expect(listed).toMatch(/0 30 2 1 1 \* 2200 \(Europe\/Berlin\) +2200-01-01T01:30:00.000Z +-\n/);
+  expect(listed).toMatch(/often +every 1 s .* offset 0, not started/);
+  expect(listed).not.toContain('\u001b');
+  await expect(flotilla('schedules', 'delete', 'reports', 'often', 'oftn', '--yes')).rejects.toThrow(
+    'no schedule oftn',
+  );
+  await flotilla('schedules', 'delete', 'reports', 'often', '--yes');
+  expect(await flotillaJson(cluster, 'schedules', 'list', 'reports')).toMatchObject([
+    { everyMs: null, lastOffset: null },
+  ]);
+});
+
+test('a topic rejects schedules beyond its limit, keeps the others, and doctor says so', async () => {
+  const queue = await open('crowded');
+  const set = (at: number) => queue.setSchedule({ id: `${at}`, cron: '@yearly', value: Buffer.alloc(65_000) });
+  await Promise.all(Array.from({ length: 64 }, (_, at) => set(at)));
+  await expect(set(64)).rejects.toThrow('Remove some, or use another topic');
+  await set(0);
+  expect(await queue.schedules()).toHaveLength(64);
+  expect(await flotilla('doctor', '--json')).toContain('schedules-at-limit');
+  await queue.removeSchedule('0');
+  await set(64);
+});
+
+test('listing schedules needs Read or Write, and changing them needs Write', async () => {
+  const queue = await open('guarded');
+  const schedule = { id: 'a', cron: '@daily' };
+  const allow = (operation: number) =>
+    withClient({ bootstrapServer: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }], timeout: 30 }, (client) => {
+      const resource = { resourceType: RESOURCE_TYPE.topic, resourceName: 'guarded', resourcePatternType: 3 };
+      const creations = [{ ...resource, principal: 'User:ANONYMOUS', host: '*', operation, permissionType: 3 }];
+      return client.ask({ api: createAclsApi, body: { creations } });
+    });
+  await allow(OPERATION.describe);
+  await expect(queue.schedules()).rejects.toThrow('needs the permission Write on topic guarded');
+  await allow(OPERATION.read);
+  expect(await queue.schedules()).toEqual([]);
+  await expect(queue.setSchedule(schedule)).rejects.toThrow('needs the permission Write on topic guarded');
+  await expect(queue.removeSchedule('a')).rejects.toThrow('needs the permission Write on topic guarded');
+  await allow(OPERATION.write);
+  expect(await queue.setSchedule(schedule)).toMatchObject({ ...schedule, timeZone: 'UTC' });
+});
