@@ -1,0 +1,218 @@
+/** Single jobs in the command line and its client. */
+
+import { execFile } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { expect, onTestFinished, test } from 'vitest';
+import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { sharePositions } from '../../src/client/admin/share-offsets.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
+import { copyOnce } from '../../src/client/operations/dead-letters/copy-letter.ts';
+import { readWhole } from '../../src/client/operations/dead-letters/read-letters.ts';
+import { resendDeadLetters } from '../../src/client/operations/dead-letters/resend.ts';
+import { askJobs, openJobGroup } from '../../src/client/operations/jobs/ask-jobs.ts';
+import type { Selection } from '../../src/client/operations/jobs/dead-jobs.ts';
+import { describeJob } from '../../src/client/operations/jobs/describe-job.ts';
+import { handleDeadJobs } from '../../src/client/operations/jobs/handle-dead-jobs.ts';
+import type { Place, StateWithList } from '../../src/client/operations/jobs/job.ts';
+import { listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
+import { deleteRecords } from '../../src/client/topics.ts';
+import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
+import type { Handler } from '../../src/queue/queue.d.cts';
+import { openQueue, RejectJobError, RetryJobError } from '../../src/queue/queue.ts';
+import { builtFile } from '../support/build.ts';
+import { startMailer } from '../support/queue-workers.ts';
+import { clusterForTest, valuesIn } from '../support/testing-package.ts';
+
+const DLQ = 'dlq.mailer';
+const EMAILS = { topic: 'emails', partition: 0 };
+const { signal } = new AbortController();
+
+async function queueWith(handler: Handler, options: Parameters<typeof clusterForTest>[0] = {}, partitions = 1) {
+  const cluster = await clusterForTest({ brokers: 1, ...options });
+  const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrapServers), timeout: 60 });
+  onTestFinished(() => client.close());
+  const queue = await openQueue({ brokers: cluster.brokers, topic: 'emails', partitions });
+  onTestFinished(() => queue.close());
+  const worker = await startMailer(cluster, { concurrency: 10 }, handler);
+  const group = () => openJobGroup(client, 'mailer');
+  const list = async (state: StateWithList, limit = 100, from?: Place) =>
+    listJobs(client, await group(), { state, limit, from, signal });
+  return {
+    cluster,
+    client,
+    queue,
+    worker,
+    list,
+    dead: async () => (await list('dead')).jobs.map(({ offset }) => offset),
+    finish: (lag = 0) => cluster.waitForLag('mailer', lag, { timeout: '60s' }),
+    describe: async (offset: number) => describeJob(client, await group(), { ...EMAILS, offset }, signal),
+    handle: async (how: 'retried' | 'discarded', selection: Selection = {}) =>
+      handleDeadJobs(client, await group(), { how, selection, isDryRun: false, signal }),
+    resend: () => resendDeadLetters(client, 'mailer', { isDryRun: false, signal }),
+    flotilla: (words: string) =>
+      new Promise<string>((resolve) =>
+        execFile(builtFile('flotilla.cjs'), [...words.split(' '), '-b', cluster.bootstrapServers], (error, out, err) =>
+          resolve(`${out}${err}exit ${error?.code ?? 0}`),
+        ),
+      ),
+  };
+}
+
+/** Rejects each job with its value as the reason, until `isDown` is false. */
+function outage() {
+  const server = { isDown: true, sent: [] as string[] };
+  const handler: Handler = ({ value, attempt }) => {
+    if (server.isDown) throw new RejectJobError(`${value}`);
+    server.sent.push(`${value} ${attempt}`);
+  };
+  return { server, handler };
+}
+
+const jobs = (...values: readonly string[]) => values.map((value, at) => ({ key: `key ${at % 2}`, value }));
+
+test('each state of a job is told apart, and its texts stay text', async () => {
+  const slow = new EventEmitter();
+  const { queue, list, describe, flotilla, finish } = await queueWith(async ({ value }) => {
+    if (`${value}` === 'dead') throw new RejectJobError('No\u001b[2J\nmailbox');
+    if (`${value}` === 'later') throw new RetryJobError('Rate limit', { delayMs: 3_600_000 });
+    if (`${value}` === 'slow') await once(slow, 'end');
+  });
+  onTestFinished(() => void slow.emit('end'));
+  const runAt = new Date(Date.now() + 86_400_000);
+  await queue.add([...jobs('good', 'dead', 'later', 'slow'), { id: 'digest', value: 'tomorrow', runAt }]);
+  await finish(2);
+  await expect.poll(async () => (await list('retrying')).jobs).toHaveLength(1);
+  expect(await Promise.all([0, 1, 2, 3, 4].map(describe))).toMatchObject([
+    { state: 'finished', mayBeDead: false },
+    { state: 'dead', attempts: 1, letter: { topic: DLQ, offset: 0 } },
+    { state: 'retrying', attempts: 1, reason: expect.stringContaining('Rate limit'), nextMs: expect.closeTo(Date.now() + 3_600_000, -6) },
+    { state: 'running', attempts: 1, memberId: expect.any(String) },
+    { state: 'scheduled', attempts: 0, nextMs: runAt.getTime() },
+  ]);
+  await expect(describe(5)).rejects.toThrow('emails-0 ends before offset 5');
+  expect((await list('running')).jobs).toMatchObject([{ offset: 3 }]);
+  const [dead, shown, scheduled] = await Promise.all(
+    ['list mailer --state dead', 'show mailer 1', 'list mailer --state scheduled --json'].map((words) =>
+      flotilla(`jobs ${words}`),
+    ),
+  );
+  expect(dead).toMatch(/REASON\nemails-0@1 +key 1 +1 .*No\\x1b\[2J\\nmailbox\nexit 0/);
+  expect(shown).toMatch(/dead in group mailer.*No\\x1b\[2J\\nmailbox.*Value +dead\n.*retry mailer emails-0@1 /s);
+  expect(JSON.parse(scheduled!.split('\n')[0]!)).toMatchObject({ jobs: [{ offset: 4, id: 'digest' }], next: null });
+});
+
+test('the pages of a list have each job once, across partitions', async () => {
+  const { queue, list, finish } = await queueWith(outage().handler, {}, 2);
+  await queue.add(Array.from({ length: 14 }, (_, at) => ({ key: `${at}`, value: 'mail', delayMs: (at % 2) * 3_600_000 })));
+  await finish();
+  for (const state of ['dead', 'scheduled'] as const) {
+    const pages = [await list(state, 3)];
+    while (pages.at(-1)!.next !== null) pages.push(await list(state, 3, pages.at(-1)!.next!));
+    expect(pages.map((page) => page.jobs.length)).toEqual([3, 3, 1]);
+    expect(pages.flatMap((page) => page.jobs)).toEqual((await list(state)).jobs);
+  }
+});
+
+test('dead jobs are chosen by offset, key or reason, and neither a retry nor a resend repeats the other', async () => {
+  const { server, handler } = outage();
+  const { cluster, client, queue, dead, describe, handle, resend, flotilla, finish } = await queueWith(handler);
+  await queue.add(jobs('503 a', '503 b', '401 c', '401 d', '401 e', '404 f'));
+  await finish();
+  server.isDown = false;
+  expect(await flotilla('jobs retry mailer --reason 503')).toMatch(/@0 .*@1 .*would retry 2 dead jobs/s);
+  expect(await flotilla('jobs retry mailer 3 9 --execute')).toMatch(/Retried 1 dead job.*@9 is not among.*exit 1/s);
+  await Promise.all([handle('retried', { reason: '503' }), handle('retried', { reason: '503' })]);
+  expect(await handle('discarded', { key: 'key 0' })).toMatchObject({ jobs: 2, handledBefore: 1 });
+  expect([await dead(), await sharePositions(client, 'mailer')]).toMatchObject([[5], [{ openDead: 1 }]]);
+  expect(await resend()).toMatchObject({ records: 1, handled: 5 });
+  expect(await handle('retried')).toMatchObject({ jobs: 0, rejected: 0 });
+  await finish();
+  expect(server.sent.sort()).toEqual(['401 d 1', '404 f 1', '503 a 1', '503 b 1']);
+  expect(await valuesIn(cluster, 'emails')).toHaveLength(7);
+  expect(await Promise.all([0, 2, 5].map(describe))).toMatchObject([
+    { state: 'finished', round: 1 },
+    { state: 'discarded', round: 0 },
+    { state: 'resent' },
+  ]);
+});
+
+test('a job that dies again is a new dead job, and a letter is checked against its record', async () => {
+  const { cluster, client, queue, list, dead, handle, resend, finish } = await queueWith(outage().handler);
+  await queue.add(jobs('a', 'b'));
+  await finish();
+  const first = { jobs: [{ ...EMAILS, offset: 1, round: 0 }] };
+  await handle('retried', first);
+  await finish();
+  expect(await handle('retried', first)).toMatchObject({ jobs: 0, handledBefore: 1 });
+  expect((await list('dead')).jobs).toMatchObject([{ offset: 0 }, { offset: 1, round: 1 }]);
+  const letters = await cluster.records(DLQ);
+  expect(letters.map(({ headers }) => headers[DEAD_LETTER_HEADER.round])).toEqual([undefined, undefined, '1']);
+
+  await cluster.produce(DLQ, [letters[0]!, { ...letters[2]!, value: 'forged' }]);
+  await deleteRecords(client, [{ ...EMAILS, offset: 1 }]);
+  expect(await dead()).toEqual([0, 1, 1]);
+  expect((await handle('retried')).problems).toEqual([
+    expect.stringMatching(/@0 is gone.*groups resend/),
+    expect.stringMatching(/@1 is another record/),
+  ]);
+  await finish();
+  expect(await resend()).toMatchObject({ records: 3, handled: 2, duplicates: 1 });
+});
+
+test('an interrupted resend loses nothing, and a single copy is not sent again', async () => {
+  const { cluster, client, queue, worker, list, handle, resend, finish } = await queueWith(outage().handler);
+  await queue.add(jobs('a', 'b', 'c'));
+  await finish();
+  await worker.stop();
+  const from = { topic: DLQ, partition: 0 };
+  const copy = async (offset: number) => {
+    for await (const { records } of readWhole(client, { ...from, from: offset, to: offset + 1 }))
+      await copyOnce(client, { record: records[0]!, from, toTopic: 'emails' }, async () => undefined);
+  };
+  await copy(0);
+  await expect(copy(0)).rejects.toThrow('has been sent again already');
+  await handle('retried', { key: 'key 1' });
+  await expect(copy(1)).rejects.toThrow('has been retried already');
+  await cluster.fail({ api: 'Produce', topic: 'emails' }, 'TOPIC_AUTHORIZATION_FAILED');
+  await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
+  expect(await list('dead')).toMatchObject({ jobs: [], problems: [expect.stringContaining('groups resend mailer')] });
+  await resend();
+  await expect(copy(2)).rejects.toThrow('has been sent again already');
+  expect(await valuesIn(cluster, 'emails')).toEqual(['a', 'b', 'c', 'c']);
+});
+
+test('retries leave room for new jobs, and marks are forgotten after their letters', async () => {
+  const properties = { 'group.share.partition.max.waiting.records': 4 };
+  const { cluster, client, queue, worker, dead, describe, handle, finish } = await queueWith(outage().handler, { properties });
+  await queue.add(jobs('a', 'b', 'c'));
+  await finish();
+  await handle('discarded', { jobs: [{ ...EMAILS, offset: 0 }] });
+  await alterConfigs(client, { kind: 'topic', name: DLQ }, [{ name: 'retention.ms', value: '-1' }]);
+  await cluster.advanceTime('2h');
+  await queue.add(jobs('d', 'e', 'f'));
+  await finish();
+  await worker.stop();
+  await deleteRecords(client, [{ topic: DLQ, partition: 0, offset: 3 }]);
+  expect(await describe(0)).toMatchObject({ state: 'discarded' });
+  expect(await handle('retried')).toMatchObject({ jobs: 2, problems: [expect.stringContaining('too many unfinished')] });
+  expect([await describe(0), await dead()]).toMatchObject([{ state: 'finished' }, [5]]);
+  // The letters of retried jobs are their last copies now.
+  await deleteRecords(client, [{ ...EMAILS, offset: 6 }]);
+  expect(await dead()).toEqual([3, 4, 5]);
+});
+
+test('malformed requests are rejected with the name of the field', async () => {
+  const { client, flotilla } = await queueWith(() => undefined);
+  const letter = { offset: 0, round: 0, timestamp: 0, checksum: -1 };
+  for (const [request, message] of [
+    [{ action: 'list', state: 'running', limit: 501 }, 'Limit must be'],
+    [{ action: 'list', state: 'dead', limit: 1 }, 'State must be'],
+    [{ action: 'describe', offset: -1 }, 'Offset'],
+    [{ action: 'mark', how: 'retried', letters: [letter, letter] }, 'must ascend'],
+    [{ action: 'mark', how: 'lost', letters: [letter] }, 'How must be'],
+    [{ action: 'check', letters: [{ ...letter, round: -1 }] }, 'a round from 0'],
+  ] as const)
+    await expect(askJobs(client, EMAILS, { groupId: 'mailer', ...request })).rejects.toThrow(message);
+  const [unchosen, hint] = await Promise.all([flotilla('jobs discard mailer --execute'), flotilla('queues')]);
+  expect([unchosen, hint]).toEqual([expect.stringContaining('or with --all'), expect.stringContaining('flotilla jobs')]);
+});
