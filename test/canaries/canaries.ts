@@ -9,6 +9,7 @@ import { CARELESS_CANARIES } from './careless-canaries.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { CONFIG_CANARIES } from './config-canaries.ts';
 import { CONNECTION_CANARIES } from './connection-canaries.ts';
+import { DEAD_JOB_CANARIES } from './dead-job-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
@@ -1835,6 +1836,7 @@ export const CANARIES: readonly Canary[] = [
   ...CONFIG_CANARIES,
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
+  ...DEAD_JOB_CANARIES,
   ...JOB_ID_CANARIES,
   ...LEASE_CANARIES,
   ...CONNECTION_CANARIES,

@@ -85,7 +85,12 @@ test('each state of a job is told apart, and its texts stay text', async () => {
   expect(await Promise.all([0, 1, 2, 3, 4].map(describe))).toMatchObject([
     { state: 'finished', mayBeDead: false },
     { state: 'dead', attempts: 1, letter: { topic: DLQ, offset: 0 } },
-    { state: 'retrying', attempts: 1, reason: expect.stringContaining('Rate limit'), nextMs: expect.closeTo(Date.now() + 3_600_000, -6) },
+    {
+      state: 'retrying',
+      attempts: 1,
+      reason: expect.stringContaining('Rate limit'),
+      nextMs: expect.closeTo(Date.now() + 3_600_000, -6),
+    },
     { state: 'running', attempts: 1, memberId: expect.any(String) },
     { state: 'scheduled', attempts: 0, nextMs: runAt.getTime() },
   ]);
@@ -103,7 +108,9 @@ test('each state of a job is told apart, and its texts stay text', async () => {
 
 test('the pages of a list have each job once, across partitions', async () => {
   const { queue, list, finish } = await queueWith(outage().handler, {}, 2);
-  await queue.add(Array.from({ length: 14 }, (_, at) => ({ key: `${at}`, value: 'mail', delayMs: (at % 2) * 3_600_000 })));
+  await queue.add(
+    Array.from({ length: 14 }, (_, at) => ({ key: `${at}`, value: 'mail', delayMs: (at % 2) * 3_600_000 })),
+  );
   await finish();
   for (const state of ['dead', 'scheduled'] as const) {
     const pages = [await list(state, 3)];
@@ -183,7 +190,9 @@ test('an interrupted resend loses nothing, and a single copy is not sent again',
 
 test('retries leave room for new jobs, and marks are forgotten after their letters', async () => {
   const properties = { 'group.share.partition.max.waiting.records': 4 };
-  const { cluster, client, queue, worker, dead, describe, handle, finish } = await queueWith(outage().handler, { properties });
+  const { cluster, client, queue, worker, dead, describe, handle, finish } = await queueWith(outage().handler, {
+    properties,
+  });
   await queue.add(jobs('a', 'b', 'c'));
   await finish();
   await handle('discarded', { jobs: [{ ...EMAILS, offset: 0 }] });
@@ -194,7 +203,10 @@ test('retries leave room for new jobs, and marks are forgotten after their lette
   await worker.stop();
   await deleteRecords(client, [{ topic: DLQ, partition: 0, offset: 3 }]);
   expect(await describe(0)).toMatchObject({ state: 'discarded' });
-  expect(await handle('retried')).toMatchObject({ jobs: 2, problems: [expect.stringContaining('too many unfinished')] });
+  expect(await handle('retried')).toMatchObject({
+    jobs: 2,
+    problems: [expect.stringContaining('too many unfinished')],
+  });
   expect([await describe(0), await dead()]).toMatchObject([{ state: 'finished' }, [5]]);
   // The letters of retried jobs are their last copies now.
   await deleteRecords(client, [{ ...EMAILS, offset: 6 }]);
@@ -214,5 +226,8 @@ test('malformed requests are rejected with the name of the field', async () => {
   ] as const)
     await expect(askJobs(client, EMAILS, { groupId: 'mailer', ...request })).rejects.toThrow(message);
   const [unchosen, hint] = await Promise.all([flotilla('jobs discard mailer --execute'), flotilla('queues')]);
-  expect([unchosen, hint]).toEqual([expect.stringContaining('or with --all'), expect.stringContaining('flotilla jobs')]);
+  expect([unchosen, hint]).toEqual([
+    expect.stringContaining('or with --all'),
+    expect.stringContaining('flotilla jobs'),
+  ]);
 });

@@ -21,6 +21,7 @@ export const FEATURES = {
   worker: ({ queues }) => queues?.hasWorker === true,
   delays: ({ queues }) => queues?.delays !== undefined,
   jobIds: ({ queues }) => queues?.delays?.idsSeed !== undefined,
+  operator: ({ queues }) => queues?.hasOperator === true && queues.rules.deadLetters !== 'none',
   keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,

@@ -43,8 +43,9 @@ export function isRetrying({ outcome, deliveries, details }: LastAttempt): boole
 /** Undefined if the job is due, or the topic ignores its time. */
 export function dueMsIfAhead(share: SharePartition, offset: number, runAtMs: number | undefined): number | undefined {
   if (runAtMs === undefined || !share.scheduler?.mode.hasDelays) return undefined;
-  const dueMs = share.host.dueMsOf({ offset, runAtMs });
-  return dueMs > share.host.stampMs() ? dueMs : undefined;
+  const { dueMsOf, jobClockMs, stampMs } = share.host;
+  const dueMs = dueMsOf({ offset, runAtMs });
+  return dueMs > (Number.isFinite(jobClockMs()) ? jobClockMs() : stampMs()) ? dueMs : undefined;
 }
 
 function retryMs({ configs, dueMsOf }: ShareHost, { deliveries, details, atMs }: LastAttempt, offset: number): number {

@@ -2,6 +2,7 @@
 import { spanOf } from '../../../../src/broker/partition/shares/offset-ranges.ts';
 import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/settlement.ts';
 import type { ShareState } from '../../../../src/broker/partition/shares/share-state.ts';
+import type { Handling } from '../../../../src/kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../../src/kafka-protocol/records.ts';
 import { KeyedHistory } from '../combined/keyed-history.ts';
 import { type BrokerClocks, DAY_MS } from './broker-clocks.ts';
@@ -39,9 +40,13 @@ export class JobLedger {
   readonly #settled = new Map<number, Settlement & Moment>();
   /** `offset type` for each acknowledgement that a member has sent. */
   readonly #sent = new Set<string>();
-  /** `offset attempt term` */
+  /** `offset attempt term retriedAt` */
   readonly #locks = new Set<string>();
   readonly #letters = new Set<number>();
+  /** How many letters of each job have been marked. */
+  readonly #rounds = new Map<number, number>();
+  /** The index of the entry that has last retried each job. Reports from before it are about an earlier round. */
+  readonly #retriedAt = new Map<number, number>();
 
   constructor(rules: () => QueueRules, clocks: BrokerClocks) {
     this.#clocks = clocks;
@@ -97,8 +102,27 @@ export class JobLedger {
     return outcome === expected ? undefined : `is ${outcome} after ${deliveries} of ${attempts} attempts`;
   }
 
-  addLetter(offset: number, letter: LogRecord): string | undefined {
+  /** A retried job is new again. The deletion of its record takes the mark back, which this does not follow. */
+  mark(offset: number, round: number, how: Handling): string | undefined {
     const outcome = this.#settled.get(offset)?.outcome;
+    if (how === 'copied' || (offset < this.log.start && how !== 'retried')) return undefined;
+    if (round !== (this.#rounds.get(offset) ?? 0)) return `is ${how}, but its letter of round ${round} is not open`;
+    if (outcome !== 'archived') return `is ${how} while it is ${outcome ?? 'new'}`;
+    this.#rounds.set(offset, round + 1);
+    if (how !== 'retried') return undefined;
+    this.#retriedAt.set(offset, this.position.index);
+    this.#settled.delete(offset);
+    this.#letters.delete(offset);
+    this.#startOffset = Math.min(this.#startOffset ?? offset, offset);
+    return offset < this.log.start ? 'is retried after it was deleted' : undefined;
+  }
+
+  addLetter(offset: number, letter: LogRecord, round: number): string | undefined {
+    const outcome = this.#settled.get(offset)?.outcome;
+    const rounds = this.#rounds.get(offset) ?? 0;
+    // A write that has timed out can arrive late.
+    if (round < rounds) return undefined;
+    if (round > rounds) return `gets a dead letter of round ${round} after ${rounds} marks`;
     this.#letters.add(offset);
     if (outcome !== 'archived' && !DEAD.includes(outcome)) return `gets a dead letter, but is ${outcome ?? 'new'}`;
     const mayBeEmpty = this.#rules().deadLetters !== 'copies' || offset < this.log.start || this.#mayLack(offset);
@@ -109,10 +133,12 @@ export class JobLedger {
   /** `asked` is where the log was when the member sent its fetch. */
   deliver({ offset, attempt, record }: Job, asked: Position): string | undefined {
     const last = this.#settled.get(offset);
+    const retriedAt = this.#retriedAt.get(offset) ?? 0;
+    if (asked.index < retriedAt) return undefined;
     if (last !== undefined && last.index <= asked.index && [...FINISHED, ...DEAD].includes(last.outcome))
       return `is delivered after it was ${last.outcome}`;
     if (asked.term === this.position.term) {
-      const lock = `${offset} ${attempt} ${asked.term}`;
+      const lock = `${offset} ${attempt} ${asked.term} ${retriedAt}`;
       const isEarly = !FINISHED.includes(last?.outcome) && attempt > (last?.deliveries ?? 0) + 1;
       if (this.#locks.has(lock) || isEarly) return `has two lock holders in term ${asked.term}`;
       this.#locks.add(lock);
@@ -138,7 +164,8 @@ export class JobLedger {
     if (type === 'release' || type === 'renew') return undefined;
     // The broker passes over deleted records, even those that still wait for their dead letters.
     if (offset < this.log.start || this.#isFinished(offset)) return undefined;
-    const isStored = type === 'reject' && this.#settled.get(offset)?.outcome === 'rejected';
+    const isStored =
+      type === 'reject' && (this.#settled.get(offset)?.outcome === 'rejected' || this.#retriedAt.has(offset));
     return isStored ? undefined : `has a successful ${type} that no replica has applied`;
   }
 
@@ -146,14 +173,17 @@ export class JobLedger {
   expire(offset: number): string | undefined {
     const runAtMs = this.timetable.runAtMs.get(offset);
     if (runAtMs === undefined || !this.history.has(offset, true)) return undefined;
-    const keptMs = this.isOwed(offset) ? DUE_KEPT_MS : 0;
+    // The deletion may have been proposed before the retry.
+    const keptMs = this.isOwed(offset) && !this.#retriedAt.has(offset) ? DUE_KEPT_MS : 0;
     return this.#clocks.latestMs < runAtMs + keptMs ? 'is a delayed job that retention deletes too soon' : undefined;
   }
 
-  /** An unfinished delayed job that a copy of the group's state would never deliver. */
+  /** An unfinished delayed job that a copy of the group's state would never deliver. A retried one may still be dead there. */
   lostIn(state: ShareState, logStartOffset: number): number | undefined {
-    for (const offset of this.timetable.runAtMs.keys())
-      if (offset >= logStartOffset && this.isOwed(offset) && !this.#isOwedIn(state, offset)) return offset;
+    for (const offset of this.timetable.runAtMs.keys()) {
+      if (offset < logStartOffset || !this.isOwed(offset) || this.#isOwedIn(state, offset)) continue;
+      if (state.marks.roundOf(offset) >= (this.#rounds.get(offset) ?? 0)) return offset;
+    }
     return undefined;
   }
 
@@ -162,6 +192,7 @@ export class JobLedger {
     let latest: (Settlement & Moment) | undefined;
     for (const [from, each] of this.#settled) {
       if (from < logStartOffset || this.#isOwedIn(state, from)) continue;
+      if (this.#retriedAt.has(from) && state.marks.roundOf(from) < this.#rounds.get(from)!) continue;
       if (['accepted', 'archived'].includes(each.outcome) && each.index > (latest?.index ?? 0)) latest = each;
     }
     return latest;
@@ -180,7 +211,9 @@ export class JobLedger {
       const outcome = this.#settled.get(other)?.outcome;
       if (outcome === 'leased') return `starts while offset ${other} of its key runs`;
       if (!this.isOwed(other) || DEAD.includes(outcome)) continue;
-      const isAhead = outcome !== undefined || (isFirstLease && this.timetable.mustPrecede(other, offset));
+      // A retried job takes its place only once the leader has read its key.
+      const mustPrecede = isFirstLease && !this.#retriedAt.has(other) && this.timetable.mustPrecede(other, offset);
+      const isAhead = outcome !== undefined || mustPrecede;
       if (isAhead && !this.#mayLack(other)) return `starts before offset ${other} of its key has ended`;
     }
     return undefined;

@@ -45,7 +45,8 @@ export class QueueOracle {
   constructor(options: QueueOracleOptions) {
     this.#options = options;
     this.rules = options.rules;
-    for (const name of [...OUTCOMES, 'letters', 'points', 'deferred', 'promoted']) this.coverage[`queues.${name}`] = 0;
+    for (const name of [...OUTCOMES, 'letters', 'points', 'deferred', 'promoted', 'marks'])
+      this.coverage[`queues.${name}`] = 0;
   }
 
   /** To be called for every replica that a broker opens. */
@@ -90,11 +91,13 @@ export class QueueOracle {
     }
     for (const letter of readRecords(RecordBatch.at(bytes)!)) {
       const header = (field: keyof typeof DEAD_LETTER_HEADER): string =>
-        `${Buffer.from(letter.headers.find(({ key }) => key === DEAD_LETTER_HEADER[field])!.value!)}`;
+        `${Buffer.from(letter.headers.find(({ key }) => key === DEAD_LETTER_HEADER[field])?.value ?? [])}`;
       // A restored copy of a topic writes the letters that were due at its recovery point.
       if (header('topic').startsWith('copy-')) continue;
       const offset = Number(header('offset'));
-      this.check(`${header('topic')}-${header('partition')}`, offset, (ledger) => ledger.addLetter(offset, letter));
+      this.check(`${header('topic')}-${header('partition')}`, offset, (ledger) =>
+        ledger.addLetter(offset, letter, Number(header('round'))),
+      );
       this.coverage['queues.letters']!++;
     }
   }
@@ -156,6 +159,7 @@ export class QueueOracle {
     ledger.log = { start: log.startOffset, stable: lastStableOffset, end: log.endOffset };
     ledger.history.compactedTo = compaction.to;
     if (change?.kind === 'settle') this.#settled(name, change);
+    else if (change?.kind === 'mark') this.#marked(name, change);
     else if (change?.kind === 'reschedule')
       for (const way of ['deferred', 'promoted'] as const) this.coverage[`queues.${way}`]! += sizeOf(change[way]);
     else if (change?.kind === 'reset' || change?.kind === 'delete') ledger.restart(startOffset);
@@ -167,6 +171,11 @@ export class QueueOracle {
     const expected = ledger.startOffset && Math.min(ledger.startOffset, state?.blocks.first?.from ?? Infinity);
     if (startOffset !== expected)
       this.#fail(`The share group's start offset in ${name} is ${startOffset} instead of ${expected}`);
+  }
+
+  #marked(name: string, { letters, how }: Extract<ShareChange, { kind: 'mark' }>): void {
+    this.coverage['queues.marks']! += letters.length;
+    for (const { offset, round } of letters) this.check(name, offset, (ledger) => ledger.mark(offset, round, how));
   }
 
   #settled(name: string, { settlements, atMs }: Extract<ShareChange, { kind: 'settle' }>): void {

@@ -33,6 +33,8 @@ export interface QueuePlan {
   readonly members: number;
   /** A production worker runs beside the model members. */
   readonly hasWorker: boolean;
+  /** An operator retries and discards the dead jobs, if the group has dead letters. */
+  readonly hasOperator: boolean;
   readonly waitingMax: number;
   readonly rules: QueueRules;
   readonly delays: DelaysPlan | undefined;
@@ -44,6 +46,7 @@ export function drawQueues(draw: Draw): QueuePlan | undefined {
     seed: draw('queues.seed').uint32(),
     members: draw('queues.members').between(2, 3),
     hasWorker: draw('queues.hasWorker').chance(0.6),
+    hasOperator: draw('queues.handlesDeadJobs').chance(0.34),
     waitingMax: draw('queues.waitingMax').pick([30, 10_000]),
     rules: {
       start: draw('queues.start').pick(['earliest', 'earliest', 'latest'] as const),

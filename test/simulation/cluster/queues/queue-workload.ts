@@ -13,6 +13,7 @@ import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
 import type { BrokerClocks } from './broker-clocks.ts';
 import { DeployedWorker } from './deployed-worker.ts';
+import { JobOperator } from './job-operator.ts';
 import { ModelShareConsumer } from './model-share-consumer.ts';
 import type { QueueOracle } from './queue-oracle.ts';
 import { configRequest, DEAD_LETTERS, DELAY_MAX_MS, DELAYED, type QueuePlan } from './queue-plan.ts';
@@ -20,7 +21,7 @@ import { configRequest, DEAD_LETTERS, DELAY_MAX_MS, DELAYED, type QueuePlan } fr
 const RETRY_MS = 100;
 const ADMIN_MS = 2_000;
 
-export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker'> {
+export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker' | 'hasOperator'> {
   readonly topics: readonly string[];
   readonly oracle: QueueOracle;
   readonly clocks: BrokerClocks;
@@ -43,7 +44,7 @@ export class QueueWorkload {
   readonly oracle: QueueOracle;
   readonly #options: QueueWorkloadOptions;
   readonly #random: SeededRandom;
-  readonly #members: (ModelShareConsumer | DeployedWorker)[] = [];
+  readonly #members: (ModelShareConsumer | DeployedWorker | JobOperator)[] = [];
   #isDraining = false;
   /** Jobs with a later time need not run before the end. */
   #horizonMs = 0;
@@ -97,6 +98,8 @@ export class QueueWorkload {
       this.#members.push(
         new DeployedWorker(this.#newClient(), this.#random.pick(topics), oracle, this.#options.clocks),
       );
+    if (this.#options.hasOperator && oracle.rules.deadLetters !== 'none' && !this.#isDraining)
+      this.#members.push(new JobOperator(this.#newClient()));
     await Promise.all(this.#members.map((member) => member.run()));
   }
 

@@ -1,5 +1,6 @@
 import { jobsAddedOnce, queueOpensPastFrozenBroker } from './added-jobs.ts';
 import { grownQueue, resetQueue } from './administered-queues.ts';
+import { DEAD_JOB_STORIES } from './dead-jobs.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
 import { ID_STORIES } from './job-ids.ts';
@@ -35,6 +36,7 @@ import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalled
 import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
+  ...DEAD_JOB_STORIES,
   ...delayedJobs,
   ...heldKeys,
   ...ID_STORIES,
