@@ -53,6 +53,9 @@ export async function ticksAfterOutage(seed: number): Promise<void> {
   for (const node of cluster.nodes) node.crash(cluster.random, true);
   await cluster.time.runFor(5 * EVERY_MS);
   for (const node of cluster.nodes) node.start();
+  const find = () => cluster.machinesOf(JOBS).find(({ log }) => log.endOffset === 2)?.jobs.schedules.byId.get('sync');
+  await cluster.until(() => find() !== undefined, STEP_MS, 'No missed tick runs');
+  if (find()!.nextMs <= find()!.plannedMs) throw new Violation('Another missed tick is due');
   await cluster.until(() => ticks.length === 3, STEP_MS, 'The schedule has ended');
   expectSame('The first missed tick', ticks[1], 1);
   if (ticks[2]! < 6) throw new Violation(`Tick ${ticks[2]} runs too, though it was missed`);
