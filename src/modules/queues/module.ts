@@ -52,6 +52,7 @@ export function queuesModule(
     coordinator: groups,
     clock: environment.clock,
     jobClockMs,
+    stampMs: () => time.stampNowMs(),
     configsOf: (groupId) => shares.configsOf(groupId),
   });
   const sessions = new ShareSessions({

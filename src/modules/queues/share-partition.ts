@@ -163,6 +163,11 @@ export class SharePartition {
     return this.#retryCount > 0 ? this.#retriesSinceMs : undefined;
   }
 
+  /** The locked records, including those that would be locked again after a failover. */
+  get lockedCount(): number {
+    return this.locks.size + this.#proposer.endingLocks;
+  }
+
   /** The records that are on their way to members. */
   get inDeliveryCount(): number {
     return this.#inDelivery.size;

@@ -24,6 +24,7 @@ export class ShareProposer {
   #next: { readonly settlements: Settlement[]; readonly result: Promise<ErrorCode> } | undefined;
   #allResults: Promise<ErrorCode> = Promise.resolve(ErrorCode.NONE);
   #inFlight = 0;
+  #endingLocks = 0;
   #onDrained: (() => void) | undefined;
   #isClosed = false;
 
@@ -37,6 +38,11 @@ export class ShareProposer {
     return this.#refused.size > 0;
   }
 
+  /** The locks whose end is not applied yet. The next leader could still inherit them. */
+  get endingLocks(): number {
+    return this.#endingLocks;
+  }
+
   /** Fails only if the leadership ends or the group is reset. Some of the settlements may then have been applied. */
   settle(settlements: readonly Settlement[]): Promise<ErrorCode> {
     if (settlements.length === 0) return Promise.resolve(ErrorCode.NONE);
@@ -46,6 +52,7 @@ export class ShareProposer {
       this.#allResults = this.#allResults.then((errorCode) => errorCode || result);
     }
     for (const each of settlements) this.#next.settlements.push(each);
+    this.#endingLocks += locksEndedBy(settlements);
     return this.#next.result;
   }
 
@@ -115,6 +122,7 @@ export class ShareProposer {
       if (--this.#inFlight === 0) this.#onDrained?.();
       this.#refused.delete(done);
       if (outcome.kind === 'applied') {
+        if (proposal.kind === 'settle') this.#endingLocks -= locksEndedBy(proposal.settlements);
         if (!this.#isClosed && proposal.kind === 'settle') this.#onApplied(proposal.settlements);
         return done(outcome.result as ErrorCode);
       }
@@ -131,6 +139,14 @@ export class ShareProposer {
     const hasLeases = this.#host.hasLeases();
     return { kind: 'settle', settlements: proposal.settlements.map((each) => storedForm(each, hasLeases)) };
   }
+}
+
+/** The leader skips and archives records that nobody has locked, and gives them no deliveries. */
+function locksEndedBy(settlements: readonly Settlement[]): number {
+  let count = 0;
+  for (const { from, to, outcome, deliveries } of settlements)
+    if (outcome === 'returned' || (outcome !== 'leased' && deliveries > 0)) count += to - from;
+  return count;
 }
 
 /** Only a dead letter needs the reason later. */

@@ -1,8 +1,6 @@
 /** What a share group has used of its rate limit and its limit on concurrency. The queues module keeps the accounts. */
 import { array, type Fields, int32, int64, uuid } from '../../../kafka-protocol/schema.ts';
 
-export const UNKNOWN_TIME = -1;
-
 export interface StoredStarts {
   /** The age of the latest of these attempts, when the ledger was stored. */
   readonly ageMs: number;
@@ -27,7 +25,7 @@ export interface LedgerRow {
 }
 
 export interface StoredLedger {
-  /** The job clock when it was stored, or {@link UNKNOWN_TIME}. */
+  /** When it was stored, on the cluster's clock. */
   readonly atMs: number;
   /** The oldest first. */
   readonly starts: readonly StoredStarts[];

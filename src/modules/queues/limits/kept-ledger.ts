@@ -2,15 +2,16 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { ShareGroups } from '../../groups/share/share-groups.ts';
-import { UNKNOWN_TIME } from '../../groups/share/stored-ledger.ts';
 import { Ledger } from './core/ledger.ts';
 
-/** Two brokers compute the job clock from different heartbeats. */
-const CLOCK_MARGIN_MS = 250;
+/** The job clocks of two brokers differ while they hear different voters. A failover delays jobs by this much at most. */
+const CLOCK_MARGIN_MS = 5000;
 
 export interface LedgerTime {
   readonly clock: Clock;
+  /** If these two are wrong, the first tends to be early and the second late. */
   readonly jobClockMs: () => number;
+  readonly stampMs: () => number;
 }
 
 export class KeptLedger {
@@ -24,8 +25,8 @@ export class KeptLedger {
 
   /** Continues the ledger of the previous coordinator. */
   constructor(groupId: string, groups: ShareGroups, time: LedgerTime) {
-    const stored = groups.ledgers.get(groupId) ?? { atMs: UNKNOWN_TIME, starts: [], rows: [] };
-    const elapsedMs = stored.atMs === UNKNOWN_TIME ? 0 : time.jobClockMs() - stored.atMs - CLOCK_MARGIN_MS;
+    const stored = groups.ledgers.get(groupId) ?? { atMs: 0, starts: [], rows: [] };
+    const elapsedMs = time.jobClockMs() - stored.atMs - CLOCK_MARGIN_MS;
     this.ledger = new Ledger(stored, time.clock.monotonicMs(), Math.max(0, elapsedMs));
     this.#groupId = groupId;
     this.#groups = groups;
@@ -52,9 +53,10 @@ export class KeptLedger {
 
   async #writeNow(): Promise<boolean> {
     if (!this.isCurrentIn(this.#groups)) return false;
-    const { clock, jobClockMs } = this.#time;
+    const { clock, jobClockMs, stampMs } = this.#time;
     const { version } = this.ledger;
-    const stored = { atMs: Math.max(jobClockMs(), UNKNOWN_TIME), ...this.ledger.contents(clock.monotonicMs()) };
+    const atMs = Math.ceil(Math.max(jobClockMs(), stampMs()));
+    const stored = { atMs, ...this.ledger.contents(clock.monotonicMs()) };
     if ((await this.#groups.storeLedger(this.#groupId, stored)) !== ErrorCode.NONE) return false;
     this.#storedVersion = version;
     return true;

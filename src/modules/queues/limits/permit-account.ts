@@ -80,8 +80,8 @@ export class PermitAccount {
 
   /** Locks matter only to a limit on concurrency. Without one, the end of a job needs no report. */
   get #usage(): Usage {
-    const { host, locks, permits, inDeliveryCount } = this.share;
-    const running = host.configs()['share.max.record.locks'] > 0 ? locks.size : 0;
+    const { host, permits, lockedCount, inDeliveryCount } = this.share;
+    const running = host.configs()['share.max.record.locks'] > 0 ? lockedCount : 0;
     return { running, held: permits.unused + inDeliveryCount, started: permits.started };
   }
 }
