@@ -49,6 +49,8 @@ export const EXAMPLES: readonly string[] = [
   'flotilla groups reset billing --to-datetime 2h',
   'flotilla groups reset billing --topic orders -p 0 --shift-by 1 --execute',
   'flotilla groups reset-offsets billing --topic orders --to earliest',
+  'flotilla groups pause mailer',
+  'flotilla groups resume mailer',
   'flotilla groups resend mailer --execute',
   'flotilla groups delete billing',
   'flotilla jobs list mailer --state retrying',
