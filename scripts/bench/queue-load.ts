@@ -11,7 +11,7 @@ export const VALUE = 'x'.repeat(200);
 export const BATCH_JOBS = 1000;
 export const { openQueue, startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
 
-type Numeric = 'rounds' | 'seconds' | 'jobs' | 'keys' | 'processes' | 'delayed' | 'rate' | 'lead' | 'port';
+type Numeric = 'rounds' | 'seconds' | 'jobs' | 'keys' | 'processes' | 'delayed' | 'rate' | 'lead' | 'limited' | 'port';
 export type QueueBenchOptions = Readonly<Record<Numeric, number> & { main: string; baseline?: string }>;
 
 export async function addJobs(queue: Queue.Queue, count: number, jobAt: (index: number) => Queue.NewJob) {

@@ -6,6 +6,7 @@
  * compares a plain topic and group with those of another build. `key-by-key` compares two ways to add ordered jobs.
  * `add-ids` is `add` with a new id for each job, and `live-ids` is in queue-ids.ts.
  * For `delayed`, `due` and `lateness`, see queue-delays.ts, and for `many-queues`, many-queues.ts.
+ * `rate-limit` is in queue-limits.ts.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -33,6 +34,7 @@ import { rssMegabytesOf } from './machine.ts';
 import { measureManyQueues } from './many-queues.ts';
 import { againstDelayed, measureDueBacklog, measureLateness } from './queue-delays.ts';
 import { againstLiveIds } from './queue-ids.ts';
+import { measureRateLimit } from './queue-limits.ts';
 import {
   addJobs,
   BATCH_JOBS,
@@ -68,6 +70,7 @@ const command = clusterCommand('queue')
       'delayed',
       'due',
       'lateness',
+      'rate-limit',
     ]),
   )
   .option('--rounds <N>', 'runs of each side', Number, 3)
@@ -77,6 +80,7 @@ const command = clusterCommand('queue')
   .option('--keys <N>', 'for ordered', Number, 1000)
   .option('--baseline <FILE>', 'for baseline: the broker to compare with')
   .option('--delayed <N>', 'for delayed: the jobs that wait', Number, 10_000_000)
+  .option('--limited <N>', 'for rate-limit: the jobs', Number, 20_000)
   .option('--rate <N>', 'for lateness: the jobs that are due each second', Number, 1000)
   .option(
     '--lead <S>',
@@ -323,6 +327,7 @@ const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
     withCluster({ ...options, nodeArguments, port: options.port + 10 }, (full) => againstDelayed(empty, full, options)),
   due: (cluster) => measureDueBacklog(cluster, options),
   lateness: (cluster) => measureLateness(cluster, options),
+  'rate-limit': (cluster) => measureRateLimit(cluster, options),
   backlog: againstLargerBacklog,
   backoff: againstBackoff,
   crowd: startCrowd,

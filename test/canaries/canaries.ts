@@ -12,6 +12,7 @@ import { CONNECTION_CANARIES } from './connection-canaries.ts';
 import { DEAD_JOB_CANARIES } from './dead-job-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
+import { GROUP_LIMIT_CANARIES } from './group-limit-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { JOB_ID_CANARIES } from './job-id-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
@@ -1840,6 +1841,7 @@ export const CANARIES: readonly Canary[] = [
   ...JOB_ID_CANARIES,
   ...LEASE_CANARIES,
   ...CONNECTION_CANARIES,
+  ...GROUP_LIMIT_CANARIES,
   ...SCHEDULER_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,

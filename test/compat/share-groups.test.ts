@@ -15,6 +15,8 @@ import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../src/kafka-protocol/records.ts';
 import { runAtHeader } from '../../src/kafka-protocol/run-at-header.ts';
+import { GroupCoordinator } from '../../src/modules/groups/group-coordinator.ts';
+import type { ShareGroups } from '../../src/modules/groups/share/share-groups.ts';
 import type { QueuesModule } from '../../src/modules/queues/module.ts';
 import { ShareAdmin, ShareMember } from '../support/clients/share-member.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
@@ -85,6 +87,27 @@ test('a fetch keeps to its limits and to the limit on locks, which a long job do
     lag: 433,
     counts: { running: 100, waiting: 333, accepted: 97 },
   });
+});
+
+test('a consumer that never waits gets what the limits of its group allow, and nothing during a pause', async () => {
+  const { name, admin, a } = await queue([10], { 'share.max.record.locks': 3 });
+  const metric = async (metric: string) =>
+    [...(await cluster.metric(1, metric))].find(([labels]) => labels.includes(`"${name}"`))?.[1];
+  const fetch = async () => (await a.fetch(9, { ...AT_ONCE, shareAcquireMode: 0 })).acquired;
+  await expect.poll(fetch, { timeout: 30_000 }).toBe('0-2#1');
+  expect([await fetch(), await metric('share_group_limited'), await metric('share_group_paused')]).toEqual(['', 1, 0]);
+  await admin.configure({ 'share.delivery.paused': true });
+  expect(await a.acknowledge(['accept', 0, 1])).toBe(ErrorCode.NONE);
+  expect([await fetch(), await metric('share_group_limited'), await metric('share_group_paused')]).toEqual(['', 0, 1]);
+  await admin.configure({ 'share.delivery.paused': false });
+  await expect.poll(fetch, { timeout: 30_000 }).toBe('3-4#1');
+
+  await admin.configure({ 'share.max.record.locks': 0 });
+  expect(await fetch()).toBe('5-9#1');
+  const { modules, coordinators } = cluster.broker(1)!.instance!.assembly!;
+  const groups = coordinators.find((each) => each instanceof GroupCoordinator)!.shareGroupsOf(name) as ShareGroups;
+  await until(() => groups.ledgers.size === 0);
+  expect(modules.find((each): each is QueuesModule => 'shares' in each)!.shares.permits.of(name)).toBeUndefined();
 });
 
 test("a partition takes all of a request's acknowledgements or none", async () => {

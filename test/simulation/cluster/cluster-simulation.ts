@@ -62,6 +62,7 @@ import { BrokerClocks } from './queues/broker-clocks.ts';
 import { DelayedTopic } from './queues/delayed-topic.ts';
 import { IdAdders } from './queues/id-adders.ts';
 import { IdOracle } from './queues/id-oracle.ts';
+import { LimitChecks } from './queues/limit-checks.ts';
 import { QueueOracle } from './queues/queue-oracle.ts';
 import { DELAYED } from './queues/queue-plan.ts';
 import { QueueWorkload, queueTopicsOf } from './queues/queue-workload.ts';
@@ -399,7 +400,9 @@ export class ClusterSimulation {
     if (queues === undefined) return undefined;
     const options = { ...queues, ...this.#workloadOptions(), clocks, topics: queueTopicsOf(this.plan) };
     const hasSteadyClocks = !faults.includes('clockJump') && clockRates.every((rate) => Math.abs(rate - 1) < 0.01);
-    const oracle = new QueueOracle({ ...options, hasSteadyClocks });
+    const { limits } = queues;
+    const limitChecks = limits && new LimitChecks({ limits, hasSteadyClocks, time: this.#time, nodes: this.#nodes });
+    const oracle = new QueueOracle({ ...options, hasSteadyClocks, limitChecks });
     return new QueueWorkload({ ...options, oracle, image: () => newestImage(this.#nodes) });
   }
 

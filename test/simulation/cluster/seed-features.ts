@@ -23,6 +23,7 @@ export const FEATURES = {
   jobIds: ({ queues }) => queues?.delays?.idsSeed !== undefined,
   operator: ({ queues }) => queues?.hasOperator === true && queues.rules.deadLetters !== 'none',
   keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
+  groupLimits: ({ queues }) => queues?.limits !== undefined,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,
   largeData: ({ endsWithLargeData }) => endsWithLargeData,

@@ -15,6 +15,7 @@ import { Violation } from '../../raft-oracle.ts';
 import type { Coverage } from '../coverage.ts';
 import { type BrokerClocks, HOUR_MS } from './broker-clocks.ts';
 import { JobLedger, type Position } from './job-ledger.ts';
+import type { LimitChecks } from './limit-checks.ts';
 import { DEAD_LETTERS, DELAYED, QUEUE_GROUP, type QueueRules } from './queue-plan.ts';
 
 const OUTCOMES = ['accepted', 'skipped', 'archived', 'released', 'rejected', 'exhausted', 'leased', 'returned'];
@@ -26,6 +27,7 @@ export interface QueueOracleOptions {
   /** The backoff can only be checked if no leader's clock is ever set back. */
   readonly hasSteadyClocks: boolean;
   readonly clocks: BrokerClocks;
+  readonly limitChecks?: LimitChecks | undefined;
   readonly fail: (error: unknown) => void;
 }
 
@@ -34,6 +36,8 @@ export class QueueOracle {
   /** A further check, which returns the problem. */
   checkSettlement: ((name: string, offset: number, settlement: Settlement) => string | undefined) | undefined;
   readonly coverage: Coverage = {};
+  /** Undefined if the group has no limits. */
+  readonly limitChecks: LimitChecks | undefined;
   readonly #options: QueueOracleOptions;
   /** By the name of the partition, such as `jobs-0`. */
   readonly #ledgers = new Map<string, JobLedger>();
@@ -45,6 +49,7 @@ export class QueueOracle {
   constructor(options: QueueOracleOptions) {
     this.#options = options;
     this.rules = options.rules;
+    this.limitChecks = options.limitChecks;
     for (const name of [...OUTCOMES, 'letters', 'points', 'deferred', 'promoted', 'marks'])
       this.coverage[`queues.${name}`] = 0;
   }
@@ -165,6 +170,8 @@ export class QueueOracle {
     else if (change?.kind === 'reset' || change?.kind === 'delete') ledger.restart(startOffset);
     else if (change?.kind === 'start' && ledger.startOffset === undefined)
       ledger.restart(this.rules.start === 'earliest' ? log.startOffset : startOffset);
+    const excess = this.limitChecks?.applied(name, state);
+    if (excess !== undefined) this.#fail(excess);
     const lost = state && ledger.lostIn(state, log.startOffset);
     if (lost !== undefined) this.#fail(`The share group has lost the delayed job at offset ${lost} of ${name}`);
     // A block keeps its span until its last job leaves.

@@ -28,6 +28,15 @@ export interface DelaysPlan {
   readonly idsSeed?: number;
 }
 
+/** A limit of 0 is none. */
+export interface LimitsPlan {
+  readonly seed: number;
+  readonly rateMax: number;
+  readonly intervalMs: number;
+  readonly concurrency: number;
+  readonly pauses: boolean;
+}
+
 export interface QueuePlan {
   readonly seed: number;
   readonly members: number;
@@ -38,6 +47,7 @@ export interface QueuePlan {
   readonly waitingMax: number;
   readonly rules: QueueRules;
   readonly delays: DelaysPlan | undefined;
+  readonly limits: LimitsPlan | undefined;
 }
 
 export function drawQueues(draw: Draw): QueuePlan | undefined {
@@ -58,6 +68,7 @@ export function drawQueues(draw: Draw): QueuePlan | undefined {
       ...(draw('queues.ordersByKey').chance(0.4) && { ordersByKey: true }),
     },
     delays: drawDelays(draw),
+    limits: drawLimits(draw),
   };
 }
 
@@ -70,6 +81,18 @@ function drawDelays(draw: Draw): DelaysPlan | undefined {
     hasDistantJobs: draw('delays.hasDistantJobs').chance(0.5),
     retention: draw('delays.retention').pick([{}, { 'retention.bytes': '4000' }, { 'retention.ms': '1000' }]),
     ...(draw('delays.hasIds').chance(0.5) && { idsSeed: draw('delays.idsSeed').uint32() }),
+  };
+}
+
+function drawLimits(draw: Draw): LimitsPlan | undefined {
+  if (!draw('isLimited').chance(0.3)) return undefined;
+  const kind = draw('groupLimits.kind').pick(['rate', 'concurrency', 'both'] as const);
+  return {
+    seed: draw('groupLimits.seed').uint32(),
+    rateMax: kind === 'concurrency' ? 0 : draw('groupLimits.rateMax').pick([5, 30]),
+    intervalMs: draw('groupLimits.intervalMs').pick([200, 1_000]),
+    concurrency: kind === 'rate' ? 0 : draw('groupLimits.concurrency').pick([2, 8]),
+    pauses: draw('groupLimits.pauses').chance(0.5),
   };
 }
 

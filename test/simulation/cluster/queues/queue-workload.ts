@@ -13,6 +13,7 @@ import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
 import type { BrokerClocks } from './broker-clocks.ts';
 import { DeployedWorker } from './deployed-worker.ts';
+import { GroupOperator } from './group-operator.ts';
 import { JobOperator } from './job-operator.ts';
 import { ModelShareConsumer } from './model-share-consumer.ts';
 import type { QueueOracle } from './queue-oracle.ts';
@@ -21,7 +22,8 @@ import { configRequest, DEAD_LETTERS, DELAY_MAX_MS, DELAYED, type QueuePlan } fr
 const RETRY_MS = 100;
 const ADMIN_MS = 2_000;
 
-export interface QueueWorkloadOptions extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker' | 'hasOperator'> {
+export interface QueueWorkloadOptions
+  extends Pick<QueuePlan, 'seed' | 'members' | 'hasWorker' | 'hasOperator' | 'limits'> {
   readonly topics: readonly string[];
   readonly oracle: QueueOracle;
   readonly clocks: BrokerClocks;
@@ -44,7 +46,8 @@ export class QueueWorkload {
   readonly oracle: QueueOracle;
   readonly #options: QueueWorkloadOptions;
   readonly #random: SeededRandom;
-  readonly #members: (ModelShareConsumer | DeployedWorker | JobOperator)[] = [];
+  readonly #members: (ModelShareConsumer | DeployedWorker | JobOperator | GroupOperator)[] = [];
+  readonly #groupOperator: GroupOperator | undefined;
   #isDraining = false;
   /** Jobs with a later time need not run before the end. */
   #horizonMs = 0;
@@ -54,6 +57,10 @@ export class QueueWorkload {
     this.oracle = options.oracle;
     this.#options = options;
     this.#random = new SeededRandom(options.seed);
+    const { limits, client, oracle } = options;
+    if (limits === undefined || oracle.limitChecks === undefined) return;
+    const admin = new VirtualClient({ ...client, random: new SeededRandom(limits.seed) });
+    this.#groupOperator = new GroupOperator(admin, limits, oracle.limitChecks);
   }
 
   start(): void {
@@ -79,6 +86,7 @@ export class QueueWorkload {
 
   addCoverage(coverage: Coverage): void {
     Object.assign(coverage, this.oracle.coverage, { 'queues.drained': Number(this.#members.length > 0) });
+    Object.assign(coverage, this.oracle.limitChecks?.coverage);
   }
 
   async #run(): Promise<void> {
@@ -100,6 +108,7 @@ export class QueueWorkload {
       );
     if (this.#options.hasOperator && oracle.rules.deadLetters !== 'none' && !this.#isDraining)
       this.#members.push(new JobOperator(this.#newClient()));
+    if (this.#groupOperator !== undefined && !this.#isDraining) this.#members.push(this.#groupOperator);
     await Promise.all(this.#members.map((member) => member.run()));
   }
 
@@ -107,6 +116,7 @@ export class QueueWorkload {
     const { replicationFactor, oracle, image } = this.#options;
     const configured = await admin.ask(incrementalAlterConfigsApi, 1, configRequest(oracle.rules), ADMIN_MS);
     if (configured?.responses[0]?.errorCode !== ErrorCode.NONE) return false;
+    if (this.#groupOperator !== undefined && !(await this.#groupOperator.setLimits())) return false;
     if (oracle.rules.deadLetters === 'none') return true;
     const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }];
     const topics = [{ name: DEAD_LETTERS, numPartitions: 1, replicationFactor, assignments: [], configs }];
