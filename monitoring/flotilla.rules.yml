@@ -210,7 +210,7 @@ groups:
 
       # Brief errors during leader changes are normal, and clients retry.
       - alert: FlotillaProduceErrors
-        expr: sum by (job, error) (rate(flotilla_responses_total{api="Produce", error!="NONE"}[2m])) > 0
+        expr: sum by (job, error) (rate(flotilla_responses_total{api="Produce", error!~"NONE|DUPLICATE_RESOURCE"}[2m])) > 0
         for: 5m
         labels:
           severity: warning

@@ -226,6 +226,8 @@ tests:
     input_series:
       - series: 'flotilla_responses_total{job="flotilla", instance="1", api="Produce", error="NONE"}'
         values: '0+100x30'
+      - series: 'flotilla_responses_total{job="flotilla", instance="1", api="Produce", error="DUPLICATE_RESOURCE"}'
+        values: '0+100x30'
       - series: 'flotilla_responses_total{job="flotilla", instance="1", api="Fetch", error="OFFSET_OUT_OF_RANGE"}'
         values: '0+1x30'
       - series: 'flotilla_responses_total{job="flotilla", instance="1", api="Produce", error="NOT_LEADER_OR_FOLLOWER"}'

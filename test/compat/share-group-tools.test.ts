@@ -15,6 +15,7 @@ import { applyReset, planReset } from '../../src/client/operations/reset-plan.ts
 import { Producer } from '../../src/client/producer.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
+import { openQueue } from '../../src/queue/queue.ts';
 import { builtFile } from '../support/build.ts';
 import { startMailer } from '../support/queue-workers.ts';
 import { clusterForTest, valuesIn } from '../support/testing-package.ts';
@@ -219,4 +220,12 @@ test('a dead letter is sent with its time only if that is still ahead', async ()
   await alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
   await resend();
   expect((await cluster.records('emails')).slice(4).map(({ headers }) => headers)).toEqual([{}, {}, jobs[2]!.headers]);
+});
+
+test('doctor does not take jobs whose ids are taken for failed writes', async () => {
+  const { cluster, client } = await queueWith(['good']);
+  const { add, close } = await openQueue({ brokers: cluster.brokers, topic: 'other' });
+  onTestFinished(close);
+  for (let count = 0; count < 10; count++) await add({ id: 'same', value: 'job' });
+  expect((await diagnoseCluster(client)).problems.map(({ code }) => code)).not.toContain('produce-errors');
 });

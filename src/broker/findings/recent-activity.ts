@@ -8,6 +8,8 @@ import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
 
 export const SLOW_COMMIT_MS = 64;
 export const STALL_MS = 512;
+/** The second one tells a queue that a job's id is taken, which is what ids are for. */
+const HARMLESS: readonly number[] = [ErrorCode.NONE, ErrorCode.DUPLICATE_RESOURCE];
 const SAMPLE_MS = 10_000;
 const SAMPLES = 6;
 
@@ -45,7 +47,7 @@ export function activityOf(sources: MetricSources): Activity {
   const { eventLoopDelayMs, logLinesDropped = 0 } = process();
   const commits = { bounds: commitBoundsMs, counts: driver.commitCounts };
   const answers = [...requests.apis()].find(({ apiName }) => apiName === produceApi.name)?.errorCounts ?? [];
-  const refusals = [...answers].filter(([code]) => code !== ErrorCode.NONE && !isRetriable(code));
+  const refusals = [...answers].filter(([code]) => !HARMLESS.includes(code) && !isRetriable(code));
   return {
     counts: {
       slowFlushes: countAbove(walFlush, SLOW_FLUSH_MS),
