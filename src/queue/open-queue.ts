@@ -11,8 +11,10 @@ import { scheduleMethods } from './schedule-methods.ts';
 
 /** The options must be valid. */
 export async function openQueueOn(machine: ClientMachine, options: QueueOptions): Promise<OpenQueue> {
+  // The settings are read before the first wait, because the caller may change them for its next queue.
+  const clients = clientsFor(options, machine);
   const writer = await QueueWriter.open(options, machine);
-  const calls = new QueueCalls(clientsFor(options, machine).pooled(), machine);
+  const calls = new QueueCalls(clients.pooled(), machine);
   const close = async (): Promise<void> => {
     await Promise.all([writer.close(), calls.close()]);
   };
