@@ -17,6 +17,7 @@ import type { Place, StateWithList } from '../../src/client/operations/jobs/job.
 import { listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
+import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
 import type { Handler } from '../../src/queue/queue.d.cts';
 import { openQueue, RejectJobError, RetryJobError } from '../../src/queue/queue.ts';
 import { builtFile } from '../support/build.ts';
@@ -211,6 +212,29 @@ test('retries leave room for new jobs, and marks are forgotten after their lette
   // The letters of retried jobs are their last copies now.
   await deleteRecords(client, [{ ...EMAILS, offset: 6 }]);
   expect(await dead()).toEqual([3, 4, 5]);
+});
+
+test('content and changes need Read, but a resend still does not', async () => {
+  const properties = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': true,
+  };
+  const lines: string[] = [];
+  const handler: Handler = ({ value }) => {
+    throw `${value}` === 'later' ? new RetryJobError('Busy', { delayMs: 3_600_000 }) : new RejectJobError('No');
+  };
+  const log = (line: string) => void lines.push(line);
+  const { client, queue, worker, list, handle, resend, finish } = await queueWith(handler, { properties, log });
+  await queue.add(jobs('a', 'b', 'later'));
+  await finish(1);
+  await worker.stop();
+  await handle('discarded', { key: 'key 0' });
+  await expect.poll(() => lines.join()).toContain('Changed jobs');
+  const write = { resourceType: 2, resourceName: 'emails', principal: 'User:*', host: '*', operation: 4 };
+  await client.ask({ api: createAclsApi, body: { creations: [{ ...write, permissionType: 3 }] } });
+  expect((await list('retrying')).jobs).toMatchObject([{ offset: 2, attempts: 1, reason: null, content: null }]);
+  await expect(handle('retried')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
+  expect(await resend()).toMatchObject({ records: 1, handled: 1 });
 });
 
 test('malformed requests are rejected with the name of the field', async () => {

@@ -15,6 +15,7 @@ import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { jobsApi } from '../../kafka-protocol/jobs-api.ts';
 import { consumerGroupDescribeApi } from '../../kafka-protocol/messages/consumer-group-describe.ts';
 import { consumerGroupHeartbeatApi } from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
@@ -219,6 +220,7 @@ describe('handlers', () => {
       forgottenTopicsData: [],
     });
     await ask(shareAcknowledgeApi, { ...session, shareSessionEpoch: 1 });
+    await ask(jobsApi, { action: 'forget', groupId: 'shared', topic: 't', partition: 0 });
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(
       Object.fromEntries(named),

@@ -41,7 +41,7 @@ function* dyingJobs(shares: readonly SharePartition[]): Generator<Finding> {
           ? 'These jobs are dropped, because the group has no dead-letter topic'
           : `These jobs stay undone. Their dead letters go to topic ${topic}`,
       ...adviseDescribing(
-        `Fix what makes them fail, and ${topic === '' ? 'give the workers a deadLetterTopic' : 'then resend the dead letters'}. To see the reasons`,
+        `Fix what makes them fail, and ${topic === '' ? 'give the workers a deadLetterTopic' : 'then retry the dead jobs'}. To see the reasons`,
         first,
       ),
     };

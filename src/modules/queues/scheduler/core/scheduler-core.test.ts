@@ -16,6 +16,8 @@ interface ModelJob extends Job {
   /** For a job without a delay, the time of its arrival. */
   readonly dueMs: number;
   state: 'new' | 'running' | 'done' | 'gap';
+  /** It was dead, and has been retried. */
+  isRevived?: true;
 }
 
 const offsetsOf = (ranges: readonly OffsetRange[]) =>
@@ -94,6 +96,17 @@ class World {
     this.#step({ kind: 'ended', ranges: finished.map(({ offset }) => spanOf(offset)) });
   }
 
+  revive(chance: number) {
+    const revived = this.#present.filter(({ state }) => state === 'done' && this.random.chance(chance));
+    for (const job of revived) {
+      assert(this.state.isFinished(job.offset, job.runAtMs), `The state still owes job ${job.offset}`);
+      this.state.mark({ offset: job.offset, round: this.state.marks.roundOf(job.offset) }, 'retried', 0);
+      Object.assign(job, { state: 'new', isRevived: true });
+    }
+    this.#inheritedCount += revived.length;
+    this.#step({ kind: 'revived', ranges: revived.map(({ offset }) => spanOf(offset)) });
+  }
+
   /** Completes pending effects, until so many are done or none is left that can be. */
   respond(count = 100_000) {
     for (let left = count; left > 0; left--) {
@@ -157,11 +170,12 @@ class World {
     return this.jobs.slice(this.logStartOffset);
   }
 
-  /** The rules of the manual. */
+  /** The rules of the manual. A revived job waits for its key, but holds up nothing before its record is read. */
   #mayStart(job: ModelJob): boolean {
     const holdsUp = (other: ModelJob) =>
       other.state === 'running' ||
       (other.state === 'new' &&
+        !other.isRevived &&
         other.offset >= this.logStartOffset &&
         other.offset < job.offset &&
         (other.runAtMs === undefined || other.dueMs <= job.dueMs));
@@ -272,6 +286,7 @@ const ACTIONS: ((world: World, n: number) => unknown)[] = [
   (world, n) => world.wait(n === 0 ? DAY_MS / 3 : 20 * n * n),
   (world, n) => n < 6 && world.failOver(),
   (world, n) => n < 3 && world.deleteRecords(10 * n + 1),
+  (world, n) => world.revive(n / 40),
   (world, n) => world.tier(n),
   (world, n) => Object.assign(world, { isBucketDown: n < 5 }),
   (world, n) => n < 4 && expectAllDueToRun(world),
@@ -294,6 +309,8 @@ test('the core starts the same jobs as a model that keeps all of them in memory,
     const world = new World(options);
     for (const [action, n] of steps) ACTIONS[action]!(world, n);
     expectAllDueToRun(world);
+    for (const { offset, runAtMs, state } of world.jobs.slice(world.logStartOffset))
+      if (state !== 'gap') expect(world.state.isFinished(offset, runAtMs)).toBe(state === 'done');
     const waiting = world.jobs.slice(world.logStartOffset).filter(({ state }) => state === 'new');
     if (world.core.nextOffset === world.jobs.length)
       expect(world.core.scheduledCount(world.nowMs)).toBe(waiting.length);
