@@ -9,7 +9,7 @@ export const PERIODS = new Map([
   [DAY_MS, 'day'],
 ]);
 
-export const LIMIT_NAMES = { rate: 'rate limit', concurrency: 'limit on concurrency' } as const;
+export const LIMIT_NAMES = { rate: 'rate limit', concurrency: 'concurrency limit' } as const;
 
 export function periodText(ms: number): string {
   return PERIODS.get(ms) ?? (ms % 1000 === 0 ? `${whole(ms / 1000)} s` : `${whole(ms)} ms`);

@@ -142,7 +142,7 @@ async function showShareGroup(client: KafkaClient, group: DescribedGroup, option
   if (options.json) return print(JSON.stringify({ ...group, ...settings, isPaused, positions, failures }));
   print(`${style('bold', group.group)}  ${isPaused ? 'Paused' : group.state}  share group`);
   if (isPaused) print(`No job starts. To resume it: ${flotillaCommand('groups', 'resume', { operand: group.group })}`);
-  if (settings !== undefined) printLimits(settings.limits, hold);
+  if (settings?.limits) printLimits(settings.limits, hold);
   if (positions.length > 0) print(`\n${shareTable(positions)}`);
   if (positions.some(({ counts }) => counts?.delayed)) hint('DELAYED counts the failed jobs that are in backoff');
   if (failures.length > 0) print(`\n${table(FAILURES, failures)}`);

@@ -15,8 +15,9 @@ export interface GroupLimits {
   readonly concurrency: number | null;
 }
 
-/** A cluster that lacks the configs has no limits. */
-export function limitsIn(configs: readonly Config[]): GroupLimits {
+/** Null if the cluster lacks the configs. */
+export function limitsIn(configs: readonly Config[]): GroupLimits | null {
+  if (textOf(configs, LIMIT_CONFIGS.rateMax) === '') return null;
   const numberOf = (name: string): number => Number(textOf(configs, name));
   const max = numberOf(LIMIT_CONFIGS.rateMax);
   return {

@@ -4,7 +4,8 @@ import { type GroupLimits, isPausedIn, limitsIn } from './group-limits.ts';
 
 export interface ShareSettings {
   readonly deadLetterTopic: string | null;
-  readonly limits: GroupLimits;
+  /** Null if the cluster cannot limit groups. */
+  readonly limits: GroupLimits | null;
   readonly isPaused: boolean;
   /** The configs that decide about retries and order, and all that are set for the group. */
   readonly configs: Readonly<Record<string, string | null>>;

@@ -69,7 +69,7 @@ function LimitsDialog({ group, limits }: Props) {
         These apply to all its workers together. A worker that starts with the option <code>rateLimit</code> or{' '}
         <code>groupConcurrency</code> sets its own value again.
       </p>
-      <div class="fields pair">
+      <div class="fields halves">
         <Field label="Jobs that may start" type="number" placeholder="No limit" value={max} set={setMax} />
         <Choice label="Per" value={perMs} set={setPerMs} of={periods.map((ms) => [`${ms}`, periodText(ms)] as const)} />
         <Field
@@ -84,11 +84,11 @@ function LimitsDialog({ group, limits }: Props) {
         words={[
           'configs',
           'set',
-          '--group',
-          group,
           `share.rate.limit.records=${max || 0}`,
           `share.rate.limit.interval.ms=${perMs}`,
           `share.max.record.locks=${concurrency || 0}`,
+          '--group',
+          group,
         ]}
       />
     </Dialog>

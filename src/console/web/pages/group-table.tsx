@@ -95,11 +95,7 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
         </>
       );
     case 'limited':
-      return (
-        <>
-          {outlook.isGrowing ? 'Falling behind at' : 'Held back by'} its {LIMIT_NAMES[outlook.limit]}
-        </>
-      );
+      return <>At its {LIMIT_NAMES[outlook.limit]}</>;
     case 'catches-up':
       return (
         <>

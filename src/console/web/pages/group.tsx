@@ -61,14 +61,16 @@ export function Group({ data, query }: PageProps<'group'>) {
           share && 'share group',
           share ? counted(lag, 'unfinished record') : `${counted(lag, 'offset')} behind`,
           scheduled > 0 && `${whole(scheduled)} scheduled for later`,
-          ...(share?.settings ? limitTexts(share.settings.limits) : []),
+          ...(share?.settings?.limits ? limitTexts(share.settings.limits) : []),
           members === 0 && outlook.kind !== 'paused'
             ? 'resumes when its application starts'
             : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
         ]}
       >
-        {share?.settings && <LimitButtons group={name} {...share.settings} />}
+        {share?.settings?.limits && (
+          <LimitButtons group={name} limits={share.settings.limits} isPaused={share.settings.isPaused} />
+        )}
         {share?.settings?.deadLetterTopic && (
           <a class="b" href={jobsLink(name, 'dead')}>
             Dead jobs

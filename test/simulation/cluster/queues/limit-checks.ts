@@ -65,6 +65,13 @@ export class LimitChecks {
     return isTooFast ? `is one of ${this.#startsFromMs.length} starts within ${limits.intervalMs} ms` : undefined;
   }
 
+  /** One response has so many records, which were locked together whatever the clocks say. */
+  response(count: number): string | undefined {
+    const { rateMax, concurrency } = this.#options.limits;
+    const max = Math.min(rateMax || Number.POSITIVE_INFINITY, concurrency || Number.POSITIVE_INFINITY);
+    return this.isOver || count <= max ? undefined : `is one of ${count} records in a response, with a limit of ${max}`;
+  }
+
   /** To be called with each new state of a partition. */
   applied(name: string, state: ShareState | undefined): string | undefined {
     const { limits, nodes } = this.#options;

@@ -67,7 +67,8 @@ export class MemberSession {
   ): Promise<Reply> {
     const { version, mode, timeoutMs, oracle } = this.#options;
     const positions = oracle?.positions();
-    const sentMs = oracle?.limitChecks?.nowMs ?? 0;
+    const limits = oracle?.limitChecks;
+    const sentMs = limits?.nowMs ?? 0;
     const body = {
       ...this.#request(decisions, [added]),
       maxWaitMs,
@@ -98,7 +99,7 @@ export class MemberSession {
     for (const job of jobs) {
       const asked = positions?.get(nameOf(job.source)) ?? { index: 0, term: 0 };
       oracle?.check(nameOf(job.source), job.offset, (ledger) => ledger.deliver(job, asked));
-      oracle?.check(nameOf(job.source), job.offset, () => oracle.limitChecks?.start(sentMs));
+      oracle?.check(nameOf(job.source), job.offset, () => limits?.response(jobs.length) ?? limits?.start(sentMs));
     }
     return { jobs, errors: codes.filter((code) => code !== ErrorCode.NONE) };
   }
