@@ -41,7 +41,7 @@ function problemOf(finding: Finding): Problem {
     }),
     // The finding points to the command line for the reasons, which the console shows itself.
     ...(code === 'queue-jobs-dying' && {
-      remedy: 'Fix what makes them fail, and then retry the dead jobs. That needs a dead-letter topic',
+      remedy: 'Fix what makes them fail. Those that have dead letters can then be retried',
       buttons: dyingButtons(group!),
     }),
   };

@@ -57,7 +57,7 @@ it('lists the jobs by state, and retries and discards dead ones', async () => {
   await page.getByRole('button', { name: 'Retry 1 job' }).click();
   await expect.poll(() => sent).toEqual([5]);
   await page.getByLabel('Text in the reason').fill('503');
-  await page.getByRole('button', { name: 'Find' }).click();
+  await page.getByRole('button', { name: 'Find', exact: true }).click();
   await page.getByRole('button', { name: 'Retry all that match…' }).click();
   await sees(page, 'and 28 more');
   await lookOver(page, 'jobs-retry');

@@ -94,12 +94,20 @@ function JobList({ group, state, query }: { group: string; state: StateWithList;
   const columns = jobColumns(state, jobs, picked !== undefined);
   return (
     <>
-      <div class="prog">
-        <button type="button" class="l" onClick={reload}>
+      <div class="prog pager">
+        <button type="button" class="b" onClick={reload}>
           Refresh
         </button>
-        {from && <a href={link('jobs', { ...query, from: undefined })}>First page</a>}
-        {next && <a href={link('jobs', { ...query, from: placeName(next) })}>Next page</a>}
+        {from && (
+          <a class="b" href={link('jobs', { ...query, from: undefined })}>
+            First page
+          </a>
+        )}
+        {next && (
+          <a class="b" href={link('jobs', { ...query, from: placeName(next) })}>
+            Next page
+          </a>
+        )}
         {canHandle && (
           <span class="row last">
             <DeadJobButtons
@@ -173,7 +181,7 @@ function JobPanel({ close, ...facts }: Parameters<typeof JobFacts>[0] & { close(
       <dl>
         <dt>Key</dt>
         <dd class="mono">{key === null ? <i>none</i> : inWrittenOrder(key)}</dd>
-        <dt>Start of the value</dt>
+        <dt>Value begins</dt>
         <dd class="mono">{value === null ? <i>none</i> : inWrittenOrder(value)}</dd>
       </dl>
     </aside>
