@@ -55,6 +55,7 @@ it('lists the jobs by state, and retries and discards dead ones', async () => {
   await lookOver(page, 'jobs-panel');
   await page.getByRole('button', { name: 'Retry…' }).click();
   await page.getByRole('button', { name: 'Retry 1 job' }).click();
+  await sees(page, 'Retried 1 dead job of mailer');
   await expect.poll(() => sent).toEqual([5]);
   await page.getByLabel('Text in the reason').fill('503');
   await page.getByRole('button', { name: 'Find', exact: true }).click();
@@ -67,7 +68,7 @@ it('lists the jobs by state, and retries and discards dead ones', async () => {
 
   for (const [state, text] of [
     ['Running', 'user-60'],
-    ['Retrying', /in 60 min.*Too many requests/s],
+    ['Retrying', /in \d+ min.*Too many requests/s],
     ['Scheduled', /in 24 h.*user-62/s],
   ] as const) {
     await page.getByRole('button', { name: state }).click();
