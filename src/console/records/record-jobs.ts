@@ -18,9 +18,11 @@ export interface RecordJob extends JobRow {
 }
 
 /** The record is shown in any case, so this omits a group that cannot be asked. */
-export async function recordJobs(place: Place, record: LogRecord, { client, timers }: Context): Promise<RecordJob[]> {
+export async function recordJobs(place: Place, record: LogRecord, context: Context): Promise<RecordJob[]> {
+  const { client, timers, signal } = context;
   const own = client.fork();
   const search = new AbortController();
+  signal.addEventListener('abort', () => search.abort());
   const waits = [
     timers.after(TIMEOUT_MS.letters, () => search.abort()),
     timers.after(TIMEOUT_MS.all, () => own.close()),

@@ -81,9 +81,8 @@ export class ShareState {
   judge(letter: MarkedLetter, how: Handling, logStartOffset: number): MarkOutcome {
     const { offset, runAtMs } = letter;
     if (!this.marks.allows(letter, how)) return this.marks.handlingOf(letter) ?? 'replaced';
-    if (how === 'copied') return 'accepted';
     // A failover would write its letter again, and the mark would give that one another round.
-    if (awaitsLetter(this.unfinished.at(offset))) return 'archiving';
+    if (how !== 'copied' && awaitsLetter(this.unfinished.at(offset))) return 'archiving';
     if (how === 'retried' && offset < logStartOffset) return 'gone';
     if (how === 'retried' && !this.isFinished(offset, runAtMs)) return 'unfinished';
     return this.marks.rangeCount < MARK_RANGES_MAX ? 'accepted' : 'tooManyMarks';

@@ -24,7 +24,7 @@ const ATTEMPTS: Column<JobRow> = { title: 'Attempts', class: 'r m', width: 80, c
 const REASON = text('Reason', ({ reason }) => reason);
 const COLUMNS: Readonly<Record<StateWithList, readonly Column<JobRow>[]>> = {
   running: [{ ...ATTEMPTS, title: 'Attempt' }, since('Started'), text('Member', ({ memberId }) => memberId)],
-  retrying: [ATTEMPTS, next('Next attempt'), REASON],
+  retrying: [ATTEMPTS, { ...next('Next attempt'), class: 'm' }, REASON],
   scheduled: [next('Due')],
   dead: [ATTEMPTS, since('Died'), REASON],
 };
