@@ -5,7 +5,6 @@ import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { sharePositions } from '../../src/client/admin/share-offsets.ts';
-import { alterConfigs } from '../../src/client/configs.ts';
 import { copyOnce } from '../../src/client/operations/dead-letters/copy-letter.ts';
 import { readWhole } from '../../src/client/operations/dead-letters/read-letters.ts';
 import { resendDeadLetters } from '../../src/client/operations/dead-letters/resend.ts';
@@ -189,29 +188,16 @@ test('an interrupted resend loses nothing, and a single copy is not sent again',
   expect(await valuesIn(cluster, 'emails')).toEqual(['a', 'b', 'c', 'c']);
 });
 
-test('retries leave room for new jobs, and marks are forgotten after their letters', async () => {
+test('retries leave room for new jobs, and a retried job that is deleted is dead again', async () => {
   const properties = { 'group.share.partition.max.waiting.records': 4 };
-  const { cluster, client, queue, worker, dead, describe, handle, finish } = await queueWith(outage().handler, {
-    properties,
-  });
+  const { client, queue, worker, dead, handle, finish } = await queueWith(outage().handler, { properties });
   await queue.add(jobs('a', 'b', 'c'));
   await finish();
-  await handle('discarded', { jobs: [{ ...EMAILS, offset: 0 }] });
-  await alterConfigs(client, { kind: 'topic', name: DLQ }, [{ name: 'retention.ms', value: '-1' }]);
-  await cluster.advanceTime('2h');
-  await queue.add(jobs('d', 'e', 'f'));
-  await finish();
   await worker.stop();
-  await deleteRecords(client, [{ topic: DLQ, partition: 0, offset: 3 }]);
-  expect(await describe(0)).toMatchObject({ state: 'discarded' });
-  expect(await handle('retried')).toMatchObject({
-    jobs: 2,
-    problems: [expect.stringContaining('too many unfinished')],
-  });
-  expect([await describe(0), await dead()]).toMatchObject([{ state: 'finished' }, [5]]);
-  // The letters of retried jobs are their last copies now.
-  await deleteRecords(client, [{ ...EMAILS, offset: 6 }]);
-  expect(await dead()).toEqual([3, 4, 5]);
+  const { jobs: count, problems } = await handle('retried');
+  expect([count, problems, await dead()]).toEqual([2, [expect.stringContaining('too many unfinished')], [2]]);
+  await deleteRecords(client, [{ ...EMAILS, offset: 3 }]);
+  expect(await dead()).toEqual([0, 1, 2]);
 });
 
 test('content and changes need Read, but a resend still does not', async () => {

@@ -4,7 +4,7 @@ import type { ViewContext } from './view.ts';
 /** The page fetches the jobs itself, so that a poll does not read the log, or move the rows. */
 export function jobsView({ query: { name = '' }, history }: ViewContext) {
   const track = history.groups.get(name);
-  if (!track?.isShareGroup) throw new Error(`There is no share group “${name}”, or you lack permission`);
+  if (track === undefined) throw new Error(`There is no group “${name}”, or you lack permission`);
   const positions = track.group.shares ?? [];
   return {
     name,

@@ -5,6 +5,8 @@ import { resendDeadLetters } from '../../../../src/client/operations/dead-letter
 import { openJobGroup } from '../../../../src/client/operations/jobs/ask-jobs.ts';
 import { type Handled, handleDeadJobs } from '../../../../src/client/operations/jobs/handle-dead-jobs.ts';
 import { listJobs } from '../../../../src/client/operations/jobs/list-jobs.ts';
+import { deleteRecords } from '../../../../src/client/topics.ts';
+import { HOUR_MS } from '../../cluster/queues/broker-clocks.ts';
 import { DEAD_LETTERS, QUEUE_GROUP, type QueueRules } from '../../cluster/queues/queue-plan.ts';
 import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
 import { formBackedUpCluster } from '../backed-up-stage.ts';
@@ -184,6 +186,31 @@ async function retryRacesResend(seed: number): Promise<void> {
   await stage.takeNothing(await stage.newMember());
 }
 
+/** Only the first mark is older than all letters that are left. */
+async function marksForgottenAfterLetters(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  await cluster.form();
+  const stage = await open(new QueueStage(cluster));
+  for (const offset of [0, 2]) {
+    await stage.add(2);
+    await stage.work([offset], 'reject');
+    await stage.work([offset + 1], 'accept');
+    await cluster.time.runFor(1_000);
+    await cluster.step(handle(stage, 'discarded'));
+    for (const node of cluster.nodes) node.jumpClock(2 * HOUR_MS);
+    await cluster.time.runFor(3_000);
+  }
+  await cluster.step(deleteRecords(clientOf(cluster), [{ topic: DEAD_LETTERS, partition: 0, offset: 1 }]));
+  await expectRetried(stage, 0);
+  await cluster.time.runFor(1_000);
+  const { marks } = cluster.machinesOf(JOBS)[0]!.shares.groups.get(QUEUE_GROUP)!;
+  expectSame(
+    'The marked jobs',
+    marks.all.map(({ from }) => from),
+    [2],
+  );
+}
+
 /** Leaves one job retried and waiting, one discarded, and one dead. */
 async function markSome(stage: QueueStage): Promise<void> {
   await kill(stage, 3);
@@ -233,6 +260,7 @@ export const DEAD_JOB_STORIES = {
   marksAfterLostMajority,
   marksAfterMove,
   marksAfterRestore,
+  marksForgottenAfterLetters,
   retriedJobHasLeftItsBlock,
   retriedJobTakesItsKey,
   retryHappensOnce,
