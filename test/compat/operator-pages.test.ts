@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { commitOffsets } from '../../src/client/admin/group-positions.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
+import { startMailer } from '../support/queue-workers.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';
 
@@ -77,6 +78,12 @@ test('each command in the pages for operators does what they say', async () => {
     ['cluster throttle off', /no limit/],
   ];
   for (const [command, says] of steps) expect(await flotilla(command), command).toMatch(says);
+
+  const worker = await startMailer({ brokers: cluster.bootstrap }, { topic: 'orders', group: 'billing' });
+  await worker.stop();
+  expect(await flotilla('jobs list billing --state running')).toContain('has no running jobs');
+  expect(await flotilla('jobs retry billing --all')).toContain('nothing to retry');
+  expect(await flotilla('groups resume billing')).toContain('was not paused');
 
   await expect(flotilla('cluster unregister 4')).rejects.toThrow('Broker 4 is running');
   await cluster.stopBroker(4);
