@@ -1,5 +1,6 @@
 /** What versions after the first store: tiered and compacted topics, users, ACLs, quotas and transactions. */
 
+import { writeQueue } from './queue-data.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Kafka } from 'kafkajs';
 import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
@@ -40,6 +41,7 @@ export const SINCE = {
   deletionsFile: 16,
   delayedJobs: 16,
   abortBlocks: 17,
+  jobIds: 17,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -76,6 +78,7 @@ export async function writeLater(
   if (level >= SINCE.shareGroups) await writeShareGroup(port, part);
   if (level >= SINCE.leases) await writeLeases(port, part);
   if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
+  if (level >= SINCE.jobIds) await writeQueue(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 

@@ -5,6 +5,7 @@
  * graceful stop.
  */
 
+import { readQueues } from './queue-data.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -156,6 +157,7 @@ const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
 const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undefined;
+const queues = level >= SINCE.jobIds ? await readQueues(PORT) : undefined;
 const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
 await cluster.broker(1).end('SIGTERM');
@@ -166,6 +168,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -1,5 +1,6 @@
 /** Data stored by older versions must open without loss. make.ts creates the fixtures for each version. */
 
+import { readQueues } from './queue-data.ts';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -69,6 +70,7 @@ describe.each(levels)('version %i', (level) => {
     consumers,
     shares,
     delayed,
+    queues,
     schemas,
     paused = [],
     deletions,
@@ -80,6 +82,7 @@ describe.each(levels)('version %i', (level) => {
     consumers?: ConsumerGroupData;
     shares?: ShareGroupData;
     delayed?: unknown[];
+    queues?: unknown[];
     schemas?: unknown[];
     paused?: string[];
     deletions?: Deletions;
@@ -113,6 +116,7 @@ describe.each(levels)('version %i', (level) => {
     for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
     if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
+    if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(queues);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
