@@ -107,8 +107,9 @@ describe('a job with an id', () => {
     expect((await add(jobsFrom(1_500))).at(-1)).toEqual({ partition: 0, offset: 2_999, isDuplicate: false });
   });
 
-  test.for<[Partial<Record<keyof NewJob, unknown>>, string]>([
-    [{ id: 42 }, 'The field id must be'],
+  test.for<[object, string]>([
+    [{ id: 42 }, 'String() converts a number'],
+    [{ jobId: 'a' }, 'Flotilla has id for that'],
     [{ id: '' }, 'The field id must be'],
     [{ id: '\ud800' }, 'well-formed'],
     [{ idWindowMs: 5 }, 'needs an id'],
@@ -198,8 +199,13 @@ describe('a schedule', () => {
     ]);
   });
 
+  test("with BullMQ's further arguments is rejected, instead of running in UTC", async (t) => {
+    const setSchedule = (await open(t, 'malformed')).setSchedule as (...all: object[]) => Promise<unknown>;
+    await expect(setSchedule({ id: 'a', cron: '@daily' }, { tz: 'Europe/Berlin' })).rejects.toThrow('one argument');
+  });
+
   test.for<[object, string]>([
-    [{ every: 5000 }, 'Unknown field every'],
+    [{ every: 5000 }, 'Flotilla has everyMs for that'],
     [{}, 'either everyMs or cron'],
     [{ everyMs: 10 }, 'an integer from 1000'],
     [{ cron: '* * * * * * * *' }, 'must be a cron expression'],

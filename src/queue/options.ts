@@ -1,3 +1,4 @@
+import { unknownName } from './unknown-name.ts';
 import { CLIENT_MECHANISMS } from '../client/log-in.ts';
 import { parseEndpoint } from '../client/parse-endpoint.ts';
 import type { ClientOptions, QueueOptions, WorkerOptions } from './queue.d.cts';
@@ -62,7 +63,7 @@ function check(options: ClientOptions, rules: Readonly<Record<string, Rule>>): v
   const given: Record<string, unknown> = { ...options };
   const unknown = Object.keys(given).find((name) => !Object.hasOwn(rules, name));
   if (unknown !== undefined)
-    throw new TypeError(`Unknown option ${unknown}. The options are ${Object.keys(rules).join(', ')}`);
+    throw unknownName('option', unknown, `The options are ${Object.keys(rules).join(', ')}`);
   for (const [name, [expected, accepts]] of Object.entries(rules)) {
     const isValid = given[name] === undefined ? !REQUIRED.includes(name) : accepts(given[name]);
     if (!isValid) throw new TypeError(`The option ${name} must be ${expected}`);

@@ -2,6 +2,7 @@
  * Turns the options into the group's configs and its dead-letter topic. What is already right needs no permission to
  * alter.
  */
+import { flotillaCommand } from '../std/command-text.ts';
 import { LIMIT_CONFIGS } from '../client/admin/group-limits.ts';
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -43,7 +44,7 @@ export class QueueSetup {
   }
 
   async prepare(): Promise<GroupRules> {
-    const { topic, deadLetterTopic } = this.#options;
+    const { topic, group, deadLetterTopic } = this.#options;
     await expectAllowed(this.#client, topic, 'read').catch(needs(`Read on topic ${topic}`));
     const configs = await this.#describeGroup();
     this.#changed = changesFor(this.#options, configs);
@@ -52,6 +53,10 @@ export class QueueSetup {
     if (deadLetterTopic === undefined) await this.#offerDeadLetters(configs);
     const current = (name: string): string | undefined =>
       [...this.#changed, ...configs].find((each) => each.name === name)?.value ?? undefined;
+    if (current(LIMIT_CONFIGS.paused)?.trim().toLowerCase() === 'true') {
+      const command = flotillaCommand('groups', 'resume', { operand: group });
+      this.#report(new Error(`Group ${group} is paused, so the worker gets no jobs. To resume it, run ${command}`));
+    }
     return {
       deliveryLimit: Number(current(LIMIT) ?? 5),
       lockMs: Number(current('share.record.lock.duration.ms') ?? 30_000),

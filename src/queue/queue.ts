@@ -22,14 +22,18 @@ const cleanContext = new AsyncResource(NAME);
 const newContext = (): AsyncResource => new AsyncResource(NAME);
 const shared = new SharedConnections({ clock: realClock, timers: backgroundTimers });
 
-export async function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker> {
+export async function startWorker(options: WorkerOptions, handler: Handler, extra?: unknown): Promise<Worker> {
   checkOptions(options, handler);
   const { group } = options;
+  const print = (line: string, error?: unknown): void =>
+    console.error('flotilla/queue, group %s: %s', group, line, ...(error ? [error] : []));
+  // BullMQ takes the options there. Programs that pass them have always started, so this only warns.
+  if (typeof extra === 'object' && extra !== null) print('The third argument of startWorker is ignored. Options belong in the first');
   return QueueWorker.start({ ...options }, handler, {
     ...machineFor(options),
     clock: nodeClock,
     timers: realTimers,
-    print: (line, error) => console.error('flotilla/queue, group %s: %s', group, line, ...(error ? [error] : [])),
+    print,
     inContext: (job, attempt) =>
       cleanContext.runInAsyncScope(newContext).runInAsyncScope(() => traces.tracePromise(attempt, { group, job })),
   });

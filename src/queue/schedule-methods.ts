@@ -1,4 +1,5 @@
 /** The methods of a queue for repeating jobs. The broker checks what depends on its clock and its time zones. */
+import { unknownName } from './unknown-name.ts';
 import {
   type Definition,
   listSchedules,
@@ -29,7 +30,10 @@ export function scheduleMethods(
 ): Pick<OpenQueue, 'setSchedule' | 'schedules' | 'removeSchedule'> {
   const denied = needs(`Write on topic ${topic}`, [], 'queue');
   return {
-    setSchedule: calls.method(async (client, schedule: NewSchedule) => {
+    setSchedule: calls.method(async (client, schedule: NewSchedule, extra?: unknown) => {
+      // BullMQ takes the timing and the data in further arguments. A number comes from `schedules.map(queue.setSchedule)`.
+      if (typeof extra === 'object' && extra !== null)
+        throw new TypeError("setSchedule takes one argument, such as { id, cron: '0 9 * * *', timeZone, value }");
       const definition = definitionOf(schedule);
       return scheduleOf(await setSchedule(client, topic, checkedId(schedule.id), definition).catch(denied));
     }),
@@ -49,7 +53,7 @@ function definitionOf(schedule: NewSchedule): Definition {
   if (!isA('Object', schedule))
     throw new TypeError("A schedule must be an object, such as { id: 'report', cron: '30 2 * * *' }");
   for (const name in schedule)
-    if (!FIELDS.includes(name)) throw new TypeError(`Unknown field ${name}. A schedule has ${FIELDS.join(', ')}`);
+    if (!FIELDS.includes(name)) throw unknownName('field', name, `A schedule has ${FIELDS.join(', ')}`);
   const { value = null, headers = {} } = schedule;
   return { ...timingOf(schedule), value: copyOf(value, 'field value'), headers: headersOf(headers) };
 }

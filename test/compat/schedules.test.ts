@@ -35,7 +35,7 @@ test('an operator sees schedules and their ticks, and deletes them', async () =>
   expect((await ticks())[0]).toBe(1);
 
   const listed = await flotilla('schedules', 'list', 'reports');
-  expect(listed).toMatch(/0 30 2 1 1 \* 2200 \(Europe\/Berlin\) +2200-01-01T01:30:00.000Z +-\n/);
+  expect(listed).toMatch(/0 30 2 1 1 \* 2200 \(Europe\/Berlin\) +2(199-12-31|200-01-01) \d\d:\d\d:00 +-\n/);
   expect(listed).toMatch(/often +every 1 s .* offset 0, not started/);
   expect(listed).not.toContain('\u001b');
   await expect(flotilla('schedules', 'delete', 'reports', 'often', 'oftn', '--yes')).rejects.toThrow(

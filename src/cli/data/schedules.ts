@@ -1,3 +1,4 @@
+import { timeText } from './jobs/job-table.ts';
 import type { Command } from 'commander';
 import { listSchedules, removeSchedule, type StoredSchedule } from '../../client/admin/schedules.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
@@ -88,7 +89,7 @@ function repetitionOf({ everyMs, cron, timeZone }: ScheduleRow): string {
 const COLUMNS: readonly Column<ScheduleRow>[] = [
   { title: 'ID', text: ({ id }) => id },
   { title: 'REPEATS', text: repetitionOf },
-  { title: 'NEXT TICK', text: ({ nextMs }) => (nextMs === null ? 'never' : new Date(nextMs).toISOString()) },
+  { title: 'NEXT TICK', text: ({ nextMs }) => (nextMs === null ? 'never' : timeText(nextMs)) },
   {
     title: 'LAST JOB',
     text: ({ lastOffset, isWaiting }) =>

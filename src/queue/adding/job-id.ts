@@ -18,6 +18,7 @@ export function jobIdOf({ id, idWindowMs }: NewJob, key: Uint8Array | null, runA
     if (idWindowMs === undefined) return undefined;
     throw new TypeError('The field idWindowMs needs an id');
   }
+  if (typeof id !== 'string') throw new TypeError('The field id must be a string. String() converts a number');
   if (!isId(id, ID_LENGTH_MAX))
     throw new TypeError(`The field id must be a well-formed string of 1 to ${ID_LENGTH_MAX} characters`);
   const windowMs = idWindowMs ?? 0;

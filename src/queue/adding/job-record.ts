@@ -1,5 +1,6 @@
 /** Validates the jobs that a caller adds, and copies them into records. */
 
+import { unknownName } from '../unknown-name.ts';
 import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
@@ -57,7 +58,7 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
   if (!isA('Object', job)) throw new TypeError("A job must be an object, such as { value: 'text' }");
   // With a misspelled delay, the job would run at once.
   for (const name in job)
-    if (!FIELDS.includes(name)) throw new TypeError(`Unknown field ${name}. A job has ${FIELDS.join(', ')}`);
+    if (!FIELDS.includes(name)) throw unknownName('field', name, `A job has ${FIELDS.join(', ')}`);
   let headers = job.headers === undefined ? NO_HEADERS : headersOf(job.headers);
   const dueMs = dueMsOf(job, headers, time);
   const runAtMs = dueMs !== undefined && dueMs > time.wallMs ? dueMs : undefined;

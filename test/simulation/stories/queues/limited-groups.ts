@@ -161,6 +161,8 @@ export async function pausedGroup(seed: number): Promise<void> {
   const options = { concurrency: seed % 2 === 1 ? 1 : 10, rateLimit: { max: 4, perMs: 60_000 } };
   await pause(true);
   const fleet = await Fleet.start(cluster, 2, options);
+  const notices = fleet.processes.map(({ problems }) => problems.splice(0).map((line) => line.includes('is paused')));
+  expectSame('The notices of the workers at their start', notices, [[true], [true]]);
   await stage.add(9);
   await cluster.moveLeader(JOBS, cluster.nodes.find((node) => node !== cluster.leaderOf(JOBS))!);
   await stage.wait(1000);
