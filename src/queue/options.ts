@@ -1,7 +1,7 @@
-import { unknownName } from './unknown-name.ts';
 import { CLIENT_MECHANISMS } from '../client/log-in.ts';
 import { parseEndpoint } from '../client/parse-endpoint.ts';
 import type { ClientOptions, QueueOptions, WorkerOptions } from './queue.d.cts';
+import { unknownName } from './unknown-name.ts';
 
 type Rule = readonly [expected: string, accepts: (value: unknown) => boolean];
 
@@ -62,8 +62,7 @@ const QUEUE_RULES: Readonly<Record<keyof QueueOptions, Rule>> = {
 function check(options: ClientOptions, rules: Readonly<Record<string, Rule>>): void {
   const given: Record<string, unknown> = { ...options };
   const unknown = Object.keys(given).find((name) => !Object.hasOwn(rules, name));
-  if (unknown !== undefined)
-    throw unknownName('option', unknown, `The options are ${Object.keys(rules).join(', ')}`);
+  if (unknown !== undefined) throw unknownName('option', unknown, `The options are ${Object.keys(rules).join(', ')}`);
   for (const [name, [expected, accepts]] of Object.entries(rules)) {
     const isValid = given[name] === undefined ? !REQUIRED.includes(name) : accepts(given[name]);
     if (!isValid) throw new TypeError(`The option ${name} must be ${expected}`);

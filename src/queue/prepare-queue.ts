@@ -2,11 +2,12 @@
  * Turns the options into the group's configs and its dead-letter topic. What is already right needs no permission to
  * alter.
  */
-import { flotillaCommand } from '../std/command-text.ts';
+
 import { LIMIT_CONFIGS } from '../client/admin/group-limits.ts';
 import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import type { TimerHandle } from '../std/environment.ts';
 import { messageOf } from '../std/message-of.ts';
 import { clusterPrefix, DEFAULT_PREFIX, defaultName, PREFIX, prepareDeadLetterTopic } from './dead-letter-setup.ts';

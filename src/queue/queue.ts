@@ -28,7 +28,8 @@ export async function startWorker(options: WorkerOptions, handler: Handler, extr
   const print = (line: string, error?: unknown): void =>
     console.error('flotilla/queue, group %s: %s', group, line, ...(error ? [error] : []));
   // BullMQ takes the options there. Programs that pass them have always started, so this only warns.
-  if (typeof extra === 'object' && extra !== null) print('The third argument of startWorker is ignored. Options belong in the first');
+  if (typeof extra === 'object' && extra !== null)
+    print('The third argument of startWorker is ignored. Options belong in the first');
   return QueueWorker.start({ ...options }, handler, {
     ...machineFor(options),
     clock: nodeClock,

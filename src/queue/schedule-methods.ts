@@ -1,5 +1,5 @@
 /** The methods of a queue for repeating jobs. The broker checks what depends on its clock and its time zones. */
-import { unknownName } from './unknown-name.ts';
+
 import {
   type Definition,
   listSchedules,
@@ -13,6 +13,7 @@ import { copyOf, headersOf, isA } from './adding/job-record.ts';
 import { needs } from './permissions.ts';
 import type { NewSchedule, OpenQueue, Schedule } from './queue.d.cts';
 import type { QueueCalls } from './queue-calls.ts';
+import { unknownName } from './unknown-name.ts';
 
 const FIELDS: readonly string[] = [
   'id',

@@ -1,5 +1,3 @@
-import type { LedSchedules } from '../../src/modules/schedules/led-schedules.ts';
-import { schedulesHandler } from '../../src/modules/schedules/schedules-handler.ts';
 import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinator.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
@@ -9,6 +7,8 @@ import { LetterMarker } from '../../src/modules/queues/jobs/letter-marker.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
 import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
 import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
+import type { LedSchedules } from '../../src/modules/schedules/led-schedules.ts';
+import { schedulesHandler } from '../../src/modules/schedules/schedules-handler.ts';
 import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
 import { storedTime } from '../../src/std/due-time.ts';

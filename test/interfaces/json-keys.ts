@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import * as ast from 'typescript/unstable/ast';
-import { API, type Project, SymbolFlags, type Type } from 'typescript/unstable/sync';
+import { API, type Project, type Type } from 'typescript/unstable/sync';
 import { ROOT, sourceFiles } from './source-files.ts';
 
 const COMMAND_FOLDERS = ['src/cli'];
@@ -104,9 +104,8 @@ export class JsonKeys {
 
   #functionOf(name: ast.Node): ast.FunctionDeclaration | undefined {
     const { checker } = this.#project;
-    const symbol = ast.isIdentifier(name) ? checker.getSymbolAtLocation(name) : undefined;
-    const handle = (symbol && symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
-      ?.valueDeclaration;
+    // The type also leads to a function that is imported lazily.
+    const handle = checker.getTypeAtLocation(name)?.getSymbol()?.valueDeclaration;
     if (!COMMAND_FOLDERS.some((folder) => handle?.path.includes(`/${folder}/`))) return undefined;
     const declaration = handle?.resolve();
     return declaration && ast.isFunctionDeclaration(declaration) ? declaration : undefined;

@@ -1,6 +1,5 @@
 /** What versions after the first store: tiered and compacted topics, users, ACLs, quotas and transactions. */
 
-import { writeQueue } from './queue-data.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Kafka } from 'kafkajs';
 import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
@@ -12,6 +11,7 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { writeDelayedJobs } from './delayed-job-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
+import { writeQueue } from './queue-data.ts';
 import { writeSchemas } from './schema-data.ts';
 import { writeLeases, writeShareGroup } from './share-group-data.ts';
 import { writeVetoedTransaction } from './vetoed-transaction.ts';

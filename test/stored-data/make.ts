@@ -5,7 +5,6 @@
  * graceful stop.
  */
 
-import { readQueues } from './queue-data.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,6 +21,7 @@ import { readDelayedJobs } from './delayed-job-data.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
+import { readQueues } from './queue-data.ts';
 import { readSchemas } from './schema-data.ts';
 import { readShareGroups } from './share-group-data.ts';
 

@@ -36,7 +36,12 @@ export function writeQueue(port: number, part: keyof typeof QUEUES): Promise<voi
     await until(async () => (await queue.schedules()).some(({ isWaiting }) => isWaiting));
     const group = await openJobGroup(client, topic);
     for (const [offset, how] of (['discarded', 'retried'] as const).entries())
-      await handleDeadJobs(client, group, { how, selection: { jobs: [{ partition: 0, offset, topic }] }, isDryRun: false, signal });
+      await handleDeadJobs(client, group, {
+        how,
+        selection: { jobs: [{ partition: 0, offset, topic }] },
+        isDryRun: false,
+        signal,
+      });
     await queue.close();
   });
 }

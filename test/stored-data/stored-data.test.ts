@@ -1,6 +1,5 @@
 /** Data stored by older versions must open without loss. make.ts creates the fixtures for each version. */
 
-import { readQueues } from './queue-data.ts';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,6 +21,7 @@ import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
+import { readQueues } from './queue-data.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
 import { readShareGroups, type ShareGroupData } from './share-group-data.ts';
 

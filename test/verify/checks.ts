@@ -254,9 +254,18 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     minutes: 4,
     needs: ['apt-get'],
     note: 'leaves screenshots in dist/screenshots',
-    tests: ['states', 'stories', 'records', 'queues', 'jobs', 'group-limits', 'cluster', 'lake', 'access', 'schemas'].map(
-      (name) => `console/${name}.verify.ts`,
-    ),
+    tests: [
+      'states',
+      'stories',
+      'records',
+      'queues',
+      'jobs',
+      'group-limits',
+      'cluster',
+      'lake',
+      'access',
+      'schemas',
+    ].map((name) => `console/${name}.verify.ts`),
     programs: { chromium: CHROMIUM },
   },
   'console-kafka': {

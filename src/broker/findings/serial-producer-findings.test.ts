@@ -17,7 +17,9 @@ class Scene {
   async send(load: Partial<typeof BUSY>, clients = 1): Promise<void> {
     const { clientId, producerId, bytes, responseMs, gapMs, forMs } = { ...BUSY, ...load };
     const records = encodeRecordBatch([{ timestamp: 1, value: Buffer.alloc(bytes) }], { producerId });
-    const topicData = [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] }];
+    const topicData = [
+      { name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] },
+    ];
     const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
     const senders = Array.from({ length: clients }, (_, index) => ({
       clientId: `${index}-${clientId}`,

@@ -41,7 +41,9 @@ test.each([
   ['sarama 1.42', false, batch({ isTransactional: true }).fill(0xff, MAX_TIMESTAMP_AT, MAX_TIMESTAMP_AT + 8), 7],
   ['a client that truncates its batch', false, batch().subarray(0, 60), 7],
 ])("a Produce of %s gets kafkajs's rules: %s", (_, expected, records, version) => {
-  const topicData = [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] }];
+  const topicData = [
+    { name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] },
+  ];
   const request = { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData };
   expect(isKafkajsProduce(request, sender(version))).toBe(expected);
 });

@@ -1,4 +1,3 @@
-import { timeText } from './jobs/job-table.ts';
 import type { Command } from 'commander';
 import { listSchedules, removeSchedule, type StoredSchedule } from '../../client/admin/schedules.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
@@ -7,6 +6,7 @@ import { type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { type Column, print, show } from '../terminal.ts';
 import { deleteEach } from './delete-each.ts';
+import { timeText } from './jobs/job-table.ts';
 
 interface ScheduleRow {
   readonly id: string;

@@ -1,12 +1,12 @@
 /** Validates the jobs that a caller adds, and copies them into records. */
 
-import { unknownName } from '../unknown-name.ts';
 import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER, runAtHeader, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { NewJob } from '../queue.d.cts';
+import { unknownName } from '../unknown-name.ts';
 import { type JobId, jobIdOf } from './job-id.ts';
 
 const FIELDS: readonly string[] = [

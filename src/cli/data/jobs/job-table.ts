@@ -31,7 +31,9 @@ export function jobTable(state: StateWithList, jobs: readonly Job[]): string {
 }
 
 /** An id or a key that is not text is in Base64, as in `flotilla consume --json`. */
-export function jobJson({ content, ...job }: Job): object {
+type JobJson = Omit<Job, 'content'> & Partial<Record<'id' | 'key' | 'idBase64' | 'keyBase64', string | null>>;
+
+export function jobJson({ content, ...job }: Job): JobJson {
   const members = (['id', 'key'] as const).map((name) => {
     const bytes = content?.[name] ?? null;
     const text = bytes && textOf(bytes);

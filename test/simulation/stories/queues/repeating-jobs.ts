@@ -53,7 +53,11 @@ export async function ticksAfterOutage(seed: number): Promise<void> {
   for (const node of cluster.nodes) node.crash(cluster.random, true);
   await cluster.time.runFor(5 * EVERY_MS);
   for (const node of cluster.nodes) node.start();
-  const find = () => cluster.machinesOf(JOBS).find(({ log }) => log.endOffset === 2)?.jobs.schedules.byId.get('sync');
+  const find = () =>
+    cluster
+      .machinesOf(JOBS)
+      .find(({ log }) => log.endOffset === 2)
+      ?.jobs.schedules.byId.get('sync');
   await cluster.until(() => find() !== undefined, STEP_MS, 'No missed tick runs');
   if (find()!.nextMs <= find()!.plannedMs) throw new Violation('Another missed tick is due');
   await cluster.until(() => ticks.length === 3, STEP_MS, 'The schedule has ended');
