@@ -241,3 +241,17 @@ test('malformed requests are rejected with the name of the field', async () => {
     expect.stringContaining('flotilla jobs'),
   ]);
 });
+
+test('schedules are listed and deleted, and a wrong name deletes nothing', async () => {
+  const { queue, flotilla } = await queueWith(() => {});
+  await queue.setSchedule({ id: 'sync', everyMs: 5_400_000 });
+  await queue.setSchedule({ id: 'report', cron: '30 2 1 1 *', timeZone: 'Europe/Berlin' });
+  const [listed, wrongId, wrongTopic] = await Promise.all(
+    ['list emails', 'delete emails sync snyc --yes', 'list email'].map((words) => flotilla(`schedules ${words}`)),
+  );
+  expect(listed).toMatch(/^report +30 2 1 1 \* \(Europe\/Berlin\) .*\nsync +every 90 min .*\nexit 0$/m);
+  expect(wrongId).toMatch(/has no schedule snyc.*Nothing was deleted.*exit 1$/s);
+  expect(wrongTopic).toMatch(/Topic email does not exist.*exit 1$/s);
+  expect(await flotilla('schedules delete emails sync --yes')).toBe('Deleted sync\nexit 0');
+  expect(await queue.schedules()).toMatchObject([{ id: 'report' }]);
+});

@@ -269,7 +269,7 @@ describe('Produce', () => {
     timeoutMs: 1000,
     topicData: Object.entries(partitions).map(([name, indexes]) => ({
       name,
-      partitionData: indexes.map((index) => ({ index, records: batch(3) })),
+      partitionData: indexes.map((index) => ({ index, records: batch(3), jobIds: new Uint8Array() })),
     })),
   });
   const ok = { errorCode: ErrorCode.NONE, baseOffset: 7, logAppendTimeMs: -1, logStartOffset: 2, errorMessage: null };

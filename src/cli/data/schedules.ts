@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { listSchedules, removeSchedule, type StoredSchedule } from '../../client/admin/schedules.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
+import { partitionsOf } from '../../client/topic-partition.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
@@ -36,7 +37,7 @@ export function addScheduleCommands(program: Command): void {
     .option('--json', 'print JSON', false)
     .action((topic: string, options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => {
-        const rows = (await listSchedules(client, topic)).map(rowOf);
+        const rows = await schedulesOf(client, topic);
         if (rows.length > 0 || options.json) show(options, rows, COLUMNS);
         else print(`Topic ${topic} has no schedules`);
       }),
@@ -49,13 +50,19 @@ export function addScheduleCommands(program: Command): void {
     );
 }
 
+async function schedulesOf(client: KafkaClient, topic: string): Promise<ScheduleRow[]> {
+  // This names a missing topic as the other commands do.
+  await partitionsOf(client, topic);
+  return (await listSchedules(client, topic)).map(rowOf);
+}
+
 async function deleteSchedules(
   client: KafkaClient,
   topic: string,
   ids: readonly string[],
   options: DeletionOptions,
 ): Promise<void> {
-  const known = new Set((await listSchedules(client, topic)).map(({ id }) => id));
+  const known = new Set((await schedulesOf(client, topic)).map(({ id }) => id));
   await deleteEach(ids, options, {
     contents: 'all future ticks',
     async check(id) {
