@@ -303,7 +303,7 @@ test('commands, options, choices and the names in a cluster are completed', asyn
     );
     return found === 'files' ? found : found.map(({ word }) => word).join(' ');
   };
-  expect(await complete('groups res')).toBe('reset reset-offsets resend');
+  expect(await complete('groups res')).toBe('resume reset reset-offsets resend');
   expect(await complete('consume zebra --f')).toBe('--from --follow');
   expect(await complete('groups reset a --to=e')).toBe('--to=earliest');
   expect(await complete('consume --command-config ')).toBe('files');
