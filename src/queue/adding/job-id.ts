@@ -1,5 +1,5 @@
 /** Validates a job's id, and turns it into what the partition keeps. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { RecordClaim } from '../../client/batch-claims.ts';
 import { ID_HASH_BYTES, ID_WINDOW_MS_MAX } from '../../kafka-protocol/id-claims.ts';
 import type { NewJob } from '../queue.d.cts';
@@ -24,11 +24,11 @@ export function jobIdOf({ id, idWindowMs }: NewJob, key: Uint8Array | null, runA
   const windowMs = idWindowMs ?? 0;
   if (!(Number.isFinite(windowMs) && windowMs >= 0 && windowMs <= ID_WINDOW_MS_MAX))
     throw new TypeError(`The field idWindowMs must be a number from 0 to ${ID_WINDOW_MS_MAX}, which is 366 days`);
-  const hash = createHash('sha256').update(`${key?.length ?? -1} ${id}`);
-  if (key !== null) hash.update(key);
+  const text = `${key?.length ?? -1} ${id}`;
+  const digest = hash('sha256', key === null ? text : Buffer.concat([Buffer.from(text), key]), 'binary');
   return {
     bytes: Buffer.from(id),
-    hash: hash.digest().toString('latin1', 0, ID_HASH_BYTES),
+    hash: digest.slice(0, ID_HASH_BYTES),
     runAtMs,
     windowMs: Math.ceil(windowMs),
   };
