@@ -44,6 +44,7 @@ import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
+import { SMALL_BUDGETS } from './large-data/budget-plan.ts';
 import { checkExportBacklog } from './large-data/export-backlog.ts';
 import { checkFirstBackup } from './large-data/first-backup.ts';
 import { checkInterruptedCopy } from './large-data/interrupted-copy.ts';
@@ -118,6 +119,8 @@ const CONVERGE_MS = 90_000;
 const SLOW_CLEANER_MS = 600_000;
 /** After repeated failures, an exporter backs off for 30 s by its own clock. */
 const EXPORT_MS = 180_000;
+/** Under small budgets, a read from the bucket brings 2 KB, so a tiered partition can take three minutes. */
+const SMALL_READS_MS = 300_000;
 /** A replay reads dead-letter files one at a time, from a slow bucket. */
 const REPLAY_MS = 900_000;
 /** Allows for upload timeouts, and for uploading an existing log one object at a time. */
@@ -569,6 +572,12 @@ export class ClusterSimulation {
     return promise;
   }
 
+  get #smallReadsMs(): number {
+    const { tier, budgets } = this.plan;
+    const areSmall = budgets.sizes.remoteReadBytes === SMALL_BUDGETS.sizes.remoteReadBytes;
+    return tier !== undefined && areSmall ? SMALL_READS_MS : 0;
+  }
+
   #fail(error: unknown): void {
     if (this.#failure === undefined) this.#log(`FAILED ${error instanceof Error ? error.stack : String(error)}`);
     this.#failure ??= { error };
@@ -758,11 +767,12 @@ export class ClusterSimulation {
     if (this.#lake === undefined) return;
     const lake = this.#lake;
     let missing: string | undefined;
-    const isComplete = await this.#runUntil(this.#time.now + EXPORT_MS, () => {
+    const limitMs = EXPORT_MS + this.#smallReadsMs;
+    const isComplete = await this.#runUntil(this.#time.now + limitMs, () => {
       missing = lake.missing(core);
       return missing === undefined;
     });
-    if (!isComplete) throw new Violation(`Not exported ${EXPORT_MS} ms after everything healed: ${missing}`);
+    if (!isComplete) throw new Violation(`Not exported ${limitMs} ms after everything healed: ${missing}`);
     await this.#settle(lake.tidyUp(core), REPLAY_MS, 'The replay of what was rejected');
     const { effects } = this.#faults;
     const mayLose =
@@ -895,7 +905,7 @@ export class ClusterSimulation {
 
   async #judge(core: readonly SimulatedNode[]): Promise<Verdict> {
     // A calm period leaves thousands of tiny objects in the bucket, which are read one by one.
-    const readMs = CONVERGE_MS + (this.plan.tier === undefined ? 0 : this.plan.calmMs);
+    const readMs = CONVERGE_MS + (this.plan.tier === undefined ? 0 : this.plan.calmMs) + this.#smallReadsMs;
     const read = await this.#settle(this.#workload.readEverything(), readMs, 'Reading everything at the end');
     this.#history.nemesis(Mark.finalReads, read);
     for (const workload of [...this.#workloads, this.#kafkajs]) {
