@@ -14,13 +14,22 @@ export function renderSpread({ median, min, max, runs }: Spread): string {
   return runs === 1 ? number(median) : `${number(median)} (${number(min)}–${number(max)})`;
 }
 
+/** Two systems count as about equal only if no round has either one ahead by more than this factor. */
+const EQUAL_RATIO_MAX = 1.25;
+
 /** Rounds on both sides of 1 show no clear difference. The ends count as they are printed. */
-export function isAboutEqual({ min, max, runs }: Spread): boolean {
-  return runs > 1 && Number(min.toFixed(2)) <= 1 && Number(max.toFixed(2)) >= 1;
+export function includesOne({ min, max, runs }: Spread): boolean {
+  return runs > 1 && asPrinted(min) <= 1 && asPrinted(max) >= 1;
+}
+
+function asPrinted(ratio: number): number {
+  return Number(ratio.toFixed(2));
 }
 
 export function renderVerdict(ratio: Spread): string {
-  return isAboutEqual(ratio) ? 'about equal' : `${ratio.median.toFixed(2)}x`;
+  if (!includesOne(ratio)) return `${ratio.median.toFixed(2)}x`;
+  const isNarrow = asPrinted(ratio.min) >= 1 / EQUAL_RATIO_MAX && asPrinted(ratio.max) <= EQUAL_RATIO_MAX;
+  return isNarrow ? 'about equal' : 'inconclusive';
 }
 
 /** Median of the ratios of the rounds, and their spread. */

@@ -126,7 +126,9 @@ describe('tables', () => {
 
   test('ratios have their spread and are never infinite', () => {
     const rounds = renderReport([cell('produce-12', { Flotilla: [100, 300], Kafka: [100, 100] })], [environment]);
-    expect(rounds).toContain('about equal (1.00–3.00)');
+    expect(rounds).toContain('inconclusive (1.00–3.00)');
+    const close = renderReport([cell('produce-12', { Flotilla: [80, 125], Kafka: [100, 100] })], [environment]);
+    expect(close).toContain('about equal (0.80–1.25)');
     const zero = renderReport([cell('produce-12', { Flotilla: [100], Kafka: [0] })], [environment]);
     expect(zero).not.toContain('Infinity');
   });

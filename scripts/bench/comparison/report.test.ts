@@ -24,11 +24,11 @@ test('a higher rate counts for Flotilla, and a higher latency against it, in noi
     }),
   ]);
   expect(renderComparison(rows).split('\n').slice(2, 4)).toEqual([
-    '| A & B | records/s | 200 | 100 | about equal (1.00–3.00) |',
+    '| A & B | records/s | 200 | 100 | inconclusive (1.00–3.00) |',
     '| A & B: p50 | ms | 4 | 2 | 0.50x (0.50–0.50) |',
   ]);
   expect(rows[0]!.ratio.median).toBe(2);
-  expect(drawComparison(rows)).toMatch(/A &amp; B<.*>about equal<.*p50<.*>0.50x</s);
+  expect(drawComparison(rows)).toMatch(/A &amp; B<.*>inconclusive<.*p50<.*>0.50x</s);
 });
 
 test('a Kafka that fsyncs gets a last column, and the ratio stays that to the default one', () => {

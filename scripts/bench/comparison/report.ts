@@ -1,7 +1,7 @@
 /** The comparison's table and chart. Above 1, a ratio favours Flotilla, whichever way its figure is better. */
 import { escapeText } from '../chart.ts';
 import { markdownTable } from '../markdown-table.ts';
-import { isAboutEqual, number, renderRatio, renderVerdict } from '../number-format.ts';
+import { includesOne, number, renderRatio, renderVerdict } from '../number-format.ts';
 import { type CellResult, ratioOf, type Spread, summarize } from '../results.ts';
 
 const OURS = 'Flotilla';
@@ -60,7 +60,7 @@ export function renderComparison(rows: readonly ComparedRow[]): string {
 }
 
 function colourOf(ratio: Spread): string {
-  if (isAboutEqual(ratio)) return '#ced4da';
+  if (includesOne(ratio)) return '#ced4da';
   return ratio.median >= 1 ? '#74b3f2' : '#ffa270';
 }
 
