@@ -24,7 +24,7 @@ export const BACKUP_PROPERTIES = {
     default: 7 * 24 * HOUR_MS,
     min: 6 * HOUR_MS,
     documentation:
-      'How far back the cluster can be restored, and how long deleted records stay in the backup. Within that time, the newest 256 recovery points, all from the last four hours, and every 128th older one are kept.',
+      'How far back the cluster can be restored, and how long deleted records stay in the backup. Within that time, the newest 256 recovery points, all from the last four hours, and every 128th older one are kept. Values that compaction has removed stay up to twice as long.',
   }),
   'restore.expected': boolean({
     default: false,
