@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import type { Metadata } from '../../src/client/kafka-client.ts';
 import { ROOT } from '../support/build.ts';
@@ -27,24 +27,33 @@ async function partitionsOf(topics: readonly string[] | null): Promise<Metadata[
   return metadata.topics.flatMap(({ partitions }) => partitions);
 }
 
-describe('with the first of three brokers down', () => {
-  it("the README's snippet prints its record", async () => {
-    const snippet = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))![1]!;
-    const code = snippet.replace(/:(909[234])\b/g, (_, port) => `:${cluster.port + Number(port) - 9092}`);
-    expect(code).toContain(cluster.bootstrap[0]);
-    const child = spawn(process.execPath, ['--input-type=module', '--eval', code], { cwd: ROOT });
-    let errors = '';
-    child.stderr.on('data', (text) => {
-      errors += text;
-    });
-    const lines: string[] = [];
-    for await (const line of createInterface(child.stdout)) {
-      lines.push(line);
-      if (line === 'first') break;
-    }
-    child.kill('SIGKILL');
-    expect(lines, errors).toContain('first');
+/** Runs the README's example as the README says, until it has printed the lines. */
+async function expectExampleToPrint(file: string, expected: readonly string[]): Promise<void> {
+  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+  const section = readme.slice(readme.indexOf(`Save this as \`${file}\``));
+  const [, snippet, command] = /```js\n(.*?)```\s+`node (.*?)`/s.exec(section)!;
+  const flags = command!.split(' ');
+  expect(flags.pop()).toBe(file);
+  const code = snippet!.replace(/:(909[234])\b/g, (_, port) => `:${cluster.port + Number(port) - 9092}`);
+  expect(code).toContain(cluster.bootstrap[0]);
+  const child = spawn(process.execPath, [...flags, '--input-type=module', '--eval', code], { cwd: ROOT });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let errors = '';
+  child.stderr.on('data', (text) => {
+    errors += text;
   });
+  const lines: string[] = [];
+  for await (const line of createInterface(child.stdout)) {
+    lines.push(line);
+    if (expected.every((each) => lines.includes(each))) break;
+  }
+  expect(lines, errors).toEqual(expect.arrayContaining([...expected]));
+}
+
+describe('with the first of three brokers down', () => {
+  it("the README's consumer prints its record", () => expectExampleToPrint('hello.mjs', ['first']));
+
+  it("the README's worker prints its jobs", () => expectExampleToPrint('jobs.mjs', ['welcome', 'reminder']));
 
   it('the first transaction commits', async () => {
     const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
@@ -97,6 +106,6 @@ describe('with the first of three brokers down', () => {
     const { stdout, stderr } = await cluster.flotilla(['topics', 'list', '--json']);
     await cluster.command('resume', '1');
     expect(stderr).toContain(`${cluster.bootstrap[0]} is not responding (silent for 1 s); trying`);
-    expect(JSON.parse(stdout)).toHaveLength(3);
+    expect(JSON.parse(stdout)).toHaveLength(5);
   });
 });
