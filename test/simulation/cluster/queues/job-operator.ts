@@ -30,7 +30,9 @@ export class JobOperator {
         if (error instanceof TypeError || error instanceof InvariantError) broken(error);
       });
       processes.push(process);
-      await this.#client.sleep(random.below(PAUSE_MS * tempo.scale));
+      // A pause of the calm period must not outlast it by minutes.
+      for (let ms = random.below(PAUSE_MS * tempo.scale); ms >= 0 && this.phase === 'erratic'; ms -= PAUSE_MS)
+        await this.#client.sleep(Math.min(ms, PAUSE_MS));
       if (processes.length > 2) void processes.shift()!.crash();
     }
     for (const process of processes) void process.crash();
