@@ -216,9 +216,9 @@ export class ClusterOracle {
       this.#mustBeFlushed(group, entry.index, command.batches, sinceMs);
     } else if (command.kind === 'endTransactions') {
       // Records that coordinators write for tools are not checked.
-      if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#writtenByApply(group, machine);
+      if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#writtenByApply(group, applied);
     } else if (command.kind === 'job') {
-      this.#writtenByApply(group, machine);
+      this.#writtenByApply(group, applied);
     } else if (command.kind === 'extension' && machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) {
       isGeneration = this.groups.applied(decodeGroupCommand(command.body), result as ErrorCode);
     }
@@ -259,8 +259,10 @@ export class ClusterOracle {
   }
 
   /** Records the markers of transactions, and the jobs of schedules. */
-  #writtenByApply(group: RaftGroup, { log }: PartitionStateMachine): void {
+  #writtenByApply(group: RaftGroup, { machine: { log }, grownBy }: FirstApplied): void {
     const facts = this.#factsOf(group.groupId);
+    // A restored partition begins with records that were never applied here.
+    if (facts.endOffset === 0) facts.endOffset = log.endOffset - grownBy;
     while (facts.endOffset < log.endOffset) {
       const read = log.read(facts.endOffset, 1, true);
       assert(!(read instanceof Promise), 'What was just appended is in memory');

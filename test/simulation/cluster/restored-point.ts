@@ -3,10 +3,12 @@
 import type { FoundCluster } from '../../../src/admin-api/restore.ts';
 import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
+import { storedBaseOffset, storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { JOB_HEADER } from '../../../src/kafka-protocol/job-headers.ts';
 import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/backup/backup-keys.ts';
 import {
   decodePoint,
@@ -138,8 +140,8 @@ async function compare(
       if (node.driver!.get(groupId) === undefined) continue;
       compared++;
       const read = contentOf(node.driver!, groupId);
-      const { state, batches } = await cluster.settle(read, STEP_MS, 'A restored replica cannot be read');
-      const { logStartOffset, logEndOffset, compaction } = decodePartitionState(state);
+      const content = await cluster.settle(read, STEP_MS, 'A restored replica cannot be read');
+      const { logStartOffset, logEndOffset, compaction } = decodePartitionState(content.state);
       const row = rows.get(`${topicId}-${partition}`) ?? rowOfSource(image, { topicId, partition }, objectOf);
       const all = row === undefined || isInternal ? [] : restoredExtents(row);
       const contents = all.map((extent) => intactContent(extent, objectOf(extent.key)));
@@ -149,11 +151,12 @@ async function compare(
       const end = row?.logEndOffset ?? 0;
       const first = row === undefined ? 0 : firstOffset(row);
       const start = hole === -1 ? first : (all[hole + 1]?.base ?? end);
+      const { batches, ticks } = withoutTicks(content.batches, end);
       if (name === DEAD_LETTERS && logStartOffset === start && logEndOffset > end) {
         const backedUp = Buffer.concat(bytes);
         if (backedUp.equals(batches.subarray(0, backedUp.length))) continue;
       }
-      if (logStartOffset !== start || logEndOffset !== end) {
+      if (logStartOffset !== start || logEndOffset !== end + ticks) {
         throw new Violation(`${who} has offsets ${logStartOffset} to ${logEndOffset} instead of ${start} to ${end}`);
       }
       // It is compacted again, and checked key by key.
@@ -169,6 +172,19 @@ async function compare(
     }
   }
   return compared;
+}
+
+/** Restored schedules go on ticking. This cuts off the jobs that they have added from offset `end` on. */
+function withoutTicks(all: Uint8Array, end: number): { batches: Uint8Array; ticks: number } {
+  let cut = all.length;
+  let ticks = 0;
+  for (let at = 0; at < all.length; at += storedSizeBytes(all, at)) {
+    const base = storedBaseOffset(all, at);
+    if (base < end || !Buffer.from(all.subarray(at, at + storedSizeBytes(all, at))).includes(JOB_HEADER.tick)) continue;
+    cut = Math.min(cut, at);
+    ticks += storedNextOffset(all, at) - base;
+  }
+  return { batches: all.subarray(0, cut), ticks };
 }
 
 /** The source row of a topic that was itself being restored at the recovery point. */
