@@ -41,14 +41,29 @@ const SOURCES: Readonly<Record<number, ConfigSource>> = {
 const SET = 0;
 const DELETE = 1;
 
-/** Without `names`, it returns all configs. */
+/** Without `names`, it returns all configs. A broker whose disk has stalled may not know the latest changes. */
 export async function describeConfigs(
   client: KafkaClient,
   resource: ConfigResource,
   names: readonly string[] | null = null,
 ): Promise<Config[]> {
+  return configsIn(await askAbout(client, resource, describeRequest(resource, names)), resource);
+}
+
+/** For a topic or group, before a change that depends on its configs. Like the change, it needs a controller. */
+export async function latestConfigs(client: KafkaClient, resource: ConfigResource): Promise<Config[]> {
+  return configsIn(await client.askController(describeRequest(resource, null)), resource);
+}
+
+function describeRequest(
+  resource: ConfigResource,
+  names: readonly string[] | null,
+): ClientRequest<typeof describeConfigsApi> {
   const body = { resources: [{ ...wireForm(resource), configurationKeys: names }], includeDocumentation: true };
-  const { results } = await askAbout(client, resource, { api: describeConfigsApi, body });
+  return { api: describeConfigsApi, body };
+}
+
+function configsIn({ results }: DecodedResponseOf<typeof describeConfigsApi>, resource: ConfigResource): Config[] {
   const { errorCode, errorMessage, configs } = results[0]!;
   expectNone(subjectOf(resource), errorCode, errorMessage);
   return configs

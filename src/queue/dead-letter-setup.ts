@@ -1,5 +1,5 @@
 /** Names, creates and enables a group's dead-letter topic. */
-import { alterConfigs, type Config, describeConfigs, visibleTopicConfigs } from '../client/configs.ts';
+import { alterConfigs, type Config, describeConfigs, latestConfigs, visibleTopicConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { unlessRejected } from '../client/request-error.ts';
 import { createTopic } from '../client/topics.ts';
@@ -62,7 +62,8 @@ export async function prepareDeadLetterTopic(client: KafkaClient, topic: DeadLet
   if (enable?.value?.toLowerCase() === 'true') return;
   if (!isChosen) throw new SetupError(`Topic ${name} exists, and lacks ${ENABLE}=true`);
   if (enable?.source === 'topic') throw new SetupError(`The option deadLetterTopic names a topic with ${ENABLE}=false`);
-  const changes = missingDefaults(configs, TOPIC_DEFAULTS);
+  const changes = missingDefaults(await latestConfigs(client, resource), TOPIC_DEFAULTS);
+  if (changes.length === 0) return;
   await alterConfigs(client, resource, changes).catch(needs(`AlterConfigs on topic ${name}`, changes));
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { LIMIT_CONFIGS } from '../client/admin/group-limits.ts';
-import { alterConfigs, type Config, type ConfigChange, describeConfigs } from '../client/configs.ts';
+import { alterConfigs, type Config, type ConfigChange, describeConfigs, latestConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
 import { flotillaCommand } from '../std/command-text.ts';
@@ -47,7 +47,9 @@ export class QueueSetup {
   async prepare(): Promise<GroupRules> {
     const { topic, group, deadLetterTopic } = this.#options;
     await expectAllowed(this.#client, topic, 'read').catch(needs(`Read on topic ${topic}`));
-    const configs = await this.#describeGroup();
+    const known = await this.#describeGroup();
+    const configs =
+      missingDefaults(known, GROUP_DEFAULTS).length > 0 ? await this.#describeGroup(latestConfigs) : known;
     this.#changed = changesFor(this.#options, configs);
     if (deadLetterTopic) await this.#prepareChosenTopic(deadLetterTopic, configs);
     await this.#alterGroup([...missingDefaults(configs, GROUP_DEFAULTS), ...this.#changed]);
@@ -129,12 +131,12 @@ export class QueueSetup {
     const defaults = { [DEAD_LETTER_TOPIC]: name, [COPY]: 'true' };
     await prepareDeadLetterTopic(this.#client, { ...topic, name, isNewToGroup: true });
     // Another worker may have chosen a topic meanwhile.
-    await this.#alterGroup(missingDefaults(await this.#describeGroup(), defaults));
+    await this.#alterGroup(missingDefaults(await this.#describeGroup(latestConfigs), defaults));
   }
 
-  #describeGroup(): Promise<Config[]> {
+  #describeGroup(describe: typeof latestConfigs = describeConfigs): Promise<Config[]> {
     const { group: name } = this.#options;
-    return describeConfigs(this.#client, { kind: 'group', name }).catch(needs(`DescribeConfigs on group ${name}`));
+    return describe(this.#client, { kind: 'group', name }).catch(needs(`DescribeConfigs on group ${name}`));
   }
 
   async #alterGroup(changes: readonly ConfigChange[]): Promise<void> {

@@ -31,4 +31,13 @@ export const CONNECTION_CANARIES: readonly Canary[] = [
     find: 'if (offline === undefined) return positions;',
     replace: 'return positions.filter(({ isOffline }) => !isOffline);',
   },
+  {
+    name: 'defaults-after-stale-configs',
+    bug: "A worker replaces an operator's group configs that its broker has not applied yet",
+    harness: 'story',
+    story: 'workerKeepsGroupConfigs',
+    file: 'src/client/configs.ts',
+    find: 'client.askController(describeRequest(',
+    replace: 'client.ask(describeRequest(',
+  },
 ];

@@ -1,14 +1,18 @@
 /** An operator resets and deletes a share group, and adds partitions to its topic. */
+import { isController } from '../../../../src/broker/cluster/cluster.ts';
+import { alterConfigs } from '../../../../src/client/configs.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { deleteGroupsApi } from '../../../../src/kafka-protocol/messages/delete-groups.ts';
 import {
   alterShareGroupOffsetsApi,
   deleteShareGroupOffsetsApi,
 } from '../../../../src/kafka-protocol/messages/share-group-offsets.ts';
-import { QUEUE_GROUP } from '../../cluster/queues/queue-plan.ts';
-import { expectSame } from '../recovery/recovery-stage.ts';
+import { imageOf, newestImage } from '../../cluster/node-image.ts';
+import { DEAD_LETTERS, QUEUE_GROUP } from '../../cluster/queues/queue-plan.ts';
+import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
+import { clientOf, expectSame } from '../recovery/recovery-stage.ts';
 import { StoryCluster } from '../story-cluster.ts';
-import { JOBS, QueueStage } from './queue-stage.ts';
+import { ENABLED, JOBS, QueueStage } from './queue-stage.ts';
 
 /** A member that has left still holds a lock at the reset. Odd seeds delete the group, and even ones its offsets. */
 export async function resetQueue(seed: number): Promise<void> {
@@ -52,4 +56,25 @@ export async function grownQueue(seed: number): Promise<void> {
   const leader = await stage.addPartition(1);
   expectSame('The assignment', await stage.heartbeat('join'), [0, 1]);
   await stage.take(await stage.newMember(leader), [0], 1);
+}
+
+/** The worker's first broker has a stalled disk, and so has not learned of the operator's configs. */
+export async function workerKeepsGroupConfigs(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  const { nodes, time, client } = cluster;
+  await cluster.form();
+  await cluster.createTopic(JOBS);
+  await cluster.createTopic(DEAD_LETTERS, [ENABLED]);
+  const stalled = nodes.slice(1).find(({ driver }) => !isController(driver!))!;
+  stalled.stalledUntilMs = time.now + 8_000;
+  const chosen = { 'share.auto.offset.reset': 'latest', 'errors.deadletterqueue.topic.name': DEAD_LETTERS };
+  const changes = Object.entries(chosen).map(([name, value]) => ({ name, value }));
+  await cluster.step(alterConfigs(clientOf(cluster), { kind: 'group', name: QUEUE_GROUP }, changes));
+  expectSame('What the stalled broker knows', imageOf(stalled)!.groupConfigs.has(QUEUE_GROUP), false);
+
+  const process = new WorkerProcess({ ...client.options, bootstrap: [stalled.port] });
+  await cluster.step(process.start({ topic: JOBS }, async () => undefined));
+  await time.runFor(10_000);
+  const configs = newestImage(nodes)!.groupConfigs.get(QUEUE_GROUP)!;
+  for (const { name, value } of changes) expectSame(name, configs.get(name), value);
 }

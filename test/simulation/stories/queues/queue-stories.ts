@@ -1,5 +1,5 @@
 import { jobsAddedOnce, queueOpensPastFrozenBroker } from './added-jobs.ts';
-import { grownQueue, resetQueue } from './administered-queues.ts';
+import { grownQueue, resetQueue, workerKeepsGroupConfigs } from './administered-queues.ts';
 import { DEAD_JOB_STORIES } from './dead-jobs.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
@@ -76,5 +76,6 @@ export const QUEUE_STORIES = {
   retriesAfterOutage,
   stalledWorker,
   unfitDeadLetterTopic,
+  workerKeepsGroupConfigs,
   workerUnderFault,
 };
