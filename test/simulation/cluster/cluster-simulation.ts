@@ -808,6 +808,8 @@ export class ClusterSimulation {
       leftBefore = left;
     }
     this.#log('everything is in the bucket');
+    // A restored copy is uploaded in the same tiny objects as its original.
+    const restoreMs = BACKUP_MS + 3 * (this.#time.now - startMs);
     const { restorer } = this.#backup;
     const image = newestImage(core)!;
     const hasAll = core.length === this.#nodes.length;
@@ -817,7 +819,7 @@ export class ClusterSimulation {
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));
       // The hold lasts until the topic is backed up again, which takes too long with large records and small objects.
       const isSmall = this.plan.largeRecordBytes === 0;
-      if (isSmall && !(await this.#runUntil(this.#time.now + BACKUP_MS, isWhole))) {
+      if (isSmall && !(await this.#runUntil(this.#time.now + restoreMs, isWhole))) {
         throw new Violation('A restore does not end');
       }
       await this.#becomeQuiet(core);
