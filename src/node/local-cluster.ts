@@ -1,7 +1,7 @@
 /** Finds the brokers that `flotilla local` runs on this machine, for commands that are given no bootstrap server. */
 import { readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { homeDirectory } from './home-directory.ts';
 
 export const LOCAL_PORT_DEFAULT = 9092;
 export const LOCAL_NODES_DEFAULT = 3;
@@ -16,7 +16,7 @@ interface Layout {
 
 /** Where an installed package keeps its cluster. */
 export function homeClusterDirectory({ XDG_DATA_HOME: data }: NodeJS.ProcessEnv): string {
-  return join(data ? resolve(data) : join(homedir(), '.local', 'share'), 'flotilla');
+  return join(data ? resolve(data) : join(homeDirectory(), '.local', 'share'), 'flotilla');
 }
 
 /**

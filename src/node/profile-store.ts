@@ -1,9 +1,9 @@
 /** Keeps the command line's named clusters, one JSON file each. Error messages are user-facing. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isJson } from '../std/is-json.ts';
 import { readTextFile } from './disk/read-text-file.ts';
+import { homeDirectory } from './home-directory.ts';
 
 export interface Profile {
   /** Undefined if the client file names the servers. */
@@ -19,7 +19,7 @@ export class ProfileStore {
   readonly #directory: string;
 
   constructor({ XDG_CONFIG_HOME: config }: NodeJS.ProcessEnv) {
-    this.#directory = resolve(config || join(homedir(), '.config'), 'flotilla', 'profiles');
+    this.#directory = resolve(config || join(homeDirectory(), '.config'), 'flotilla', 'profiles');
   }
 
   names(): string[] {
