@@ -100,6 +100,19 @@ describe('Store', () => {
     await open(m);
   });
 
+  it("rejects Kafka's data directory without advising to replace it, and changes nothing", async () => {
+    const m = machine();
+    const kafkas = 'cluster.id=4L6g3nShT-eMCtK--X86sw\ndirectory.id=JEXY6aqzQY-32P5TStzaFg\nnode.id=1\nversion=1\n';
+    await put(m, META_FILE, kafkas);
+    await put(m, 'bootstrap.checkpoint', '');
+    await expect(open(m)).rejects.toMatchObject({
+      message: expect.stringContaining('belongs to Kafka'),
+      lastResort: undefined,
+    });
+    expect((await m.time.settle(m.disk.list('.'))).toSorted()).toEqual(['bootstrap.checkpoint', META_FILE]);
+    expect(m.text(META_FILE)).toBe(kafkas);
+  });
+
   it('rejects a file of another version or with invalid values', async () => {
     const m = machine();
     await open(m);

@@ -40,6 +40,9 @@ const KEY = {
 /** Files that say nothing about whether the directory holds data of a broker. `broker-N` is another broker's folder. */
 const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$|^broker-\d{4,5}$/;
 
+/** Kafka's formatting creates the first, and its start the others. */
+const KAFKA_FILES = ['bootstrap.checkpoint', '__cluster_metadata-0', 'recovery-point-offset-checkpoint'];
+
 /** The folders of a data directory that may be volumes of their own. */
 export const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
 
@@ -149,10 +152,22 @@ export function someNames(names: readonly string[]): string {
 
 /** Undefined: the directory is empty. */
 async function readOwn(disk: Disk, brokerId: BrokerId): Promise<ReadonlyMap<string, string> | undefined> {
-  const properties = await readProperties(disk, META_FILE, REMEDY);
+  const properties = await readProperties(disk, META_FILE, REMEDY).catch(async (error: unknown) => {
+    if (error instanceof IdentityError) await rejectKafkaData(disk);
+    throw error;
+  });
   if (properties === undefined) await refuseForeignData(disk);
   else refuseOther(properties, brokerId);
   return properties;
+}
+
+/** Kafka has a meta.properties too, which would otherwise be reported as corrupt. */
+async function rejectKafkaData(disk: Disk): Promise<void> {
+  const found = (await disk.list('.')).find((name) => KAFKA_FILES.includes(name));
+  if (found === undefined) return;
+  throw new IdentityError(
+    `The data directory (log.dirs) belongs to Kafka, since it holds ${found}. Flotilla cannot read it, and has changed nothing. Use an empty directory or volume, and copy the topics as docs/migration.md describes`,
+  );
 }
 
 async function refuseForeignData(disk: Disk): Promise<void> {
