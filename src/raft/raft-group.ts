@@ -112,6 +112,8 @@ export interface CreateGroup {
   readonly descriptor: Uint8Array;
   /** The replica neither votes nor leads until it has the state, from `readInitialState` or from a leader. */
   readonly initialState?: InitialState | undefined;
+  /** The term in which an empty replica starts, instead of 0. The replicas need not agree on it. */
+  readonly firstTerm?: Term | undefined;
 }
 
 /** The condition of a replica whose group has no leader. */

@@ -40,4 +40,22 @@ export const CONNECTION_CANARIES: readonly Canary[] = [
     find: 'client.askController(describeRequest(',
     replace: 'client.ask(describeRequest(',
   },
+  {
+    name: 'two-ids-for-one-name',
+    bug: 'A share group assigns a deleted topic together with, or instead of, its successor',
+    harness: 'story',
+    story: 'recreatedQueue',
+    file: 'src/modules/groups/share/share-groups.ts',
+    find: ' && this.#hasRecreatedTopic(groupId))',
+    replace: ' && false)',
+  },
+  {
+    name: 'recreated-topic-reuses-epochs',
+    bug: "A recreated topic has its predecessor's leader epochs, so a running consumer skips its first records",
+    harness: 'story',
+    story: 'recreatedQueue',
+    file: 'src/broker/cluster/partition-registry.ts',
+    find: 'this.#deletedEpochs.of(topic.name)',
+    replace: 'undefined',
+  },
 ];

@@ -11,6 +11,7 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
+import { DeletedEpochs } from './deleted-epochs.ts';
 import {
   type DeletionMarker,
   originOf,
@@ -51,6 +52,7 @@ export class PartitionRegistry {
   /** Replicas that must be deleted before their local successors can be created. */
   readonly #successors = new Map<ReplicaId, { readonly topic: string; readonly partition: number }>();
   readonly #elections: FirstElections;
+  readonly #deletedEpochs = new DeletedEpochs();
   #reconciled: MetadataState | undefined;
 
   constructor(options: PartitionRegistryOptions) {
@@ -92,6 +94,10 @@ export class PartitionRegistry {
 
   #reconcileTopic(name: string, before: TopicImage | undefined, topic: TopicImage | undefined): void {
     if (before !== undefined && before.topicId !== topic?.topicId) {
+      const { raft } = this.#options;
+      const termOf = ({ groupId }: PartitionPlacement): number =>
+        raft.get(groupId)?.currentTerm ?? raft.leaderOf(groupId)?.term ?? 0;
+      this.#deletedEpochs.add(name, before.partitions.map(termOf));
       for (const partition of this.#byTopic.get(name) ?? []) {
         if (partition === undefined) continue;
         this.#byGroup.delete(partition.groupId);
@@ -150,6 +156,7 @@ export class PartitionRegistry {
         isInternal: topic.isInternal,
       }),
       initialState,
+      firstTerm: isFirstTarget ? this.#deletedEpochs.of(topic.name) : undefined,
     });
     // A restored replica campaigns by itself once it can lead.
     const isFirst = isFirstTarget && placement.replicas[0] === own && initialState === undefined;

@@ -55,6 +55,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   damage: ReplicaDamage | undefined;
   /** Set while a restored group's initial state is missing. The replica is quarantined until then. */
   initialState: InitialState | undefined;
+  firstTerm = 0 as Term;
   /** Why the state could not be restored. The replica stays frozen, with its data untouched, until it has a leader. */
   stateLost: string | undefined;
 
@@ -287,7 +288,7 @@ export class GroupReplica implements ReplicaView, Deadline {
     const core = this.#core;
     if (this.removed || core === undefined) return;
     this.step({ kind: 'campaign', nowMs: this.#context.nowMs });
-    if (core.term > 0 || core.leaderId !== 0) return;
+    if (core.term > this.firstTerm || core.leaderId !== 0) return;
     this.#campaigns++;
     if (this.#campaigns * CAMPAIGN_AGAIN_MS >= 2 * this.#context.config.electionTimeoutMs) return;
     this.#campaignTimer ??= new DeadlineTimer(() => this.campaignNow());

@@ -86,7 +86,7 @@ export class ReplicaLifecycle {
   }
 
   create(group: CreateGroup): GroupReplica {
-    const { groupId, replicaId, membership, descriptor, initialState } = group;
+    const { groupId, replicaId, membership, descriptor, initialState, firstTerm = 0 as Term } = group;
     const existing = this.#context.replicas.get(groupId);
     if (existing !== undefined) {
       assert(existing.replicaId === replicaId, `Group ${groupId} has another replica on this broker`);
@@ -105,6 +105,7 @@ export class ReplicaLifecycle {
       return replica;
     }
     replica.initialState = initialState;
+    replica.firstTerm = firstTerm;
     const hardState = this.#enterInitialTerm(replica, { currentTerm: 0 as Term, votedFor: 0 });
     const restored = replica.stateMachine.restore(undefined);
     this.#restoring.set(replica, restored);
@@ -122,9 +123,10 @@ export class ReplicaLifecycle {
   }
 
   /** Elections continue from the initial term. Recovery repeats this, because a crash may have split the creation. */
-  #enterInitialTerm({ replicaId, initialState }: GroupReplica, hardState: HardState): HardState {
-    if (initialState === undefined || hardState.currentTerm >= initialState.term) return hardState;
-    const entered: HardState = { currentTerm: initialState.term, votedFor: 0 };
+  #enterInitialTerm({ replicaId, initialState, firstTerm }: GroupReplica, hardState: HardState): HardState {
+    const initialTerm = initialState?.term ?? firstTerm;
+    if (hardState.currentTerm >= initialTerm) return hardState;
+    const entered: HardState = { currentTerm: initialTerm, votedFor: 0 };
     this.#context.storage.setHardState(replicaId, entered);
     return entered;
   }

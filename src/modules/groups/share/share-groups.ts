@@ -144,6 +144,8 @@ export class ShareGroups {
 
   async heartbeat(request: ShareHeartbeat): Promise<ShareGroupHeartbeatResponse> {
     const { groupId, memberId, memberEpoch } = request;
+    if (this.#availability(groupId) === ErrorCode.NONE && this.#hasRecreatedTopic(groupId))
+      await this.#forgetDeletedTopics(groupId);
     const unavailable = this.#availability(groupId);
     if (unavailable !== ErrorCode.NONE) return { errorCode: unavailable };
     const refusal = this.#refuse(request);
@@ -259,9 +261,13 @@ export class ShareGroups {
     const { groupId, memberId, clientId, clientHost } = request;
     const known = this.#memberOf(request);
     const subscribedTopicNames = [...new Set(request.subscribedTopicNames ?? known?.subscribedTopicNames)].sort();
-    const counts = new Map(this.stateOf(groupId).topics.map((each) => [each.topicId, each.partitionCount]));
+    const shared = this.stateOf(groupId).topics;
+    const counts = new Map(shared.map((each) => [each.topicId, each.partitionCount]));
+    const names = new Set(shared.map(({ name }) => name));
     const topics = subscribedTopicNames
       .flatMap((name) => this.#host.image().topics.get(name) ?? [])
+      // librdkafka drops all its partitions for good if an assignment has two ids for one name.
+      .filter(({ topicId, name }) => counts.has(topicId) || !names.has(name))
       .filter(({ topicId, partitions }) => partitions.length > (counts.get(topicId) ?? 0))
       .map(sharedTopic);
     if (known?.subscribedTopicNames.join() === subscribedTopicNames.join()) {
@@ -282,6 +288,11 @@ export class ShareGroups {
     const count = (this.#joining.get(groupId) ?? 0) + by;
     if (count === 0) this.#joining.delete(groupId);
     else this.#joining.set(groupId, count);
+  }
+
+  #hasRecreatedTopic(groupId: string): boolean {
+    const { topics } = this.#host.image();
+    return this.stateOf(groupId).topics.some(({ name, topicId }) => (topics.get(name)?.topicId ?? topicId) !== topicId);
   }
 
   async #forgetDeletedTopics(groupId: string): Promise<void> {

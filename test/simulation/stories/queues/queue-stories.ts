@@ -22,6 +22,7 @@ import {
 } from './queue-limits.ts';
 import { realHandlers } from './real-handlers.ts';
 import { emptiedQueueCoordinator, emptiedQueuePartition, restoredQueue } from './recovered-queues.ts';
+import { recreatedQueue } from './recreated-queue.ts';
 import * as repeatingJobs from './repeating-jobs.ts';
 import * as sharedConnections from './shared-connections.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
@@ -68,6 +69,7 @@ export const QUEUE_STORIES = {
   queueOpensPastFrozenBroker,
   rateLimitedJobs,
   realHandlers,
+  recreatedQueue,
   replacementInFullGroup,
   resetQueue,
   restoredQueue,
