@@ -304,6 +304,16 @@ describe('Fetch waits', () => {
     expect(sizes(state.response!)).toEqual([100]);
   });
 
+  test('not for min bytes if a partition has more than its limit', async () => {
+    broker.partition('t').append(100);
+    const { state } = start([{ partitionMaxBytes: 100 }, { partition: 1 }], { minBytes: 1_000 });
+    await broker.time.runFor(100);
+    expect(state.settled).toBe(false);
+    broker.partition('t').append(100);
+    await broker.time.runFor(1);
+    expect(sizes(state.response!)).toEqual([100, 0]);
+  });
+
   test('not at all if a partition has an error', async () => {
     const { state } = start([{}, { topic: 'missing' }]);
     await broker.time.runFor(0);

@@ -21,6 +21,8 @@ export class FetchWait {
   /** Targets that are NOT_READY or BEHIND. */
   #notReady = 0;
   #mustAnswer = false;
+  /** A partition has more than its limit. */
+  #hasBacklog = false;
   #mayWait: boolean;
 
   constructor(scope: FetchScope, minBytes: number, maxWaitMs: number, services: { timers: Timers }) {
@@ -40,8 +42,8 @@ export class FetchWait {
   }
 
   get isOver(): boolean {
-    if (this.#mustAnswer || (this.#availableBytes >= this.#minBytes && this.#notReady === 0)) return true;
-    return !this.#mayWait && this.#notReady === 0;
+    const isDue = this.#availableBytes >= this.#minBytes || this.#hasBacklog || !this.#mayWait;
+    return this.#mustAnswer || (isDue && this.#notReady === 0);
   }
 
   /** Resolves when the response is due or the client disconnects. */
@@ -93,7 +95,12 @@ export class FetchWait {
 
   #bytesOf(target: FetchTarget): number {
     const { log, fetchOffset, maxBytes, isolation, isFollower } = target;
-    if (isReadable(target)) return log!.bytesAvailable(fetchOffset, Math.max(0, maxBytes), isolation);
+    if (isReadable(target)) {
+      const bytes = log!.bytesAvailable(fetchOffset, Math.max(0, maxBytes) + 1, isolation);
+      // Waiting would not enlarge this partition's share, and would let its backlog grow.
+      if (bytes > maxBytes && maxBytes > 0) this.#hasBacklog = true;
+      return Math.min(bytes, Math.max(0, maxBytes));
+    }
     // Report a lost leadership at once, but wait for a new leader to become ready.
     if (!isFollower && log?.isLeader === true && !log.isReady) return NOT_READY;
     if (isFollower && isServed(target) && fetchOffset > log!.highWatermark) return BEHIND;
