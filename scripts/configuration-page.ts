@@ -51,7 +51,8 @@ This page is generated from the code. Ranges are of integers unless they say oth
 ## Broker properties
 
 Properties marked \\* can be changed cluster-wide at run time. Use \`flotilla configs set --cluster\`, or AlterConfigs on
-the broker resource with an empty name. With less than 2 GiB of memory, [some defaults are lower](sizing.md#memory).
+the broker resource with an empty name. Kafka's dynamic configs for threads, flushes and the like are stored too, but have no
+effect. With less than 2 GiB of memory, [some defaults are lower](sizing.md#memory).
 
 | property | default | allowed | meaning |
 |---|---|---|---|

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { createPartitionsApi } from '../kafka-protocol/messages/create-partitions.ts';
 import { createTopicsApi } from '../kafka-protocol/messages/create-topics.ts';
 import { deleteRecordsApi } from '../kafka-protocol/messages/delete-records.ts';
@@ -45,7 +46,11 @@ export async function setPartitionCount(
 export async function deleteTopics(client: KafkaClient, names: readonly string[]): Promise<void> {
   const body = { topicNames: names, timeoutMs: client.timeoutMs };
   const { responses } = await client.askController({ api: deleteTopicsApi, body, maxVersion: 5 });
-  for (const { name, errorCode, errorMessage } of responses) expectNone(`Topic ${name}`, errorCode, errorMessage);
+  for (const { name, errorCode, errorMessage } of responses) {
+    // A broker explains a success only if it has kept an internal topic.
+    const isKept = errorCode === ErrorCode.NONE && isInternalTopic(name ?? '') && Boolean(errorMessage);
+    expectNone(`Topic ${name}`, isKept ? ErrorCode.INVALID_TOPIC_EXCEPTION : errorCode, errorMessage);
+  }
 }
 
 /** Deletes the records before each offset. Returns each partition's new start offset or its error, in order. */

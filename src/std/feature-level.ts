@@ -82,6 +82,8 @@ export const LEVEL = {
   deadJobs: 17,
   /** A share group can be paused, and can have a rate limit and a limit on concurrency. */
   groupLimits: 17,
+  /** The cluster stores Kafka's dynamic broker configs that have no effect here. */
+  inertClusterConfigs: 17,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -15,12 +15,14 @@ export type Topic =
 export interface Options {
   /** These topics have leaders when the start resolves. */
   topics?: Readonly<Record<string, Topic>> | undefined;
-  /** Broker properties. An unknown name is an error. */
+  /** Broker properties. An unknown name is an error, but Kafka's tuning properties without effect are accepted. */
   properties?: Configs | undefined;
   /** Passwords by user name. Clients must then log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
   users?: Readonly<Record<string, string>> | undefined;
   /** The port of broker 1. Default: any free port. */
   port?: number | undefined;
+  /** The port of broker 1's schema registry. Default: any free port. */
+  schemaRegistryPort?: number | undefined;
   /** Keeps the data in this directory, where the next start finds it. Default: in memory. */
   directory?: string | undefined;
   /**

@@ -94,6 +94,30 @@ describe('starting and stopping', () => {
     await expect(cluster.stop()).rejects.toThrow('A broker has failed by itself');
   });
 
+  test("broker 1's registry takes the given port, unless it is in use", async () => {
+    const first = await clusterForTest({ brokers: 1 });
+    const schemaRegistryPort = Number(new URL(first.schemaRegistry).port);
+    await expect(startBroker({ schemaRegistryPort })).rejects.toThrow('Leave out options.schemaRegistryPort');
+    await first.stop();
+    await clusterForTest({ brokers: 1, schemaRegistryPort });
+    expect(await (await fetch(`${first.schemaRegistry}/subjects`)).json()).toEqual([]);
+  });
+
+  test('the habits of a suite that was written for Kafka work', async () => {
+    const properties = { 'transaction.state.log.min.isr': 1, 'num.io.threads': 2 };
+    const cluster = await clusterForTest({ brokers: 1, topics: { orders: 1, other: 1 }, properties });
+    const kafka = kafkaOf(cluster, { retry: { retries: 0 } });
+    const producer = await connected(kafka.producer());
+    for (let sent = 0; sent < 20; sent++)
+      await producer.send({ topic: 'orders', timeout: 0, messages: [{ value: 'x' }] });
+
+    const admin = await connected(kafka.admin());
+    await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '5' }] });
+    await expect(admin.deleteTopics({ topics: ['other', '__consumer_offsets'] })).rejects.toThrow();
+    await admin.deleteTopics({ topics: await admin.listTopics() });
+    expect(await admin.listTopics()).toEqual(['__consumer_offsets']);
+  });
+
   test('broker 1 takes the given port, unless it is in use', async () => {
     const first = await clusterForTest({ brokers: 1 });
     const port = Number(first.bootstrapServers.split(':')[1]);

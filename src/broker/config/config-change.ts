@@ -5,9 +5,16 @@ import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.
 import { closestName } from './closest-name.ts';
 import { CONFIG_TYPE, type ConfigDefinition } from './config-definition.ts';
 import { GROUP_CONFIGS } from './group-config.ts';
+import { INERT_CLUSTER_CONFIGS } from './inert-broker-properties.ts';
 import { PER_BROKER_CONFIGS } from './per-broker-configs.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from './topic-config.ts';
+
+/** Has every name that the cluster's dynamic broker configs can have. */
+export const CLUSTER_CONFIGS: Readonly<Record<string, ConfigDefinition<unknown>>> = {
+  ...BROKER_PROPERTIES,
+  ...INERT_CLUSTER_CONFIGS,
+};
 
 export interface ConfigOperation {
   readonly name: string;
@@ -141,6 +148,7 @@ function groupDefinition(name: string): ConfigDefinition<unknown> {
 
 function brokerDefinition(name: string): ConfigDefinition<unknown> {
   if (DYNAMIC_BROKER_PROPERTIES.has(name as BrokerPropertyName)) return BROKER_PROPERTIES[name as BrokerPropertyName];
+  if (Object.hasOwn(INERT_CLUSTER_CONFIGS, name)) return INERT_CLUSTER_CONFIGS[name]!;
   if (Object.hasOwn(BROKER_PROPERTIES, name)) {
     throw new RefusedConfigError(
       `Property ${name} cannot be changed at run time, only in the properties file of each broker`,

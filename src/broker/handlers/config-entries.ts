@@ -5,6 +5,7 @@ import type { DescribeConfigsResponse } from '../../kafka-protocol/messages/desc
 import { hostCount } from '../cluster/placement/hosts.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-properties.ts';
 import { definitionOf } from '../config/broker-property.ts';
+import { CLUSTER_CONFIGS } from '../config/config-change.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
 import { whyNoEffect } from '../config/config-effects.ts';
 import { boundedTime, GROUP_CONFIGS, isGroupTime } from '../config/group-config.ts';
@@ -86,7 +87,8 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
     const candidates = value === undefined ? [] : [{ name, value, source: CONFIG_SOURCE.dynamicBroker }];
     return toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
   });
-  return [...ofAll, ...ofListeners, ...own];
+  const inert = describeClusterDefaults({ cluster }).filter(({ name }) => !Object.hasOwn(BROKER_PROPERTIES, name));
+  return [...ofAll, ...ofListeners, ...own, ...inert];
 }
 
 /** The effective value comes first. */
@@ -121,13 +123,10 @@ function writtenValue({ references, fileValues }: HandlerServices['config'], nam
 export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'cluster'>): ConfigEntry[] {
   const dynamic = cluster.image.brokerConfigs.get('') ?? new Map<string, string>();
   return [...dynamic].map(([name, value]) =>
-    toEntry(
-      cluster,
-      name,
-      BROKER_PROPERTIES[name as BrokerPropertyName],
-      [{ name, value, source: CONFIG_SOURCE.dynamicClusterDefault }],
-      { readOnly: false, ownSource: CONFIG_SOURCE.dynamicClusterDefault },
-    ),
+    toEntry(cluster, name, CLUSTER_CONFIGS[name]!, [{ name, value, source: CONFIG_SOURCE.dynamicClusterDefault }], {
+      readOnly: false,
+      ownSource: CONFIG_SOURCE.dynamicClusterDefault,
+    }),
   );
 }
 

@@ -1,11 +1,11 @@
 import type { Log } from '../../std/log.ts';
 import type { ConfigChange } from '../cluster/controller/change-requests.ts';
-import { BROKER_PROPERTIES } from '../config/broker-properties.ts';
+import { CLUSTER_CONFIGS } from '../config/config-change.ts';
 import { withoutEffect } from '../config/config-effects.ts';
 import { GROUP_CONFIGS } from '../config/group-config.ts';
 import { TOPIC_CONFIGS } from '../config/topic-config.ts';
 
-const DEFINITIONS = { topic: TOPIC_CONFIGS, broker: BROKER_PROPERTIES, group: GROUP_CONFIGS };
+const DEFINITIONS = { topic: TOPIC_CONFIGS, broker: CLUSTER_CONFIGS, group: GROUP_CONFIGS };
 
 /** Warns about newly set configs that have no effect. `name` is a topic's, unless `resource` says otherwise. */
 export function logInertConfigs(

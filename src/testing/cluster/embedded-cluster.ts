@@ -29,6 +29,8 @@ export interface EmbeddedClusterOptions {
   readonly hasServicePorts: boolean;
   /** Whether each broker serves the schema registry. */
   readonly hasRegistry?: boolean;
+  /** The port of broker 1's registry. */
+  readonly registryPort?: number | undefined;
   readonly directory: string;
   readonly properties: Configs;
   openMachine(config: BrokerConfig): Promise<ClosableMachine>;
@@ -56,14 +58,17 @@ export class EmbeddedCluster {
 
   /** Call once, before any broker starts. */
   async reservePorts(): Promise<void> {
-    const { listeners, hasServicePorts, hasRegistry, port } = this.#options;
+    const { listeners, hasServicePorts, hasRegistry, port, registryPort } = this.#options;
     const names = [
       ...Object.keys(listeners),
       ...(hasServicePorts ? ['raft', 'http'] : []),
       ...(hasRegistry ? ['registry'] : []),
     ];
-    for (const key of this.ids.flatMap((id) => names.map((name) => `${id} ${name}`))) {
-      this.#ports.set(key, await reservePort(this.#ports.size === 0 ? port : undefined));
+    const keys = this.ids.flatMap((id) => names.map((name) => `${id} ${name}`));
+    const fixed: Record<string, number | undefined> = { [keys[0]!]: port, '1 registry': registryPort };
+    // The fixed ports come first, or the system could hand them out as free ones.
+    for (const key of new Set([...keys.filter((each) => fixed[each]), ...keys])) {
+      this.#ports.set(key, await reservePort(fixed[key]));
     }
   }
 

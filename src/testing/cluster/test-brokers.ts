@@ -24,6 +24,7 @@ export interface TestBrokersOptions {
   readonly properties: Configs;
   readonly users: Readonly<Record<string, string>>;
   readonly port?: number | undefined;
+  readonly schemaRegistryPort?: number | undefined;
   readonly directory?: string | undefined;
   readonly log: ((line: string) => void) | undefined;
   wrapHandler(handler: AnyHandler, broker: number): AnyHandler;
@@ -44,14 +45,20 @@ export class TestBrokers {
   #moving: Promise<unknown> | undefined;
 
   constructor(options: TestBrokersOptions) {
-    const { brokers, port, directory, properties, users, log, wrapHandler } = options;
+    const { brokers, port, schemaRegistryPort, directory, properties, users, log, wrapHandler } = options;
+    const hasRegistry = properties['schema.registry.url'] === undefined;
+    if (schemaRegistryPort && !hasRegistry)
+      throw new Error('With schema.registry.url, the brokers serve no registry. Leave out options.schemaRegistryPort');
+    if (schemaRegistryPort && schemaRegistryPort === port)
+      throw new Error(`options.port and options.schemaRegistryPort are both ${port}. Change one of them`);
     this.#options = options;
     this.cluster = new EmbeddedCluster({
       brokers,
       listeners: { [CLIENT_LISTENER]: LOOPBACK, [CONTROL_LISTENER]: LOOPBACK },
       port,
       hasServicePorts: false,
-      hasRegistry: properties['schema.registry.url'] === undefined,
+      hasRegistry,
+      registryPort: schemaRegistryPort,
       directory: directory === undefined ? 'memory' : resolve(directory),
       properties: testProperties(properties, users),
       openMachine: (config) => this.host(config['node.id']).openMachine(config),
@@ -71,11 +78,12 @@ export class TestBrokers {
 
   async start(): Promise<void> {
     const { cluster } = this;
-    const { directory, port, brokers } = this.#options;
+    const { directory, schemaRegistryPort, brokers } = this.#options;
     if (directory !== undefined) expectSameSize(directory, brokers);
-    await cluster.reservePorts().catch((error: NodeJS.ErrnoException) => {
+    await cluster.reservePorts().catch((error: NodeJS.ErrnoException & { port?: number }) => {
       if (error.code !== 'EADDRINUSE') throw error;
-      throw new Error(`Port ${port} is in use. Leave out options.port to get a free one`);
+      const option = error.port === schemaRegistryPort ? 'schemaRegistryPort' : 'port';
+      throw new Error(`Port ${error.port} is in use. Leave out options.${option} to get a free one`);
     });
     const isKnownToAll = (): boolean =>
       this.active().every(({ stateMachine }) => stateMachine.image.brokers.size === brokers);

@@ -1,3 +1,4 @@
+import { whyInert } from '../../broker/config/inert-broker-properties.ts';
 import { unknownProperties } from '../../broker/config/set-values.ts';
 import { SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import type { Configs } from '../testing.d.cts';
@@ -34,11 +35,15 @@ export const TEST_DEFAULTS: Configs = {
 
 /** The properties that all brokers of a test cluster share. Throws for a name that cannot be set. */
 export function testProperties(given: Configs, users: Readonly<Record<string, string>>): Configs {
-  const [unknown] = unknownProperties(Object.keys(given), 'cannot be set');
+  const [unknown] = unknownProperties(
+    Object.keys(given).filter((name) => whyInert(name) === undefined),
+    'cannot be set',
+  );
   if (unknown !== undefined) throw new Error(unknown);
   const own = [...OWN_PROPERTIES, 'schema.registry.listener'].find((name) => name in given);
   if (own !== undefined) {
-    throw new Error(`Property ${own} is set by the test cluster. Remove it, and see the options port and directory`);
+    const options = own === 'schema.registry.listener' ? 'option schemaRegistryPort' : 'options port and directory';
+    throw new Error(`Property ${own} is set by the test cluster. Remove it, and see the ${options}`);
   }
   const hasUsers = Object.keys(users).length > 0;
   const protocol =

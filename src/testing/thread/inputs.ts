@@ -103,6 +103,7 @@ const start = fields({
     properties: byName(setting, "{ 'num.partitions': 3 }"),
     users: byName(text, "{ alice: 'her password' }"),
     port: v.optional(whole(0, 65_535)),
+    schemaRegistryPort: v.optional(whole(0, 65_535)),
     directory: v.optional(text),
     productionRouting: flag,
     log: flag,

@@ -4,8 +4,12 @@ import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { countBy } from '../../../std/count-by.ts';
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
-import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
-import { changeBrokerConfigs, changePerBrokerConfigs, changeTopicConfigs } from '../../config/config-change.ts';
+import {
+  CLUSTER_CONFIGS,
+  changeBrokerConfigs,
+  changePerBrokerConfigs,
+  changeTopicConfigs,
+} from '../../config/config-change.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
 import { EXEMPT_CLIENT_IDS } from '../../config/gateway-properties.ts';
 import { ASSIGNMENT_INTERVAL } from '../../config/group-config.ts';
@@ -174,7 +178,7 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
     return refuse(ErrorCode.INVALID_CONFIG, needsLevel(`Config ${name}`, level, state.featureLevel));
   }
   const flaw =
-    levelRefusal(BROKER_PROPERTIES, next.configs, state.featureLevel) ??
+    levelRefusal(CLUSTER_CONFIGS, next.configs, state.featureLevel) ??
     assignmentIntervalFlaw(context, change) ??
     localRetentionFlaw(resolveTopicSettings(new Map(), new Map([['', next.configs]]), context.defaults));
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
