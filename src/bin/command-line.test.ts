@@ -7,6 +7,8 @@ describe('parseCommandLine()', () => {
     [['--check', 'b.properties'], { kind: 'check', path: 'b.properties' }],
     [['b.properties', '--check'], { kind: 'check', path: 'b.properties' }],
     [['--', '--check'], { kind: 'run', path: '--check' }],
+    [['--ready', 'container'], { kind: 'ready', path: 'container' }],
+    [['--ready', '--check', 'b'], { kind: 'refused', reason: 'Only one of --check and --ready is allowed' }],
     [['--help'], { kind: 'help' }],
     [['-h'], { kind: 'help' }],
     [['--version'], { kind: 'version' }],

@@ -6,13 +6,12 @@
  * says why.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
 import { budgetShare, fitToMemory, memoryShortage } from '../broker/config/memory-budgets.ts';
-import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { EXIT } from '../host/exit-codes.ts';
 import { checkHost } from '../host/node/check-host.ts';
@@ -44,10 +43,12 @@ import { StoreError } from '../server/create-replicas.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
 import { openNodeMachine } from '../server/node/node-machine.ts';
+import { absoluteSource, type ReadConfig, readConfig } from '../server/node/read-config.ts';
 import { THREAD_PROGRAMS } from '../server/node/worker-thread.ts';
 import { messageOf } from '../std/message-of.ts';
 import { MissingPackageError } from '../std/missing-package-error.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
+import { askReadiness } from './ask-readiness.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
@@ -76,8 +77,14 @@ async function main(): Promise<void> {
     case 'check':
       await check(command.path);
       return;
+    case 'ready': {
+      const { isReady, reason } = await askReadiness(readConfig(command.path).config);
+      process.stdout.write(`${reason}\n`);
+      if (!isReady) process.exitCode = EXIT.failed;
+      return;
+    }
     case 'run': {
-      const { config, warnings } = readConfig(command.path);
+      const { config, warnings } = readFittedConfig(command.path);
       await run(command.path, config, warnings).catch((error: unknown) => {
         throw advised(error, config, command.path);
       });
@@ -86,13 +93,13 @@ async function main(): Promise<void> {
 }
 
 async function check(given: string): Promise<void> {
-  const path = resolve(given);
-  const { config, warnings } = readConfig(path);
+  const path = absoluteSource(given);
+  const { config, warnings } = readFittedConfig(path);
   warnings.push(...enterBrokerFolder(config, path));
   warnings.push(...(await checkKeys(config, path)), ...checkHost(config));
   const brokers: string[] = [];
   for (let index = 0; index < config['brokers.per.host']; index++) {
-    brokers.push(await checkBroker(index === 0 ? config : readConfig(path, index).config, path, warnings));
+    brokers.push(await checkBroker(index === 0 ? config : readFittedConfig(path, index).config, path, warnings));
   }
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
   const host = brokers.length === 1 ? [] : [`${brokers.length} brokers on host ${config['broker.host']}`];
@@ -273,7 +280,7 @@ function heedSignals(log: Logger, path: string, reload: (config: BrokerConfig | 
   process.on('SIGHUP', () => {
     let config: BrokerConfig | undefined;
     try {
-      ({ config } = readConfig(path));
+      ({ config } = readFittedConfig(path));
       log.level = config['log.level'];
       log.info(
         { 'log.level': log.level },
@@ -287,15 +294,8 @@ function heedSignals(log: Logger, path: string, reload: (config: BrokerConfig | 
   for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => log.warn(`Ignoring ${signal}`));
 }
 
-function readConfig(path: string, index = supervisedIndex()): { config: BrokerConfig; warnings: string[] } {
-  let file: Uint8Array;
-  try {
-    file = readFileSync(path);
-  } catch (error) {
-    throw new RefusedStartError(`Cannot read the properties file: ${messageOf(error)}`);
-  }
-  const elsewhere = { readFile: (name: string) => readFileSync(name, 'utf8'), environment: process.env };
-  const { config: parsed, warnings } = parseBrokerConfig(file, elsewhere, index);
+function readFittedConfig(path: string, index = supervisedIndex()): ReadConfig {
+  const { config: parsed, warnings } = readConfig(path, index);
   const config = fitToMemory(parsed, memoryBytesMax());
   const shortage = memoryShortage(config);
   if (shortage !== undefined) warnings.push(`${shortage.problem}. ${shortage.remedy}`);

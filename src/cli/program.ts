@@ -67,12 +67,12 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   program
     .command('check')
     .description("validate a broker's properties file without starting it")
-    .argument('<FILE>')
+    .argument('<FILE>', 'the file, or "container" for the KAFKA_* variables')
     .action((file: string) => runBroker('--check', file));
   program
     .command('broker')
     .description('run a broker, or several (brokers.per.host), like flotilla-broker')
-    .argument('<FILE>')
+    .argument('<FILE>', 'its properties file, or "container" for the KAFKA_* variables')
     .action((file: string) => runBroker(file));
   addCompletionCommands(program);
   groupCommands(program);

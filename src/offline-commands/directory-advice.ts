@@ -2,6 +2,7 @@ import { isAbsolute, resolve } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import type { DirectoryError, LastResort } from '../raft/identity/identity-error.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
+import { absoluteSource } from '../server/node/read-config.ts';
 import { flotillaCommand } from '../std/command-text.ts';
 
 type Config = Pick<BrokerConfig, 'node.id' | 'log.dirs' | 'wal.dir' | 'brokers.per.host'>;
@@ -18,7 +19,7 @@ export function withAdvice({ message, lastResort }: DirectoryError, config: Conf
   if (relativePaths(config).length > 0) {
     sentences.push(`Relative paths start at ${resolve()}, so first check that the broker usually runs in that folder`);
   }
-  if (lastResort !== undefined) sentences.push(adviceFor(lastResort, config, resolve(file)));
+  if (lastResort !== undefined) sentences.push(adviceFor(lastResort, config, absoluteSource(file)));
   return sentences.join('. ');
 }
 

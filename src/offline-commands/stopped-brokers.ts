@@ -1,12 +1,12 @@
 /** Finds and locks the directories on which the `flotilla storage` commands work. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { hostedFolder, hostedId, ID_STEP } from '../broker/config/host-layout.ts';
-import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import type { DirectoryProperty } from '../node/disk/data-directory.ts';
 import { DirectoryLock } from '../node/disk/directory-lock.ts';
 import { META_FILE } from '../raft/identity/store.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
+import { readConfig } from '../server/node/read-config.ts';
 import { relativePaths } from './directory-advice.ts';
 
 export interface StoppedBroker {
@@ -24,8 +24,7 @@ export async function withStoppedBrokers(
   only: number | undefined,
   use: (brokers: readonly StoppedBroker[]) => Promise<void>,
 ): Promise<void> {
-  const references = { readFile: (name: string) => readFileSync(name, 'utf8'), environment: process.env };
-  const { config } = parseBrokerConfig(readFileSync(file), references);
+  const { config } = readConfig(file);
   const { 'node.id': first, 'log.dirs': data, 'wal.dir': wal } = config;
   const missing = relativePaths(config).find((path) => !existsSync(path));
   if (missing !== undefined) {

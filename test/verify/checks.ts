@@ -238,6 +238,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
+  compose: {
+    minutes: 1,
+    needs: ['micromamba', 'ip', 'unshare', 'setpriv'],
+    note: 'needs root',
+    tests: ['compose/compose.verify.ts'],
+    programs: { 'docker-compose': fromConda('docker-compose') },
+  },
   proxies: {
     minutes: 3,
     needs: ['micromamba', 'apt-get'],

@@ -112,17 +112,17 @@ export const BROKER_PROPERTIES = {
   'http.listener': text({
     default: '127.0.0.1:9292',
     allowed: 'host:port',
-    documentation: 'Address of /metrics, /healthz, /readyz, /status, /events and /scrub.',
+    documentation: 'Address of /metrics, /healthz, /readyz, /readyz/host, /status, /events and /scrub.',
     parse: parseEndpoint,
   }),
   'http.security.protocol': oneOf({
     words: ['PLAINTEXT', 'SSL'],
     default: 'PLAINTEXT',
     documentation:
-      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If the listener requests client certificates, clients with neither a certificate nor http.token get only /healthz and /readyz.',
+      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If the listener requests client certificates, clients with neither a certificate nor http.token get only /healthz, /readyz and /readyz/host.',
   }),
   'http.token': secret(
-    'Token (`Authorization: Bearer …`) required for all routes except /healthz and /readyz. Never shown.',
+    'Token (`Authorization: Bearer …`) required for all routes except /healthz, /readyz and /readyz/host. Never shown.',
     { allowed: 'at least 16 printable ASCII characters, without spaces', parse: parseToken },
   ),
   'http.allowed.hosts': text({

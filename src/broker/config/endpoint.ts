@@ -25,6 +25,10 @@ export function parseEndpoint(text: string): Endpoint {
   return { host, port };
 }
 
+export function formatEndpoint({ host, port }: Endpoint): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
 /** `1@host:port,2@host:port,…` with distinct ids and addresses. */
 export function parseVoters(text: string): readonly Voter[] {
   const voters: Voter[] = [];

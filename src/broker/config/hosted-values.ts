@@ -1,6 +1,6 @@
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerPropertyName } from './broker-properties.ts';
-import type { Endpoint } from './endpoint.ts';
+import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { hostedFolder, hostedId } from './host-layout.ts';
 import type { NamedEndpoint } from './listener.ts';
 
@@ -10,8 +10,7 @@ export function hostedValues(
   index: number,
 ): Partial<Record<BrokerPropertyName, string | undefined>> {
   const id = hostedId(first['node.id'], index);
-  const address = ({ host, port }: Endpoint): string =>
-    `${host.includes(':') ? `[${host}]` : host}:${port === 0 ? 0 : port + index}`;
+  const address = ({ host, port }: Endpoint): string => formatEndpoint({ host, port: port === 0 ? 0 : port + index });
   const listeners = (list: readonly NamedEndpoint[]): string =>
     list.map((listener) => `${listener.name}://${address(listener)}`).join(',');
   const folder = (path: string): string => `${path.replace(/\/+$/, '')}/${hostedFolder(id)}`;

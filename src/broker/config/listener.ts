@@ -1,6 +1,6 @@
 /** Parses client listeners (`NAME://host:port,…`) and their security protocols. */
 import { assert } from '../../std/assert.ts';
-import { type Endpoint, isWildcard, parseEndpoint } from './endpoint.ts';
+import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint } from './endpoint.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** A bind address or an advertised address. The listener name pairs the two. */
@@ -56,6 +56,10 @@ export function parseListeners(text: string): readonly NamedEndpoint[] {
   if (listeners.length === 0) throw new RefusedConfigError('No listener is given');
   if (listeners.length > LISTENERS_MAX) throw new RefusedConfigError(`More than ${LISTENERS_MAX} listeners are given`);
   return listeners;
+}
+
+export function formatListeners(listeners: readonly NamedEndpoint[]): string {
+  return listeners.map((listener) => `${listener.name}://${formatEndpoint(listener)}`).join(',');
 }
 
 export function parseAdvertisedListeners(text: string): readonly NamedEndpoint[] {

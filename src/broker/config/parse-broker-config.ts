@@ -26,7 +26,7 @@ import { controllerListenerWarnings, openListeners } from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
-import { parseValue, readSetValues, type SetValues } from './set-values.ts';
+import { type PropertySource, parseValue, readSetValues, type SetValues } from './set-values.ts';
 import { resolveTopicSettings } from './topic-config.ts';
 
 /**
@@ -35,7 +35,7 @@ import { resolveTopicSettings } from './topic-config.ts';
  * brokers of a host (brokers.per.host).
  */
 export function parseBrokerConfig(
-  file: string | Uint8Array,
+  file: PropertySource,
   elsewhere?: ReferencedValues,
   index = 0,
 ): { config: BrokerConfig; warnings: string[] } {
@@ -252,12 +252,15 @@ function checkTogether(config: BrokerConfig): void {
       `an address for each of ${config.listeners.map(({ name }) => name).join(', ')}`,
     );
   }
-  if (config.advertised.some(({ host }) => isWildcard(host))) {
+  const unreachable = config.advertised.find(({ host }) => isWildcard(host))?.name;
+  if (unreachable !== undefined) {
+    const orRemoval =
+      unreachable === 'CONTROLLER' ? '; or no controller listener, because brokers use raft.listener' : '';
     throw refusal(
       'listeners',
       textOf(config, 'listeners'),
-      'It listens on all interfaces, so advertised.listeners must give the address for clients',
-      'a host that clients can connect to, unless advertised.listeners is set',
+      `Listener ${unreachable} listens on all interfaces, so advertised.listeners must give the address for clients`,
+      `a host that clients can connect to, unless advertised.listeners has ${unreachable}${orRemoval}`,
     );
   }
   const raft = config['raft.listener'];

@@ -3,6 +3,7 @@
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
 import { closestName } from './closest-name.ts';
+import { isKafkaFile, type Resolve, translateKraft } from './kraft-properties.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
 import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -19,11 +20,14 @@ export interface SetValues {
   readonly warnings: readonly string[];
 }
 
+/** The text or bytes of a properties file, or its values. */
+export type PropertySource = string | Uint8Array | ReadonlyMap<string, string>;
+
 /** Throws {@link BrokerConfigError}. */
-export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedValues | undefined): SetValues {
-  const { values, written, ambiguous, strayLines } = readLines(file);
+export function readSetValues(file: PropertySource, elsewhere: ReferencedValues | undefined): SetValues {
+  const { values: given, written, ambiguous, strayLines } = readLines(file);
   const warnings = Array.from(ambiguous, (name) => {
-    const value = shown(name, ': ', values.get(name)!);
+    const value = shown(name, ': ', given.get(name)!);
     return `Property ${name} is set more than once; using the last value${value}`;
   });
   if (strayLines.length > 0) {
@@ -31,8 +35,12 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
       `Ignoring lines that are not properties: ${strayLines.join(', ')}. A multi-line value, such as a key, needs a backslash at the end of every line but the last`,
     );
   }
+  const resolve: Resolve = (name, value) => textOf(name, value, elsewhere);
+  const translated = isKafkaFile(given, resolve) ? translateKraft(given, resolve) : undefined;
+  const values = translated?.values ?? given;
+  warnings.push(...(translated?.warnings ?? []));
   const isProtected = asksForProtection(values);
-  refuseUnserved(values.keys(), isProtected);
+  rejectUnserved(values);
   if (isProtected && values.get('super.users')?.trim() && !values.has('authorizer.class.name')) {
     throw new BrokerConfigError(
       'Property super.users is set without an authorizer, so every user has full access. Allowed: authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer; or remove super.users',
@@ -43,7 +51,7 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
   const references = new Map<string, string>();
   for (const [name, value] of values) {
     if (definitionOf(name) === undefined) continue;
-    warnings.push(...valueWarnings(name, written.get(name)!));
+    warnings.push(...valueWarnings(name, written.get(name) ?? ''));
     // Earlier releases ignored security properties, so existing files may contain invalid values.
     const isUnused = !isProtected && protects(name);
     const mayBeInvalid = isUnused || ONCE_IGNORED.test(name);
@@ -83,8 +91,10 @@ export function unknownProperties(names: Iterable<string>, outcome?: string): st
     .map((name) => unknownProperty(name, knownNames(), outcome));
 }
 
-function refuseUnserved(names: Iterable<string>, isProtected: boolean): void {
-  for (const name of names) {
+/** Throws for an unknown property that may have been meant to protect the broker. */
+export function rejectUnserved(values: ReadonlyMap<string, string>): void {
+  const isProtected = asksForProtection(values);
+  for (const name of values.keys()) {
     const reason = definitionOf(name) === undefined ? refuseUnknown(name, knownNames(), isProtected) : undefined;
     if (reason !== undefined) throw new BrokerConfigError(reason);
   }
@@ -101,7 +111,9 @@ function looksLikeName(text: string): boolean {
   return closestName(text.toLowerCase(), knownNames()) !== undefined;
 }
 
-function readLines(file: string | Uint8Array): PropertyLines {
+export function readLines(file: PropertySource): PropertyLines {
+  if (typeof file !== 'string' && !ArrayBuffer.isView(file))
+    return { values: file, written: new Map(), ambiguous: new Set(), strayLines: [] };
   try {
     return readProperties(typeof file === 'string' ? file : decodeProperties(file), looksLikeName);
   } catch (error) {
@@ -110,7 +122,8 @@ function readLines(file: string | Uint8Array): PropertyLines {
   }
 }
 
-function textOf(name: string, value: string, elsewhere: ReferencedValues | undefined): string {
+/** Resolves the references in a value. */
+export function textOf(name: string, value: string, elsewhere: ReferencedValues | undefined): string {
   if (value.includes('\uFFFD')) {
     throw refusal(
       name,

@@ -2,7 +2,9 @@
  * Kafka properties that Flotilla does not support. Most are harmless, but ignoring a security property could silently
  * leave the broker unprotected. Those are fatal if the configuration enables any security.
  */
+import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { closestName } from './closest-name.ts';
+import { whyInert } from './inert-broker-properties.ts';
 import { parseListeners, parseProtocolMap } from './listener.ts';
 import { parseListenerPropertyName } from './listener-properties.ts';
 
@@ -15,6 +17,7 @@ const HARMLESS: readonly (readonly [name: string, why: string])[] = [
   ['inter.broker.listener.name', BETWEEN_BROKERS],
   ['security.inter.broker.protocol', BETWEEN_BROKERS],
   ['controller.listener.names', 'every listener serves clients, so remove the controller listeners from listeners'],
+  ['security.protocol', AS_CLIENT],
   ['control.plane.listener.name', BETWEEN_BROKERS],
   ['early.start.listeners', BETWEEN_BROKERS],
   ['sasl.mechanism.inter.broker.protocol', BETWEEN_BROKERS],
@@ -72,11 +75,17 @@ export function protects(name: string): boolean {
 
 /** The warning for an unsupported property. */
 export function unknownProperty(name: string, known: readonly string[], outcome = 'is ignored'): string {
-  const why = harmlessBecause(name);
+  const why = harmlessBecause(name) ?? whyInert(name);
   if (why !== undefined) return `Property ${name} ${outcome}: ${why}`;
   const closest = closestName(name, known);
   const hint = closest === undefined ? '' : `; did you mean ${closest}?`;
   return `Unknown property ${name} ${outcome}${hint}`;
+}
+
+/** The known property that `name` may be a misspelling of. */
+export function intendedProperty(name: string): string | undefined {
+  const isKafkas = harmlessBecause(name) !== undefined || whyInert(name) !== undefined;
+  return isKafkas ? undefined : closestName(name, Object.keys(BROKER_PROPERTIES));
 }
 
 /** Why an unsupported property must prevent startup; undefined if it can be ignored. */

@@ -7,9 +7,10 @@ import { httpAddress } from '../../broker/http/http-access.ts';
 import { clientAddress } from '../../broker/network/client-address.ts';
 import { exposedFiles } from '../../node/disk/exposed-files.ts';
 import { pathsOf, readTlsMaterial, TlsFilesError } from '../../node/tls/tls-material.ts';
+import { propertiesFileOf } from './read-config.ts';
 
 /** Returns warnings. Throws a {@link TlsFilesError} if a key is unusable or world-writable. */
-export async function checkKeys(config: BrokerConfig, propertiesFile: string): Promise<string[]> {
+export async function checkKeys(config: BrokerConfig, source: string): Promise<string[]> {
   const listeners = [...config.listeners.map((listener) => clientAddress(config, listener)), httpAddress(config)];
   const settings = listeners.flatMap(({ tls }) => (tls === undefined ? [] : [tls]));
   if (config['raft.tls.mode'] !== 'off') settings.push(tlsSettingsOf(config, RAFT_LISTENER));
@@ -25,7 +26,8 @@ export async function checkKeys(config: BrokerConfig, propertiesFile: string): P
   const secrets = [...config.fileValues.keys()].filter(
     (name) => definitionOf(name)?.isSecret === true && !config.references.has(name),
   );
-  const files = secrets.length === 0 ? [] : await exposedFiles([propertiesFile]);
+  const file = propertiesFileOf(source);
+  const files = secrets.length === 0 || file === undefined ? [] : await exposedFiles([file]);
   return [...keys, ...files].map(
     ({ path }) => `Any user of this machine can read the secrets in ${path}. Protect it with chmod 600`,
   );

@@ -1,0 +1,19 @@
+import { BrokerConfigError } from '../broker-property.ts';
+import type { ReferencedValues } from '../references.ts';
+
+/** What a broker can see of its container. */
+export interface ContainerFacts extends ReferencedValues {
+  readonly hostname: string;
+  readonly mountPoints: ReadonlySet<string>;
+  exists(path: string): boolean;
+}
+
+/** Reads a file that `variable` names. */
+export function readNamedFile(facts: ContainerFacts, variable: string, path: string): string {
+  try {
+    return facts.readFile(path);
+  } catch (error) {
+    const cause = (error as NodeJS.ErrnoException).code ?? 'unknown cause';
+    throw new BrokerConfigError(`${variable} names ${path}, which cannot be read: ${cause}`);
+  }
+}

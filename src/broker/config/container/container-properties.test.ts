@@ -1,0 +1,170 @@
+import { describe, expect, test } from 'vitest';
+import { parsePlainUsers } from '../../security/sasl/plain-users.ts';
+import { BROKER_PROPERTIES } from '../broker-properties.ts';
+import { listenerProperty } from '../listener-properties.ts';
+import { parseBrokerConfig } from '../parse-broker-config.ts';
+import { containerProperties, variablesBesideFile } from './container-properties.ts';
+import { propertiesOfVariables, variableOf } from './variables.ts';
+
+const NODE = {
+  KAFKA_NODE_ID: '1',
+  KAFKA_PROCESS_ROLES: 'controller, broker',
+  KAFKA_LISTENERS: 'CLIENT://:9092,CONTROLLER://:9093',
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+  KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+  KAFKA_CONTROLLER_QUORUM_VOTERS: '1@kafka:9093',
+};
+const secured = (protocol: string) => ({
+  ...NODE,
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: `CLIENT:${protocol},CONTROLLER:PLAINTEXT`,
+});
+const TLS = { ...secured('SSL'), KAFKA_SSL_KEYSTORE_FILENAME: 'broker.jks' };
+const SASL = { ...secured('SASL_PLAINTEXT'), KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' };
+const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+
+function factsOf(
+  environment: Record<string, string | undefined>,
+  files: Record<string, string> = {},
+  mountPoints: string[] = [],
+) {
+  const readFile = (path: string) => {
+    if (path in files) return files[path]!;
+    throw Object.assign(new Error('missing'), { code: 'ENOENT' });
+  };
+  return {
+    environment,
+    hostname: 'box',
+    mountPoints: new Set(mountPoints),
+    exists: (path: string) => path in files,
+    readFile,
+  };
+}
+
+function start(...container: Parameters<typeof factsOf>) {
+  const facts = factsOf(...container);
+  const { values, warnings } = containerProperties(facts);
+  const parsed = parseBrokerConfig(values, facts);
+  return { config: parsed.config, warnings: [...warnings, ...parsed.warnings] };
+}
+
+const usersOf = ({ config }: ReturnType<typeof start>) =>
+  Object.fromEntries(
+    parsePlainUsers(listenerProperty(config, 'sasl.jaas.config', { listener: 'CLIENT', mechanism: 'PLAIN' })!.reveal()),
+  );
+
+describe('variables', () => {
+  test('every property has a variable', () => {
+    const names = [...Object.keys(BROKER_PROPERTIES), 'listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config'];
+    const environment = Object.fromEntries(names.map((name) => [variableOf(name), 'x']));
+    expect([...propertiesOfVariables(environment).keys()]).toEqual(names);
+  });
+
+  test('a value may continue on the next line, or keep its line breaks', () => {
+    const values = propertiesOfVariables({ KAFKA_A: 'one \\\n  two\n', KAFKA_B: 'one\r\ntwo\\nthree' });
+    expect([...values.values()]).toEqual(['one two', 'one\ntwo\nthree']);
+  });
+
+  test('those without effect get one line, which suggests a name for a typo', () => {
+    const { warnings } = start({
+      ...NODE,
+      CLUSTER_ID: 'x',
+      KAFKA_HEAP_OPTS: '-Xmx1g',
+      KAFKA_NUM_PARTITION: '3',
+      KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '1',
+      KAFKA_PORT: 'tcp://10.0.0.1:9092',
+      KAFKA_SERVICE_HOST: '10.0.0.1',
+    });
+    expect(warnings.filter((warning) => !warning.includes('anyone who can reach'))).toEqual([
+      'These settings have no effect: CLUSTER_ID (the cluster generates its own id), KAFKA_HEAP_OPTS, KAFKA_NUM_PARTITION (did you mean KAFKA_NUM_PARTITIONS?), KAFKA_TRANSACTION_STATE_LOG_MIN_ISR',
+    ]);
+  });
+
+  test("they override Apache's mounted file", () => {
+    const files = { '/mnt/shared/config/server.properties': 'num.partitions=5\nlog.retention.hours=2' };
+    const { config } = start({ ...NODE, KAFKA_NUM_PARTITIONS: '7' }, files);
+    expect(config).toMatchObject({ 'num.partitions': 7, 'log.retention.hours': 2 });
+  });
+
+  test("beside Flotilla's own file, those that it does not refer to are reported", () => {
+    const facts = factsOf({ KAFKA_SUPER_USERS: 'User:a', KAFKA_NODE_ID: '1', KAFKA_OTHER: '' });
+    expect(variablesBesideFile(facts, 'FILE', `node.id=\${env:KAFKA_NODE_ID}`)).toEqual([
+      'These variables have no effect, because FILE exists: KAFKA_SUPER_USERS',
+    ]);
+  });
+});
+
+describe('defaults', () => {
+  test('without variables, one broker for development starts', () => {
+    const { config, warnings } = start({});
+    expect(config).toMatchObject({
+      advertised: [{ host: 'localhost', port: 9092 }],
+      listeners: [{ host: '', port: 9092 }],
+      'raft.listener': { host: '127.0.0.1' },
+      'log.dirs': '/var/lib/flotilla/development',
+    });
+    expect(warnings[0]).toContain('a single broker for development');
+  });
+
+  test('advertised listeners are bound, and the other ports avoid them', () => {
+    const { config } = start({
+      KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://a:9292,OTHER://a:9192',
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'OTHER:PLAINTEXT',
+    });
+    expect(config.listeners).toMatchObject([{ port: 9292 }, { port: 9192 }]);
+    expect([config['http.listener'].port, config['raft.listener'].port]).toEqual([9293, 9193]);
+  });
+
+  test("a listener without a host advertises the container's name", () => {
+    expect(start(NODE).config.advertised).toEqual([{ name: 'CLIENT', host: 'box', port: 9092 }]);
+  });
+
+  test.each([
+    [[], '/var/lib/flotilla'],
+    [['/var/lib/kafka/data'], '/var/lib/kafka/data'],
+    [['/var/lib/kafka'], '/var/lib/kafka/data'],
+    [['/tmp', '/tmp/kafka-logs'], '/tmp/kafka-logs'],
+  ])('with volumes at %j, the data is in %s', (mountPoints, directory) => {
+    expect(start(NODE, {}, ['/var/lib/flotilla', ...mountPoints]).config['log.dirs']).toBe(directory);
+  });
+
+  test('a broker that has lost its configuration does not start for development', () => {
+    expect(() => start({}, { '/var/lib/flotilla/meta.properties': '' })).toThrow('the data of a configured broker');
+    expect(() => start({ KAFKA_NODE_ID: '2' })).toThrow('node 2 seems to be part of a cluster');
+    expect(() => start({ ...NODE, KAFKA_CONTROLLER_QUORUM_VOTERS: undefined })).toThrow('voters is not set');
+  });
+});
+
+describe('security', () => {
+  test('key stores and their passwords come from /etc/kafka/secrets', () => {
+    const variables = { ...TLS, KAFKA_SSL_KEYSTORE_CREDENTIALS: 'password', KAFKA_SECURITY_PROTOCOL: 'SSL' };
+    const { config } = start(variables, { '/etc/kafka/secrets/password': 'se\\cret\n' });
+    expect(config['ssl.keystore.location']).toBe('/etc/kafka/secrets/broker.jks');
+    expect(config['ssl.keystore.password']!.reveal()).toBe('se\\cret');
+  });
+
+  test("PLAIN users come from the JAAS file, where a listener's own section wins", () => {
+    const variables = { ...SASL, KAFKA_OPTS: '-Xmx1g -Djava.security.auth.login.config=/jaas.conf' };
+    const shared = `// A comment.\nKafkaServer {\n  other.Module required a="b";\n  ${MODULE}\n  user_a="x;//}" /* user_b="y" */ user_c=z;\n};\nClient { ${MODULE} user_d="d"; };`;
+    expect(usersOf(start(variables, { '/jaas.conf': shared }))).toEqual({ a: 'x;//}', c: 'z' });
+    const files = { '/jaas.conf': `${shared}\nclient.KafkaServer { ${MODULE} user_e="e"; };` };
+    expect(usersOf(start(variables, files))).toEqual({ e: 'e' });
+    const own = { ...variables, KAFKA_LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG: `${MODULE} \\\n user_f="f";` };
+    expect(usersOf(start(own, files))).toEqual({ f: 'f' });
+  });
+
+  test.each([
+    [{ ...TLS, KAFKA_SSL_CLIENT_AUTHH: 'required' }, 'could leave the broker unprotected'],
+    [{ ...TLS, KAFKA_PRINCIPAL_BUILDER_CLASS: 'Own' }, 'could leave the broker unprotected'],
+    [{ ...TLS, KAFKA_OPTS: '-Dcom.sun.net.ssl.checkRevocation=true' }, 'could weaken TLS'],
+    [{ ...TLS, KAFKA_SSL_KEYSTORE_LOCATION: '/other.jks' }, 'give different values'],
+    [{ ...TLS, KAFKA_SSL_KEY_CREDENTIALS: 'gone' }, '/etc/kafka/secrets/gone, which cannot be read: ENOENT'],
+    [{ ...SASL, KAFKA_OPTS: '-Djava.security.auth.login.config=/gone' }, 'KAFKA_OPTS names /gone'],
+    [{ ...NODE, KAFKA_AUTHORIZER_CLASS_NAME: 'Own' }, 'Custom authorizers are not supported'],
+    [{ KAFKA_AUTORIZER_CLASS_NAME: 'x' }, 'could leave the broker unprotected'],
+    [{ KAFKA_CFG_SASL_ENABLED_MECHANISMS: 'PLAIN' }, "Bitnami's image"],
+    [{ KAFKA_BROKER_ID: '1', KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }, 'does not use ZooKeeper'],
+    [{ ...NODE, KAFKA_PROCESS_ROLES: 'broker' }, 'no separate controllers'],
+  ])('a setting that cannot be honored stops the broker (%#)', (variables, message) => {
+    expect(() => start(variables)).toThrow(message);
+  });
+});

@@ -1,0 +1,141 @@
+/** Builds a broker's properties as Apache's and Confluent's images do, from variables and mounted files. */
+import { BrokerConfigError, definitionOf, refusal } from '../broker-property.ts';
+import { isWildcard } from '../endpoint.ts';
+import { translateKraft } from '../kraft-properties.ts';
+import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
+import { RefusedConfigError } from '../refused-config-error.ts';
+import { readLines, rejectUnserved, textOf } from '../set-values.ts';
+import { intendedProperty } from '../unserved-properties.ts';
+import { type ContainerFacts, readNamedFile } from './container-facts.ts';
+import { dataVolume, developmentDirectory } from './data-volume.ts';
+import { applyJaasFile, rejectTlsOptions } from './java-options.ts';
+import { applyMountedSecrets } from './mounted-secrets.ts';
+import { propertiesOfVariables, rejectOtherImages, variableOf } from './variables.ts';
+
+/** Apache's image reads this file, and lets variables override it. */
+const MOUNTED_FILE = '/mnt/shared/config/server.properties';
+const KAFKA_MODES = [
+  'process.roles',
+  'controller.listener.names',
+  'controller.quorum.bootstrap.servers',
+  'zookeeper.connect',
+];
+const RAFT_PORT = 9192;
+const HTTP_PORT = 9292;
+
+/** Throws {@link BrokerConfigError}. The result has only properties that the broker knows. */
+export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
+  rejectOtherImages(facts.environment);
+  const mounted = facts.exists(MOUNTED_FILE) ? readNamedFile(facts, 'The container', MOUNTED_FILE) : '';
+  const variables = propertiesOfVariables(facts.environment);
+  const given = new Map([...readLines(mounted).values, ...variables]);
+  const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
+  const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
+
+  completeListeners(given, facts, isForDevelopment ? 'localhost' : facts.hostname);
+  const ports = listenersIn(given, 'listeners', facts).map(({ port }) => port);
+  if (applySecrets(given, facts)) given.delete('opts');
+  const { values, warnings } = isKafka
+    ? translateKraft(given, (name, value) => textOf(name, value, facts))
+    : { values: given, warnings: [] as string[] };
+  if (!values.has('log.dirs'))
+    values.set('log.dirs', values.get('log.dir') ?? (isForDevelopment ? developmentDirectory : dataVolume)(facts));
+  values.delete('log.dir');
+  if (isForDevelopment) warnings.push(runAlone(values, ports));
+  if (!values.has('http.listener')) values.set('http.listener', `127.0.0.1:${unusedPort(HTTP_PORT, ports)}`);
+
+  rejectUnserved(values);
+  const unknown = [...values.keys()].filter((name) => definitionOf(name) === undefined);
+  for (const name of unknown) values.delete(name);
+  const spell = (name: string, like = name): string => (variables.has(like) ? variableOf(name) : name);
+  const ignored = unknown.sort().map((name) => {
+    const intended = intendedProperty(name);
+    return intended === undefined ? spell(name) : `${spell(name)} (did you mean ${spell(intended, name)}?)`;
+  });
+  if (facts.environment.CLUSTER_ID) ignored.unshift('CLUSTER_ID (the cluster generates its own id)');
+  if (ignored.length > 0) warnings.push(`These settings have no effect: ${ignored.join(', ')}`);
+  return { values, warnings };
+}
+
+/** A properties file has always been the only configuration, but a variable must not seem to protect the broker. */
+export function variablesBesideFile({ environment }: ContainerFacts, path: string, text: string): string[] {
+  const unread = [...propertiesOfVariables(environment).keys()]
+    .filter((name) => definitionOf(name) !== undefined)
+    .map(variableOf)
+    .filter((variable) => !text.includes(`\${env:${variable}}`));
+  return unread.length === 0 ? [] : [`These variables have no effect, because ${path} exists: ${unread.join(', ')}`];
+}
+
+/** The images bind what is advertised, and Kafka advertises the machine's name for a listener without a host. */
+function completeListeners(values: Map<string, string>, facts: ContainerFacts, hostname: string): void {
+  const advertised = listenersIn(values, 'advertised.listeners', facts);
+  if (!values.has('listeners')) {
+    const bound = advertised.map((listener) => ({ ...listener, host: '' }));
+    values.set('listeners', formatListeners(bound) || 'PLAINTEXT://:9092');
+  }
+  const unnamed = listenersIn(values, 'listeners', facts).filter(
+    ({ name, host }) => isWildcard(host) && !advertised.some((listener) => listener.name === name),
+  );
+  const all = [
+    ...advertised.map((listener) => ({ ...listener, host: listener.host || hostname })),
+    ...unnamed.map((listener) => ({ ...listener, host: hostname })),
+  ];
+  if (all.length > 0) values.set('advertised.listeners', formatListeners(all));
+}
+
+/** Returns whether a JAAS file was read. */
+function applySecrets(values: Map<string, string>, facts: ContainerFacts): boolean {
+  const map = parsed(values, 'listener.security.protocol.map', facts, parseProtocolMap);
+  const names = listenersIn(values, 'listeners', facts).map(({ name }) => name);
+  const protocolOf = (name: string): string => map?.get(name) ?? name;
+  const hasOwnTls = [...values].some(
+    ([name, value]) =>
+      /^raft\.tls\.mode$|\.security\.protocol$/.test(name) && /^(ssl|accept|dial|required)$/i.test(value),
+  );
+  const usesTls = hasOwnTls || names.some((name) => protocolOf(name).endsWith('SSL'));
+  if (usesTls) rejectTlsOptions(facts);
+  applyMountedSecrets(values, facts, usesTls);
+  const withSasl = names.filter((name) => protocolOf(name).startsWith('SASL_'));
+  return applyJaasFile(values, withSasl, facts);
+}
+
+/** Makes the broker the only voter, on a port that nothing outside the container can reach. Returns a warning. */
+function runAlone(values: Map<string, string>, takenPorts: readonly number[]): string {
+  const id = values.get('node.id') ?? values.get('broker.id') ?? '1';
+  if (id.trim() !== '1') {
+    throw new BrokerConfigError(
+      `Property controller.quorum.voters is not set, but node ${id} seems to be part of a cluster. Allowed: id@host:port for each node; or node.id=1 for a single development broker`,
+    );
+  }
+  const address = values.get('raft.listener') ?? `127.0.0.1:${unusedPort(RAFT_PORT, takenPorts)}`;
+  values.delete('broker.id');
+  values.set('node.id', id).set('raft.listener', address).set('controller.quorum.voters', `1@${address}`);
+  return `Starting a single broker for development, because the container has no properties file and no voters. Its data in ${values.get('log.dirs')} is not replicated`;
+}
+
+function unusedPort(wanted: number, taken: readonly number[]): number {
+  return taken.includes(wanted) ? unusedPort(wanted + 1, taken) : wanted;
+}
+
+function listenersIn(
+  values: ReadonlyMap<string, string>,
+  name: string,
+  facts: ContainerFacts,
+): readonly NamedEndpoint[] {
+  return parsed(values, name, facts, parseListeners) ?? [];
+}
+
+function parsed<T>(
+  values: ReadonlyMap<string, string>,
+  name: string,
+  facts: ContainerFacts,
+  parse: (text: string) => T,
+): T | undefined {
+  const value = values.get(name);
+  try {
+    return value === undefined ? undefined : parse(textOf(name, value, facts));
+  } catch (error) {
+    if (!(error instanceof RefusedConfigError)) throw error;
+    throw refusal(name, value!, error.message, definitionOf(name)!.allowed);
+  }
+}

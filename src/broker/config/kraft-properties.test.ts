@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import { RAFT_LISTENER } from './listener.ts';
+import { tlsSettingsOf } from './listener-tls.ts';
+import { parseBrokerConfig } from './parse-broker-config.ts';
+
+const NODE = {
+  'node.id': '2',
+  'process.roles': 'broker,controller',
+  'log.dirs': '/data',
+  listeners: 'CLIENT://:9092,CONTROLLER://:9093',
+  'advertised.listeners': 'CLIENT://b:9092',
+  'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+  'controller.listener.names': 'CONTROLLER',
+  'controller.quorum.voters': '1@a:9093,2@b:9093,3@c:9093',
+};
+const WITH_TLS = {
+  'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:SSL',
+  'ssl.keystore.location': '/shared.pem',
+  'ssl.truststore.location': '/ca.pem',
+};
+
+function parse(changes = {}, environment = {}) {
+  const lines = Object.entries({ ...NODE, ...changes }).filter(([, value]) => value !== undefined);
+  return parseBrokerConfig(lines.map((line) => line.join('=')).join('\n'), { readFile: () => '', environment });
+}
+
+test('the controller listener becomes the Raft listener, and serves no clients', () => {
+  const { config, warnings } = parse({ 'advertised.listeners': 'CLIENT://b:9092,CONTROLLER://b:9093' });
+  expect(config.listeners).toEqual([{ name: 'CLIENT', host: '', port: 9092 }]);
+  expect(config.advertised).toEqual([{ name: 'CLIENT', host: 'b', port: 9092 }]);
+  expect(config['raft.listener']).toEqual({ host: '', port: 9093 });
+  expect(config.raftAdvertised).toEqual({ host: 'b', port: 9093 });
+  expect(warnings).toEqual([
+    expect.stringContaining('The controller listener CONTROLLER on port 9093 is PLAINTEXT'),
+    expect.stringContaining('Listener CLIENT'),
+  ]);
+});
+
+test('a file that is valid without the translation keeps its meaning', () => {
+  const listeners = 'CLIENT://b:9092,CONTROLLER://b:9093';
+  for (const changes of [
+    { 'controller.quorum.voters': '2@b:9192' },
+    { 'controller.quorum.voters': '1@a:9093' },
+    { 'raft.listener': '127.0.0.1:9093' },
+    { 'raft.advertised.listener': 'b:9093' },
+    { 'controller.quorum.voters': '2@b:9192', 'process.roles': 'controller', 'zookeeper.connect': 'z:2181' },
+  ]) {
+    const { config } = parse({ listeners, ...changes });
+    expect(config.listeners.map(({ name }) => name)).toEqual(['CLIENT', 'CONTROLLER']);
+    expect(config['raft.network.trusted']).toBe(false);
+  }
+});
+
+test('an SSL controller listener requires mutual TLS, with its own keys', () => {
+  const { config } = parse({ ...WITH_TLS, 'listener.name.controller.ssl.keystore.location': '/own.pem' });
+  expect(config).toMatchObject({ 'raft.tls.mode': 'required', 'raft.network.trusted': false });
+  expect(tlsSettingsOf(config, RAFT_LISTENER).keyStore).toMatchObject({ path: '/own.pem' });
+});
+
+test("Kafka's own server.properties, with its dynamic quorum of one, is accepted", () => {
+  const { config } = parse({
+    'node.id': undefined,
+    'broker.id': '7',
+    listeners: 'PLAINTEXT://:9092,CONTROLLER://:9093',
+    'advertised.listeners': 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
+    'listener.security.protocol.map': undefined,
+    'controller.quorum.voters': undefined,
+    'controller.quorum.bootstrap.servers': 'localhost:9093',
+  });
+  expect(config['controller.quorum.voters']).toEqual([{ brokerId: 7, host: 'localhost', port: 9093 }]);
+});
+
+test('references are resolved before the translation', () => {
+  const reference = (name: string) => `\${env:${name}}`;
+  const changes = { 'node.id': reference('ID'), listeners: `CLIENT://:9092,CONTROLLER://${reference('POD')}:9093` };
+  expect(parse(changes, { ID: '3', POD: 'c' }).config['raft.listener']).toEqual({ host: 'c', port: 9093 });
+});
+
+test.each([
+  [{ 'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:SASL_SSL' }, 'CONTROLLER uses SASL'],
+  [{ 'listener.security.protocol.map': 'CLIENT:PLAINTEXT' }, 'CONTROLLER has no valid security protocol'],
+  [{ 'listener.security.protocol.map': undefined, listeners: 'SSL://:9092,CONTROLLER://:9093' }, 'no valid security'],
+  [{ ...WITH_TLS, 'raft.tls.mode': 'accept' }, 'The controller listener CONTROLLER is SSL'],
+  [{ ...WITH_TLS, 'ssl.truststore.location': undefined }, 'ssl.truststore.location is not set'],
+  [{ ...WITH_TLS, 'listener.name.controller.ssl.engine.factory.class': 'Own' }, 'could leave the broker unprotected'],
+  [{ 'raft.network.trusted': 'false' }, 'Brokers do not authenticate each other'],
+  [{ 'create.topic.policy.class.name': 'Own' }, 'would admit the requests that it rejects'],
+  [{ 'process.roles': 'controller' }, 'no separate controllers'],
+  [{ 'controller.listener.names': 'OTHER' }, 'this node has no controller listener'],
+  [{ listeners: 'CONTROLLER://:9093' }, 'only controller listeners'],
+  [{ 'controller.quorum.voters': undefined, 'zookeeper.connect': 'z:2181' }, 'does not use ZooKeeper'],
+  [{ 'controller.quorum.voters': undefined, 'controller.quorum.bootstrap.servers': 'a:9093' }, 'the ids of all voters'],
+  [{ 'controller.quorum.voters': '2@b:9192' }, 'or no controller listener'],
+])('%j is rejected', (changes, message) => {
+  expect(() => parse(changes)).toThrow(message);
+});
