@@ -35,6 +35,12 @@ const EARLIER_PORT_OFFSET = 20;
 const HEAT_SECONDS = 5;
 /** Waiting for more members would only lengthen the runs. */
 const PROMPT_GROUPS = 'group.initial.rebalance.delay.ms=0';
+/** Otherwise a thawed Kafka fences its brokers, and its leaders end up on one of them. */
+const SURVIVES_FREEZE = [
+  'broker.session.timeout.ms',
+  'controller.quorum.fetch.timeout.ms',
+  'replica.lag.time.max.ms',
+].map((name) => `${name}=3600000`);
 const DEFAULTS = {
   short: { rounds: 1, seconds: 4, warmupSeconds: 1, again: 0 },
   full: { rounds: 3, seconds: 8, warmupSeconds: 2, again: 10 },
@@ -303,13 +309,16 @@ async function kindsOf(
   console.error(`Installing the peer into ${peerHome()}`);
   await runPeerTool(peerScript, ['install']);
   const peer = { script: peerScript, directory };
+  const properties = isComparison ? [...common, ...SURVIVES_FREEZE] : common;
   const variant = options.peer ?? (isComparison ? 'both' : 'default');
   if (variant === 'default' || variant === 'both') {
-    kinds.push(new PeerKind({ ...peer, name: 'Kafka', port: options.peerPort, properties: common }));
+    kinds.push(new PeerKind({ ...peer, name: 'Kafka', port: options.peerPort, properties }));
   }
   if (variant === 'fsync' || variant === 'both') {
     const port = options.peerPort + FSYNC_PORT_OFFSET;
-    kinds.push(new PeerKind({ ...peer, name: 'Kafka-fsync', port, properties: [...common, options.fsyncProperty] }));
+    kinds.push(
+      new PeerKind({ ...peer, name: 'Kafka-fsync', port, properties: [...properties, options.fsyncProperty] }),
+    );
   }
   return kinds;
 }

@@ -8,6 +8,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { FlotillaKind } from './flotilla-system.ts';
+import { Freezer } from './freezer.ts';
 import { ownedShare, takeSnapshot } from './machine.ts';
 import { number } from './number-format.ts';
 import { type CellResult, describeNoise, isNoisy, type Results, type RunResult } from './results.ts';
@@ -59,6 +60,7 @@ export class Runner {
   #alone: { readonly kind: SystemKind; readonly workload: Workload; readonly system: System } | undefined;
   /** Everything started and not wiped yet. */
   readonly #live = new Set<System>();
+  readonly #freezer = new Freezer();
   #progress = '';
   #againLeft: number;
   #patienceMs = PATIENCE_TOTAL_MS;
@@ -125,6 +127,7 @@ export class Runner {
 
   /** Deletes all clusters, by force if necessary. */
   async wipe(): Promise<void> {
+    this.#freezer.release();
     for (const system of this.#live) {
       await limited(system.wipe(), WIPE_LIMIT_SECONDS, 'Wiping the cluster').catch((error: Error) => {
         this.#say(`${error.message}; killed`);
@@ -199,6 +202,8 @@ export class Runner {
     if (workload.heatAlone !== undefined) return this.#aloneFor(workload, workload.heatAlone, kind);
     if (this.#alone !== undefined) await this.wipe();
     const known = this.#shared.get(kind);
+    if (workload.freezesOthers === true) this.#freezer.freeze([...this.#live].filter((other) => other !== known));
+    await this.#freezer.thaw(known);
     if (known !== undefined) return known;
     const { heatSeconds, heatSecondsMin } = this.#options;
     const heat = (context: Context) => (workload.heat ?? heatThroughput)(context, heatSecondsMin);

@@ -58,6 +58,8 @@ export interface Workload {
   readonly heatAlone?: (context: Context) => Promise<void>;
   /** Replaces the usual warm-up of the shared clusters. It must last for at least `secondsMin`. */
   readonly heat?: (context: Context, secondsMin: number) => Promise<void>;
+  /** The other shared clusters are frozen during each run. */
+  readonly freezesOthers?: boolean;
   /** Rounds before the first, which do not count. A short run has none. */
   readonly warmUpRounds?: number;
   /** Pictures: one panel for each figure named, over `x`. */

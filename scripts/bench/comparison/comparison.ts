@@ -5,9 +5,10 @@ import { VARIANTS } from '../services/clients.ts';
 import { shareProducer } from '../services/shared-producer.ts';
 import { type Cell, type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import { brokersCpu, recordsPerSecond, residentMemory } from '../workloads/figures.ts';
+import { writeAsBrokers } from '../workloads/floor.ts';
 import { columnOf, measureTool, produceForAWhile } from '../workloads/tools.ts';
 import { readBacklog, sendAndDeliver, sendKeyed } from './kafkajs-loads.ts';
-import { readCached, readFromDisk, writeBatches } from './light-loads.ts';
+import { readCached, readFromDisk, writeBatches, writeDurably } from './light-loads.ts';
 import { BACKLOG_RECORDS, createTopics, PARTITIONS, RECORD_BYTES, topicsOf } from './topics.ts';
 import { warmUp } from './warm-up.ts';
 
@@ -26,6 +27,7 @@ export const comparison: Workload = {
   about: 'everyday work with kafkajs and the Java clients, and the brokers alone with light clients',
   everyday: false,
   warmUpRounds: 1,
+  freezesOthers: true,
   async heat(context, secondsMin) {
     const endMs = performance.now() + secondsMin * 1000;
     await createTopics(context);
@@ -51,13 +53,21 @@ export const comparison: Workload = {
     cell('batches-12', 'Java producer, 64 KB batches', (context) => produceBatches(context, PARTITIONS)),
     cell('batches-100', 'Java producer, 64 KB batches, 100 partitions', (context) => produceBatches(context, 100)),
     cell('light-read', 'Light reader', readCached),
+    cell('light-read-tls', 'Light reader, TLS', (context) => readCached(context, 'TLS')),
     cell('light-disk', 'Light reader, cold page cache', readFromDisk),
     ...[PARTITIONS, 100].flatMap((count) => [
       cell(`light-write-${count}`, `Light writer, ${count} partitions`, (context) => writeBatches(context, count)),
+      cell(`light-durable-${count}`, `Light writer, ${count} partitions, until on disk`, (context) =>
+        writeDurably(context, count),
+      ),
       cell(`light-mixed-${count}`, `Light writer, ${count} partitions, three readers`, (context) =>
         writeBatches(context, count, READERS),
       ),
     ]),
+    {
+      ...cell('disk', "The disk alone, with three brokers' writes", (context) => writeAsBrokers(context, 'twice')),
+      flotillaOnly: true,
+    },
   ],
 };
 

@@ -5,10 +5,8 @@ import kafkajs, { type Consumer, type Kafka, type KafkaMessage, type Producer } 
 import { usageBetween } from '../machine.ts';
 import type { Context, Outcome } from '../workload.ts';
 import { milliseconds, recordsPerSecond } from '../workloads/figures.ts';
-import { CA, TLS_PORT_OFFSET } from './tls.ts';
+import { CA, TLS_PORT_OFFSET, type Transport } from './tls.ts';
 import { topicsOf } from './topics.ts';
-
-export type Transport = 'plaintext' | 'TLS';
 
 const FETCH_WAIT_MS = 500;
 const KEYED = { producers: 4, sends: 120, records: 100, value: 'x'.repeat(200) };

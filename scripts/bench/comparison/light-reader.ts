@@ -7,6 +7,7 @@ import { isMoved, shareOut } from '../../../test/support/clients/leader-lanes.ts
 import { type Endpoint, leadersOf, RETRY_BACKOFF_MS } from '../../../test/support/clients/raw-client.ts';
 import { sleep } from '../workload.ts';
 import { LightConnection } from './light-connection.ts';
+import type { Transport } from './tls.ts';
 
 const FETCH_VERSION = 11;
 const PARTITION_BYTES = 2 ** 20;
@@ -19,14 +20,16 @@ export class LightReader {
   bytes = 0;
   readonly #topic: string;
   readonly #atEnd: AtEnd;
+  readonly #transport: Transport;
   readonly #offsets = new Map<number, number>();
   readonly #finished = new Set<number>();
   #hasLeaderMoved = false;
   #isStopped = false;
 
-  constructor(topic: string, atEnd: AtEnd) {
+  constructor(topic: string, atEnd: AtEnd, transport: Transport = 'plaintext') {
     this.#topic = topic;
     this.#atEnd = atEnd;
+    this.#transport = transport;
   }
 
   /** Reads from offset 0 until it has finished or is stopped. */
@@ -44,7 +47,7 @@ export class LightReader {
   }
 
   async #readFrom(leader: Endpoint, partitions: readonly number[]): Promise<void> {
-    const connection = new LightConnection(leader, LIMITS.maxBytes + PARTITION_BYTES);
+    const connection = new LightConnection(leader, LIMITS.maxBytes + PARTITION_BYTES, this.#transport);
     try {
       // Without this request, a broker takes the client for kafkajs.
       await connection.request(apiVersionsApi, 0, {});

@@ -6,6 +6,8 @@ import { issueCertificate } from '../../../src/local/issue-certificate.ts';
 /** From a broker's plaintext port, as in kafka.sh. */
 export const TLS_PORT_OFFSET = 5;
 
+export type Transport = 'plaintext' | 'TLS';
+
 const DAY_MS = 86_400_000;
 const validity = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 90 * DAY_MS };
 const issuer = issueCertificate({ subject: [['CN', 'Benchmark CA']], ...validity });

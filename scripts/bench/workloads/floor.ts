@@ -138,7 +138,7 @@ async function appendToCache(context: Context, bytes: number): Promise<Outcome> 
 }
 
 /** Disk throughput when three brokers write to their WALs and, with `twice`, to their partition files. */
-async function writeAsBrokers(context: Context, how: 'twice' | 'once'): Promise<Outcome> {
+export async function writeAsBrokers(context: Context, how: 'twice' | 'once'): Promise<Outcome> {
   const directories = Array.from({ length: BROKERS }, (_, i) => join(context.directory, `floor-disk-${i}`));
   const writers = directories.map((directory) =>
     fork(DISK_WRITER, [directory, `${context.seconds}`, how], {
