@@ -8,6 +8,7 @@ import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts'
 import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls.ts';
 import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
+import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { writeDelayedJobs } from './delayed-job-data.ts';
 import { ask, sendIdempotent } from './known-data.ts';
@@ -42,6 +43,7 @@ export const SINCE = {
   delayedJobs: 16,
   abortBlocks: 17,
   jobIds: 17,
+  inertClusterConfigs: 17,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -79,6 +81,7 @@ export async function writeLater(
   if (level >= SINCE.leases) await writeLeases(port, part);
   if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
   if (level >= SINCE.jobIds) await writeQueue(port, part);
+  if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }
 
@@ -117,6 +120,14 @@ async function writeListed(kafka: Kafka, part: 'first' | 'last'): Promise<void> 
     await sleep(150);
   }
   await Promise.all([admin.disconnect(), producer.disconnect()]);
+}
+
+async function setInertConfig(port: number, part: 'first' | 'last'): Promise<void> {
+  const configs = [
+    { name: part === 'first' ? 'num.io.threads' : 'log.cleaner.threads', configOperation: 0, value: '3' },
+  ];
+  const resources = [{ resourceType: kafkajs.ConfigResourceTypes.BROKER, resourceName: '', configs }];
+  await ask(port, incrementalAlterConfigsApi, 0, { resources, validateOnly: false });
 }
 
 async function restrict(port: number, name: string): Promise<void> {
