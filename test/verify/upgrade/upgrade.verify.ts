@@ -18,6 +18,7 @@ import { TransactionalLoad } from './transactional-load.ts';
 
 const PATIENTLY = { timeout: 240_000, interval: 3000 };
 const RELEASES = [
+  { commit: '5944f638', hasQueues: true, installsAhead: false },
   { commit: '7f6b73d3', hasQueues: true, installsAhead: false },
   { commit: '4439d0e0', hasQueues: false, installsAhead: true },
 ];

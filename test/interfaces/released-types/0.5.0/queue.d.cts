@@ -1,0 +1,229 @@
+/// <reference lib="esnext.disposable" />
+/// <reference types="node" />
+import type { ConnectionOptions } from 'node:tls';
+
+export interface Job {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  /** The time that the job was added for, even if that had passed. Undefined without a `runAt` or a delay. */
+  readonly runAt: Date | undefined;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  /** As in kafkajs, a repeated header has an array. A null value counts as empty. */
+  readonly headers: Record<string, Buffer | Buffer[] | undefined>;
+  /** The id that the job was added with. */
+  readonly id?: string | undefined;
+  /** The schedule that has added the job, and the time of its tick. After an outage, that is the first missed one. */
+  readonly schedule?: { readonly id: string; readonly tickAt: Date } | undefined;
+  /** The first attempt has the number 1. */
+  readonly attempt: number;
+  /** If this attempt fails, the job is given up. */
+  readonly isLastAttempt: boolean;
+  /**
+   * Fires at the end of `timeoutMs`, at the deadline of `stop()`, or if the job's lock is lost. The handler's outcome is
+   * then ignored, and another worker may get the job.
+   */
+  readonly signal: AbortSignal;
+}
+
+/** Returning accepts the job, throwing retries it, and throwing a {@link RejectJobError} gives it up. */
+export type Handler = (job: Job) => unknown;
+
+export interface ClientOptions {
+  /** Each is `HOST:PORT`. */
+  brokers: readonly string[];
+  topic: string;
+  /** Default: `flotilla-queue`. */
+  clientId?: string | undefined;
+  ssl?: boolean | ConnectionOptions | undefined;
+  sasl?: { mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'; username: string; password: string } | undefined;
+}
+
+export interface WorkerOptions extends ClientOptions {
+  /** The share group. Its workers divide the jobs among them. */
+  group: string;
+  /** How many jobs this worker runs at once. Default: 1. */
+  concurrency?: number | undefined;
+  /** How often a job is tried. Default: the group's config, which starts at 5. */
+  attempts?: number | undefined;
+  /** The delay before the second attempt. It doubles with each further one. Default: the group's config, or none. */
+  backoffMs?: number | undefined;
+  /** The delay stops doubling at this value. Default: the group's config, which starts at one hour. */
+  maxBackoffMs?: number | undefined;
+  /** An attempt that takes longer fails, fires its `signal` and frees its slot. Default: no limit. */
+  timeoutMs?: number | undefined;
+  /** The jobs of a key run one at a time, in order. Default: the group's config, which starts at `false`. */
+  orderByKey?: boolean | undefined;
+  /**
+   * All workers of the group together start at most `max` attempts in any period of `perMs`. `false` removes the limit.
+   * Default: the group's config, or none.
+   */
+  rateLimit?: { max: number; perMs: number } | false | undefined;
+  /** How many jobs all workers of the group run at once. `false` removes the limit. Default: the group's config, or none. */
+  groupConcurrency?: number | false | undefined;
+  /** Gets the jobs that are rejected or out of attempts. `false` drops them. Default: the group's config, or `dlq.GROUP`. */
+  deadLetterTopic?: string | false | undefined;
+  /** Gets each error of the handler with its job, and other problems without one. Default: prints to standard error. */
+  onError?: ((error: Error, job?: Job) => void) | undefined;
+}
+
+/**
+ * `disconnected`: no leader of the topic has served the worker for five seconds, and it keeps trying. `failed`: it cannot
+ * decompress the jobs, and takes no more.
+ */
+export type WorkerState = 'running' | 'paused' | 'disconnected' | 'failed' | 'stopping' | 'stopped';
+
+export interface StopOptions {
+  /** Jobs that still run after this time get their `signal`, and are handed back. Default: no limit. */
+  timeoutMs?: number | undefined;
+}
+
+export interface Worker extends AsyncDisposable {
+  readonly state: WorkerState;
+  readonly runningJobs: number;
+  /** Takes no more jobs until `resume()`. The running ones go on. */
+  pause(): void;
+  resume(): void;
+  /** Finishes the running jobs, hands back the rest and disconnects. It may be called twice, and never rejects. */
+  stop(options: StopOptions | undefined): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** A handler throws this to give its job up without further attempts. */
+export declare class RejectJobError extends Error {}
+
+export interface RetryOptions {
+  /** The delay before the next attempt, instead of the backoff. At most 24 days take effect. */
+  delayMs?: number | undefined;
+  /** The time of the next attempt, if there is no `delayMs`. */
+  retryAt?: Date | undefined;
+  /** With `false`, the job keeps its attempt. Default: `true`. */
+  countsAsAttempt?: boolean | undefined;
+  cause?: unknown;
+}
+
+/** A handler throws this to choose the time of the next attempt. Without a valid time, it is an ordinary error. */
+export declare class RetryJobError extends Error {
+  constructor(message: string, options: RetryOptions);
+}
+
+/** The context of the tracing channel `flotilla.queue.job` in `node:diagnostics_channel`. Each attempt has one. */
+export interface JobTrace {
+  readonly group: string;
+  readonly job: Job;
+  readonly error?: unknown;
+  readonly result?: unknown;
+}
+
+/** Resolves when the worker has joined its group. From then on it outlasts any outage, until it is stopped. */
+export declare function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker>;
+
+export interface QueueOptions extends ClientOptions {
+  /** For a topic that `openQueue` creates. An existing topic is never changed. Default: the cluster's `num.partitions`. */
+  partitions?: number | undefined;
+  /** If a partition stores nothing for this long, the jobs that wait for it fail. Default: 30 seconds. */
+  timeoutMs?: number | undefined;
+  /** `add` rejects while the waiting jobs take this much memory. One call counts as half at most. Default: 256 MiB. */
+  maxBufferBytes?: number | undefined;
+}
+
+export interface NewJob {
+  /** Chooses the partition, as in kafkajs. Without a key the id does, and jobs without both go to the partitions in turn. */
+  key?: string | Uint8Array | null | undefined;
+  value: string | Uint8Array | null;
+  /** An array repeats the header. */
+  headers?: Readonly<Record<string, string | Uint8Array | readonly (string | Uint8Array)[] | undefined>> | undefined;
+  /** The job runs no earlier than this long after the call. With 0 or less, it is due at once. */
+  delayMs?: number | undefined;
+  /** The job runs no earlier than this. It excludes `delayMs`. */
+  runAt?: Date | undefined;
+  /** The job is not stored while one with the same id and the same key is unfinished. */
+  id?: string | undefined;
+  /** The id stays taken for this long after the job was stored, even if the job is finished. Default: 0. */
+  idWindowMs?: number | undefined;
+}
+
+export interface StoredJob {
+  readonly partition: number;
+  readonly offset: number;
+  /** Only a job with an id has this. If true, the job was not stored, and the offset is that of the job with its id. */
+  readonly isDuplicate?: boolean | undefined;
+}
+
+/** With `unknown`, the job was sent but not confirmed. Adding it again may store it twice, unless its id is taken. */
+export type AddOutcome = StoredJob | 'not-stored' | 'unknown';
+
+/** `add` could not store all of its jobs. A malformed job causes a `TypeError` instead, and then none is stored. */
+export declare class AddJobError extends Error {
+  /** If false, no job of the call is stored or ever will be, and it is safe to repeat the call. */
+  readonly mayBeStored: boolean;
+  /** One for each job of the call. */
+  readonly outcomes: readonly AddOutcome[];
+}
+
+export interface Queue extends AsyncDisposable {
+  /** Resolves when the jobs are stored, once each. Each partition has its jobs in the order of the calls. */
+  add(jobs: readonly NewJob[]): Promise<StoredJob[]>;
+  add(job: NewJob): Promise<StoredJob>;
+  /** Waits for the calls so far, and disconnects. It may be called twice, and never rejects. */
+  close(): Promise<void>;
+}
+
+export interface NewSchedule {
+  /** A schedule replaces the topic's earlier one with this id. It is also the key of its jobs. */
+  id: string;
+  /** The interval, of at least a second. The first tick is that long after the schedule is first set. */
+  everyMs?: number | undefined;
+  /** A cron expression with five fields, or six with the seconds first. It excludes `everyMs`. */
+  cron?: string | undefined;
+  /** The time zone of `cron`, such as `Europe/Berlin`. Default: `UTC`. */
+  timeZone?: string | undefined;
+  /** The value of each job. Default: null. */
+  value?: NewJob['value'] | undefined;
+  headers?: NewJob['headers'];
+}
+
+export interface Schedule {
+  readonly id: string;
+  readonly everyMs?: number | undefined;
+  readonly cron?: string | undefined;
+  readonly timeZone?: string | undefined;
+  /** Undefined if `cron` matches no later time. */
+  readonly nextAt: Date | undefined;
+  /** Its last job has not started. Until it has, ticks add no further job. */
+  readonly isWaiting: boolean;
+}
+
+export interface JobCounts {
+  /** Due, and not taken by a worker. */
+  readonly waiting: number;
+  readonly running: number;
+  /** Failed, and in the backoff before their next attempt. */
+  readonly retrying: number;
+  /** Delayed, and not due yet. */
+  readonly scheduled: number;
+  /** Given up, and neither retried nor discarded since. */
+  readonly dead: number;
+  /** Whether the whole group is paused. A single worker's `pause()` does not count. */
+  readonly isPaused: boolean;
+}
+
+/** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
+export interface OpenQueue extends Queue {
+  /** The jobs of the queue's topic in the workers' group. It rejects while a partition is offline. */
+  counts(group: string): Promise<JobCounts>;
+  /** No worker of the group gets another job, of any topic, until `resume`. The running ones go on, and `add` works. */
+  pause(group: string): Promise<void>;
+  resume(group: string): Promise<void>;
+  /** The brokers add a job at each tick, until the schedule is removed. Setting the same one again changes nothing. */
+  setSchedule(schedule: NewSchedule): Promise<Schedule>;
+  /** The topic's schedules, in the order of their ids. */
+  schedules(): Promise<Schedule[]>;
+  /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
+  removeSchedule(id: string): Promise<boolean>;
+}
+
+/** Creates the topic if it is missing. The queue keeps the process alive only while one of its calls is running. */
+export declare function openQueue(options: QueueOptions): Promise<OpenQueue>;
