@@ -50,6 +50,7 @@ import { MissingPackageError } from '../std/missing-package-error.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
 import { askReadiness } from './ask-readiness.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
+import { propertyThatFailed } from './listen-advice.ts';
 import { runtimeWarnings } from './runtime-warnings.ts';
 
 /** Two for the WAL, the rest for everything else. */
@@ -253,9 +254,9 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
   await broker.start();
   feedWatchdog(log);
-  const { advertised } = config;
+  const { host, port } = config.advertised[0]!;
   log.info(
-    { listener: `${advertised[0]!.host}:${broker.kafkaPort}`, tookMs: Math.round(performance.now()) },
+    { listener: `${host}:${port || broker.kafkaPort}`, tookMs: Math.round(performance.now()) },
     'Serving clients',
   );
 }
@@ -320,7 +321,10 @@ function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger):
 
 /** The error keeps its class, which decides the exit code. */
 function advised(error: unknown, config: BrokerConfig, path: string): unknown {
+  if (!(error instanceof Error)) return error;
   if (error instanceof DirectoryError) error.message = withAdvice(error, config, path);
+  const property = propertyThatFailed(error, config);
+  if (property !== undefined) error.message += `. The property ${property} sets this address`;
   return error;
 }
 

@@ -42,6 +42,14 @@ export function translateKraft(
   return new KraftProperties(values, resolve).translate();
 }
 
+export function rejectPolicies(values: ReadonlyMap<string, string>): void {
+  const policy = POLICIES.find((name) => values.get(name)?.trim());
+  if (policy === undefined) return;
+  throw new BrokerConfigError(
+    `Property ${policy} is not supported, and ignoring it would admit the requests that it rejects. Allowed: ACLs; or remove the property`,
+  );
+}
+
 class KraftProperties {
   readonly #values: Map<string, string>;
   readonly #resolve: Resolve;
@@ -58,7 +66,8 @@ class KraftProperties {
 
   translate(): { values: Map<string, string>; warnings: string[] } {
     this.#rejectOtherModes();
-    for (const [synonym, name] of Object.entries(SYNONYMS)) this.#rename(synonym, name);
+    rejectPolicies(this.#values);
+    this.#mergeSynonyms();
     const names = wordsOf(this.#text(CONTROLLER_NAMES)?.toUpperCase());
     const listeners = this.#parsed('listeners', parseListeners) ?? [];
     const controller = listeners.find(({ name }) => name === names[0]);
@@ -68,7 +77,7 @@ class KraftProperties {
       );
     }
     const advertised = this.#parsed('advertised.listeners', parseListeners) ?? [];
-    const warnings = this.#protect(controller, listeners);
+    const warnings = [...this.#protect(controller, listeners), ...this.#dropIdleSuperUsers()];
     this.#keepForClients('listeners', listeners, names);
     this.#keepForClients('advertised.listeners', advertised, names);
     if (!this.#values.has('listeners')) {
@@ -91,15 +100,30 @@ class KraftProperties {
     }
     const roles = this.#text('process.roles');
     if (roles !== undefined && wordsOf(roles).sort().join() !== 'broker,controller') {
-      const why = 'Flotilla has no separate controllers, so remove the nodes that are only controllers';
-      throw refusal('process.roles', roles, why, COMBINED_MODE);
+      const why = ['broker', 'controller'].includes(roles)
+        ? 'Flotilla has no separate controllers, so remove the nodes that are only controllers'
+        : 'It must list both roles, without quotes';
+      throw new BrokerConfigError(`Property process.roles=${roles} is not allowed: ${why}. Allowed: ${COMBINED_MODE}`);
     }
-    const policy = POLICIES.find((name) => this.#text(name));
-    if (policy !== undefined) {
+  }
+
+  #mergeSynonyms(): void {
+    const [brokerId, nodeId] = [this.#text('broker.id'), this.#text('node.id')];
+    if (brokerId !== undefined && nodeId !== undefined && brokerId !== nodeId) {
       throw new BrokerConfigError(
-        `Property ${policy} is not supported, and ignoring it would admit the requests that it rejects. Allowed: ACLs; or remove the property`,
+        `Property broker.id=${brokerId} differs from node.id=${nodeId}. Allowed: only node.id`,
       );
     }
+    for (const [synonym, name] of Object.entries(SYNONYMS)) this.#rename(synonym, name);
+  }
+
+  /** It only grants access, which every user has without an authorizer, here as on Kafka. Returns warnings. */
+  #dropIdleSuperUsers(): string[] {
+    if (!this.#text('super.users') || this.#values.has('authorizer.class.name')) return [];
+    this.#values.delete('super.users');
+    return [
+      'Property super.users is set without an authorizer, so every user has full access, as on Kafka. To restrict the others, set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    ];
   }
 
   /** Gives the Raft listener at least the protection of the controller listener. Returns warnings. */

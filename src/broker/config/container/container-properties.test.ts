@@ -20,6 +20,10 @@ const secured = (protocol: string) => ({
 });
 const TLS = { ...secured('SSL'), KAFKA_SSL_KEYSTORE_FILENAME: 'broker.jks' };
 const SASL = { ...secured('SASL_PLAINTEXT'), KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' };
+const WITH_HOST = {
+  KAFKA_LISTENERS: 'SSL_HOST://:9092,CONTROLLER://:9093',
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'SSL_HOST:PLAINTEXT,CONTROLLER:PLAINTEXT',
+};
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
 function factsOf(
@@ -86,10 +90,41 @@ describe('variables', () => {
   });
 
   test("beside Flotilla's own file, those that it does not refer to are reported", () => {
-    const facts = factsOf({ KAFKA_SUPER_USERS: 'User:a', KAFKA_NODE_ID: '1', KAFKA_OTHER: '' });
+    const facts = factsOf({
+      KAFKA_SUPER_USERS: 'User:a',
+      KAFKA_NODE_ID: '1',
+      KAFKA_OTHER: '',
+      KAFKA_OPTS: '-Djava.security.auth.login.config=/jaas.conf',
+      KAFKA_SSL_KEYSTORE_FILENAME: 'a.jks',
+      KAFKA_CFG_NODE_ID: '1',
+    });
     expect(variablesBesideFile(facts, 'FILE', `node.id=\${env:KAFKA_NODE_ID}`)).toEqual([
-      'These variables have no effect, because FILE exists: KAFKA_SUPER_USERS',
+      'These variables have no effect, because FILE exists: KAFKA_SUPER_USERS, KAFKA_OPTS, KAFKA_SSL_KEYSTORE_FILENAME, KAFKA_CFG_NODE_ID',
     ]);
+  });
+
+  test.each([
+    [{ KAFKA_CFG_NUM_PARTITIONS: '3' }, 'KAFKA_CFG_NUM_PARTITIONS'],
+    [{ KAFKA_SSL_KEYSTORE_FILENAME: 'a.jks' }, 'KAFKA_SSL_KEYSTORE_FILENAME (no listener uses TLS)'],
+    [
+      { ...WITH_HOST, KAFKA_LISTENER_NAME_SSL_HOST_NETWORK_TRUSTED: 'true' },
+      'mean KAFKA_LISTENER_NAME_SSL__HOST_NETWORK_TRUSTED?',
+    ],
+    [
+      { ...SASL, KAFKA_OPTS: '-javaagent:a.jar -Djava.security.auth.login.config=/jaas.conf' },
+      'KAFKA_OPTS (except for its JAAS file), Own in /jaas.conf, ScramLoginModule in /jaas.conf (KAFKA_SASL_BOOTSTRAP',
+    ],
+  ])('none is dropped silently (%#)', (variables, expected) => {
+    const files = {
+      '/jaas.conf': `KafkaServer { a.Own required; ${MODULE} user_a="a"; b.ScramLoginModule required; };`,
+    };
+    const { config, warnings } = start({ ...NODE, ...variables }, files);
+    expect(warnings.find((warning) => warning.includes('have no effect'))).toContain(expected);
+    expect(config['num.partitions']).toBe(1);
+  });
+
+  test('an empty rack is none', () => {
+    expect(start({ ...NODE, KAFKA_BROKER_RACK: '' }).config['broker.rack']).toBeUndefined();
   });
 });
 
@@ -129,12 +164,28 @@ describe('defaults', () => {
 
   test('a broker that has lost its configuration does not start for development', () => {
     expect(() => start({}, { '/var/lib/flotilla/meta.properties': '' })).toThrow('the data of a configured broker');
+    for (const variable of ['KAFKA_LOG_DIRS', 'KAFKA_LOG_DIR'])
+      expect(() => start({ [variable]: '/data' }, { '/data/meta.properties': '' })).toThrow('a configured broker');
     expect(() => start({ KAFKA_NODE_ID: '2' })).toThrow('node 2 seems to be part of a cluster');
     expect(() => start({ ...NODE, KAFKA_CONTROLLER_QUORUM_VOTERS: undefined })).toThrow('voters is not set');
+  });
+
+  test("a configured broker says how to keep a development broker's data", () => {
+    expect(start({ KAFKA_LOG_DIRS: '/data/' }).config['log.dirs']).toBe('/data/development');
+    const files = { '/data/development/meta.properties': '' };
+    expect(() => start({ ...NODE, KAFKA_LOG_DIRS: '/data' }, files)).toThrow('move the contents of /data/development');
+    expect(() => start({ ...NODE, KAFKA_LOG_DIRS: '/var/lib/flotilla/development/' })).toThrow('is reserved');
   });
 });
 
 describe('security', () => {
+  test('super users without an authorizer get a warning, because Kafka starts with them too', () => {
+    const variables = { ...TLS, KAFKA_SUPER_USERS: 'User:a' };
+    expect(start(variables).warnings.join()).toContain('so every user has full access, as on Kafka');
+    const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
+    expect(start({ ...variables, KAFKA_AUTHORIZER_CLASS_NAME: authorizer }).config['super.users']).toContain('User:a');
+  });
+
   test('key stores and their passwords come from /etc/kafka/secrets', () => {
     const variables = { ...TLS, KAFKA_SSL_KEYSTORE_CREDENTIALS: 'password', KAFKA_SECURITY_PROTOCOL: 'SSL' };
     const { config } = start(variables, { '/etc/kafka/secrets/password': 'se\\cret\n' });
@@ -162,6 +213,14 @@ describe('security', () => {
     [{ ...NODE, KAFKA_AUTHORIZER_CLASS_NAME: 'Own' }, 'Custom authorizers are not supported'],
     [{ KAFKA_AUTORIZER_CLASS_NAME: 'x' }, 'could leave the broker unprotected'],
     [{ KAFKA_CFG_SASL_ENABLED_MECHANISMS: 'PLAIN' }, "Bitnami's image"],
+    [{ KAFKA_CFG_NODE_ID: '1' }, "Bitnami's image"],
+    [{ ...NODE, KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'x' }, "Bitnami's image"],
+    [{ ...NODE, KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: 'CLIENT:SSL' }, "Bitnami's image"],
+    [{ ...NODE, ...WITH_HOST, KAFKA_LISTENER_NAME_SSL_HOST_SSL_CLIENT_AUTH: 'required' }, 'SSL__HOST_SSL_CLIENT_AUTH'],
+    [{ ...TLS, KAFKA_JVM_PERFORMANCE_OPTS: '-Djdk.tls.client.protocols=TLSv1.3' }, 'could weaken TLS'],
+    [{ KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: 'Own' }, 'would admit the requests that it rejects'],
+    [{ ...NODE, KAFKA_BROKER_ID: '2' }, 'broker.id=2 differs from node.id=1'],
+    [{ ...NODE, KAFKA_PROCESS_ROLES: '"broker,controller"' }, 'without quotes'],
     [{ KAFKA_BROKER_ID: '1', KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }, 'does not use ZooKeeper'],
     [{ ...NODE, KAFKA_PROCESS_ROLES: 'broker' }, 'no separate controllers'],
   ])('a setting that cannot be honored stops the broker (%#)', (variables, message) => {

@@ -1,16 +1,16 @@
 /** Builds a broker's properties as Apache's and Confluent's images do, from variables and mounted files. */
 import { BrokerConfigError, definitionOf, refusal } from '../broker-property.ts';
 import { isWildcard } from '../endpoint.ts';
-import { translateKraft } from '../kraft-properties.ts';
+import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
 import { RefusedConfigError } from '../refused-config-error.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
-import { intendedProperty } from '../unserved-properties.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
-import { dataVolume, developmentDirectory } from './data-volume.ts';
-import { applyJaasFile, rejectTlsOptions } from './java-options.ts';
+import { dataVolume, developmentDirectory, rejectDevelopmentData } from './data-volume.ts';
+import { applyJaasFile, namesJaasFile, rejectTlsOptions } from './java-options.ts';
 import { applyMountedSecrets } from './mounted-secrets.ts';
-import { propertiesOfVariables, rejectOtherImages, variableOf } from './variables.ts';
+import { describeUnused, mayMatter, rejectBitnami, rejectMisspelledListeners } from './unused-settings.ts';
+import { propertiesOfVariables, variableOf } from './variables.ts';
 
 /** Apache's image reads this file, and lets variables override it. */
 const MOUNTED_FILE = '/mnt/shared/config/server.properties';
@@ -25,33 +25,31 @@ const HTTP_PORT = 9292;
 
 /** Throws {@link BrokerConfigError}. The result has only properties that the broker knows. */
 export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
-  rejectOtherImages(facts.environment);
   const mounted = facts.exists(MOUNTED_FILE) ? readNamedFile(facts, 'The container', MOUNTED_FILE) : '';
   const variables = propertiesOfVariables(facts.environment);
   const given = new Map([...readLines(mounted).values, ...variables]);
   const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
   const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
+  rejectBitnami(variables, isKafka);
+  rejectPolicies(given);
 
   completeListeners(given, facts, isForDevelopment ? 'localhost' : facts.hostname);
-  const ports = listenersIn(given, 'listeners', facts).map(({ port }) => port);
-  if (applySecrets(given, facts)) given.delete('opts');
+  const listeners = listenersIn(given, 'listeners', facts);
+  const ports = listeners.map(({ port }) => port);
+  const listenerNames = listeners.map(({ name }) => name);
+  rejectMisspelledListeners(variables, listenerNames);
+  const unusedSecrets = applySecrets(given, listenerNames, facts);
   const { values, warnings } = isKafka
     ? translateKraft(given, (name, value) => textOf(name, value, facts))
     : { values: given, warnings: [] as string[] };
-  if (!values.has('log.dirs'))
-    values.set('log.dirs', values.get('log.dir') ?? (isForDevelopment ? developmentDirectory : dataVolume)(facts));
-  values.delete('log.dir');
+  chooseDirectory(values, facts, isForDevelopment);
   if (isForDevelopment) warnings.push(runAlone(values, ports));
   if (!values.has('http.listener')) values.set('http.listener', `127.0.0.1:${unusedPort(HTTP_PORT, ports)}`);
 
   rejectUnserved(values);
   const unknown = [...values.keys()].filter((name) => definitionOf(name) === undefined);
   for (const name of unknown) values.delete(name);
-  const spell = (name: string, like = name): string => (variables.has(like) ? variableOf(name) : name);
-  const ignored = unknown.sort().map((name) => {
-    const intended = intendedProperty(name);
-    return intended === undefined ? spell(name) : `${spell(name)} (did you mean ${spell(intended, name)}?)`;
-  });
+  const ignored = [...unknown.sort().map((name) => describeUnused(name, variables, listenerNames)), ...unusedSecrets];
   if (facts.environment.CLUSTER_ID) ignored.unshift('CLUSTER_ID (the cluster generates its own id)');
   if (ignored.length > 0) warnings.push(`These settings have no effect: ${ignored.join(', ')}`);
   return { values, warnings };
@@ -59,9 +57,9 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
 
 /** A properties file has always been the only configuration, but a variable must not seem to protect the broker. */
 export function variablesBesideFile({ environment }: ContainerFacts, path: string, text: string): string[] {
-  const unread = [...propertiesOfVariables(environment).keys()]
-    .filter((name) => definitionOf(name) !== undefined)
-    .map(variableOf)
+  const unread = [...propertiesOfVariables(environment)]
+    .filter(([name, value]) => mayMatter(name) || namesJaasFile(value))
+    .map(([name]) => variableOf(name))
     .filter((variable) => !text.includes(`\${env:${variable}}`));
   return unread.length === 0 ? [] : [`These variables have no effect, because ${path} exists: ${unread.join(', ')}`];
 }
@@ -83,10 +81,19 @@ function completeListeners(values: Map<string, string>, facts: ContainerFacts, h
   if (all.length > 0) values.set('advertised.listeners', formatListeners(all));
 }
 
-/** Returns whether a JAAS file was read. */
-function applySecrets(values: Map<string, string>, facts: ContainerFacts): boolean {
+function chooseDirectory(values: Map<string, string>, facts: ContainerFacts, isForDevelopment: boolean): void {
+  const written = values.get('log.dirs') ?? values.get('log.dir') ?? dataVolume(facts);
+  values.delete('log.dir');
+  const directory = textOf('log.dirs', written, facts);
+  // An empty value is left for the property's own error.
+  const isSeparate = isForDevelopment && directory !== '';
+  if (!isForDevelopment) rejectDevelopmentData(directory, facts);
+  values.set('log.dirs', isSeparate ? developmentDirectory(directory, facts) : written);
+}
+
+/** Returns the settings that it could not use. */
+function applySecrets(values: Map<string, string>, names: readonly string[], facts: ContainerFacts): string[] {
   const map = parsed(values, 'listener.security.protocol.map', facts, parseProtocolMap);
-  const names = listenersIn(values, 'listeners', facts).map(({ name }) => name);
   const protocolOf = (name: string): string => map?.get(name) ?? name;
   const hasOwnTls = [...values].some(
     ([name, value]) =>
@@ -94,9 +101,8 @@ function applySecrets(values: Map<string, string>, facts: ContainerFacts): boole
   );
   const usesTls = hasOwnTls || names.some((name) => protocolOf(name).endsWith('SSL'));
   if (usesTls) rejectTlsOptions(facts);
-  applyMountedSecrets(values, facts, usesTls);
   const withSasl = names.filter((name) => protocolOf(name).startsWith('SASL_'));
-  return applyJaasFile(values, withSasl, facts);
+  return [...applyMountedSecrets(values, facts, usesTls), ...applyJaasFile(values, withSasl, facts)];
 }
 
 /** Makes the broker the only voter, on a port that nothing outside the container can reach. Returns a warning. */

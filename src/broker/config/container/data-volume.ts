@@ -1,4 +1,4 @@
-/** Chooses log.dirs if no variable sets it. */
+/** Chooses log.dirs, and keeps the data of a development broker apart from that of a configured one. */
 import { BrokerConfigError } from '../broker-property.ts';
 import type { ContainerFacts } from './container-facts.ts';
 
@@ -16,12 +16,35 @@ export function dataVolume({ mountPoints }: ContainerFacts): string {
 }
 
 /** A broker whose file or variables have gone missing must neither serve its data unprotected, nor start empty. */
-export function developmentDirectory(facts: ContainerFacts): string {
-  const volume = dataVolume(facts);
-  if (facts.exists(`${volume}/meta.properties`)) {
+export function developmentDirectory(directory: string, facts: ContainerFacts): string {
+  if (holdsData(directory, facts)) {
     throw new BrokerConfigError(
-      `${volume} holds the data of a configured broker, but the container has neither a properties file nor KAFKA_CONTROLLER_QUORUM_VOTERS. Restore its configuration, or mount an empty volume for a development broker`,
+      `${directory} holds the data of a configured broker, but the container has neither a properties file nor KAFKA_CONTROLLER_QUORUM_VOTERS. Restore its configuration, or mount an empty volume for a development broker`,
     );
   }
-  return `${volume}/development`;
+  return developmentFolder(directory);
+}
+
+/** A configured broker must not use the development folder, where it would be served if its configuration were lost. */
+export function rejectDevelopmentData(directory: string, facts: ContainerFacts): void {
+  if (withoutSlash(directory) === developmentFolder(dataVolume(facts))) {
+    throw new BrokerConfigError(`${directory} is reserved for a development broker. Allowed: any other directory`);
+  }
+  const folder = developmentFolder(directory);
+  if (holdsData(directory, facts) || !holdsData(folder, facts)) return;
+  throw new BrokerConfigError(
+    `${directory} holds the data of a development broker. To keep it on node 1, move the contents of ${folder} there, and remove that folder. Otherwise mount an empty volume`,
+  );
+}
+
+function developmentFolder(directory: string): string {
+  return `${withoutSlash(directory)}/development`;
+}
+
+function withoutSlash(directory: string): string {
+  return directory.replace(/\/+$/, '');
+}
+
+function holdsData(directory: string, facts: ContainerFacts): boolean {
+  return facts.exists(`${directory}/meta.properties`);
 }

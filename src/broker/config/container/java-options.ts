@@ -3,11 +3,19 @@ import { BrokerConfigError } from '../broker-property.ts';
 import { nameInFile } from '../listener-properties.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
 
-const VARIABLES = ['KAFKA_OPTS', 'EXTRA_ARGS', 'JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS'];
+const VARIABLES = [
+  'KAFKA_OPTS',
+  'KAFKA_HEAP_OPTS',
+  'KAFKA_JVM_PERFORMANCE_OPTS',
+  'EXTRA_ARGS',
+  'JAVA_TOOL_OPTIONS',
+  'JDK_JAVA_OPTIONS',
+];
 const JAAS_FILE = /-Djava\.security\.auth\.login\.config==?["']?(?:file:)?([^\s"']+)/;
 /** These restrict algorithms, choose key stores or check for revoked certificates. */
 const SECURITY_OPTION =
   /-D(java\.security\.properties|(jdk\.tls|javax\.net\.ssl|com\.sun\.(net\.ssl|security))\.[\w.]+)/;
+const SCRAM_USERS = 'KAFKA_SASL_BOOTSTRAP_CREDENTIALS creates the first SCRAM users';
 const TOKEN = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\/\/.*|\/\*[\s\S]*?\*\/|[{};=]|(?:(?!\/[/*])[^\s{};="'])+/g;
 
 export function rejectTlsOptions({ environment }: ContainerFacts): void {
@@ -20,38 +28,52 @@ export function rejectTlsOptions({ environment }: ContainerFacts): void {
   }
 }
 
-/** Gives these listeners the PLAIN users of the JAAS file, unless they have their own. Returns whether there is a file. */
+export function namesJaasFile(options: string): boolean {
+  return JAAS_FILE.test(options);
+}
+
+/** Gives these listeners the PLAIN users of the JAAS file, unless they have their own. Returns what it could not use. */
 export function applyJaasFile(
   values: Map<string, string>,
   listeners: readonly string[],
   facts: ContainerFacts,
-): boolean {
-  const variable = VARIABLES.find((each) => JAAS_FILE.test(facts.environment[each] ?? ''));
-  if (variable === undefined || listeners.length === 0) return false;
-  const path = JAAS_FILE.exec(facts.environment[variable]!)![1]!;
-  const modules = plainModulesOf(readNamedFile(facts, variable, path));
+): string[] {
+  const variable = VARIABLES.find((each) => namesJaasFile(facts.environment[each] ?? ''));
+  if (variable === undefined || listeners.length === 0) return [];
+  const options = facts.environment[variable]!;
+  const path = JAAS_FILE.exec(options)![1]!;
+  const sections = sectionsOf(readNamedFile(facts, variable, path));
+  const unused = new Set<string>();
+  if (variable === 'KAFKA_OPTS') {
+    values.delete('opts');
+    if (/\s/.test(options.trim())) unused.add('KAFKA_OPTS (except for its JAAS file)');
+  }
   for (const listener of listeners) {
     const name = nameInFile('sasl.jaas.config', { listener, mechanism: 'PLAIN' });
     const own = `${listener.toLowerCase()}.KafkaServer`;
-    const module = modules.get(modules.has(own) ? own : 'KafkaServer');
-    if (module !== undefined && !values.has(name)) values.set(name, module);
+    for (const words of sections.get(own) ?? sections.get('KafkaServer') ?? []) {
+      const module = words[0]!.split('.').at(-1);
+      if (module === 'ScramLoginModule') unused.add(`${module} in ${path} (${SCRAM_USERS})`);
+      else if (module !== 'PlainLoginModule') unused.add(`${module} in ${path}`);
+      else if (!values.has(name)) values.set(name, `${words.join(' ')};`);
+    }
   }
-  return true;
+  return [...unused];
 }
 
-/** Every section of a JAAS file, with its PlainLoginModule in the syntax of `sasl.jaas.config` if it has one. */
-function plainModulesOf(text: string): Map<string, string | undefined> {
-  const modules = new Map<string, string | undefined>();
-  let section = '';
+/** Every section of a JAAS file, with the words of each of its login modules. */
+function sectionsOf(text: string): Map<string, string[][]> {
+  const sections = new Map<string, string[][]>();
+  let modules: string[][] = [];
   let words: string[] = [];
   for (const [token] of text.matchAll(TOKEN)) {
     if (/^\/[/*]/.test(token)) continue;
     if (token === '{') {
-      section = words.at(-1) ?? '';
-      modules.set(section, undefined);
+      modules = [];
+      sections.set(words.at(-1) ?? '', modules);
     }
-    if (token === ';' && words[0]?.endsWith('.PlainLoginModule')) modules.set(section, `${words.join(' ')};`);
+    if (token === ';' && words.length > 0) modules.push(words);
     words = '{};'.includes(token) ? [] : [...words, token];
   }
-  return modules;
+  return sections;
 }

@@ -14,12 +14,17 @@ const SECRETS = {
   'ssl.truststore.credentials': 'ssl.truststore.password',
 };
 
-/** Replaces the images' names in `values`. Without TLS, the files need not exist. */
-export function applyMountedSecrets(values: Map<string, string>, facts: ContainerFacts, usesTls: boolean): void {
+/** Replaces the images' names in `values`. Without TLS, the files need not exist, and it returns their variables. */
+export function applyMountedSecrets(values: Map<string, string>, facts: ContainerFacts, usesTls: boolean): string[] {
+  const unused: string[] = [];
   for (const [name, property] of Object.entries(SECRETS)) {
     const file = values.get(name);
     values.delete(name);
-    if (!file || !usesTls) continue;
+    if (!file) continue;
+    if (!usesTls) {
+      unused.push(`${variableOf(name)} (no listener uses TLS)`);
+      continue;
+    }
     const path = `${FOLDER}/${file}`;
     const isPassword = property.endsWith('.password');
     const value = isPassword ? readNamedFile(facts, variableOf(name), path).replace(/[\r\n]+$/, '') : path;
@@ -30,4 +35,5 @@ export function applyMountedSecrets(values: Map<string, string>, facts: Containe
     }
     values.set(property, value);
   }
+  return unused;
 }

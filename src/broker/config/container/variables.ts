@@ -1,5 +1,5 @@
 /** The `KAFKA_*` variables of Apache's and Confluent's images, as properties. */
-import { BrokerConfigError, definitionOf } from '../broker-property.ts';
+import { definitionOf } from '../broker-property.ts';
 import { readProperties } from '../properties-text.ts';
 import type { ContainerFacts } from './container-facts.ts';
 
@@ -15,16 +15,9 @@ export function propertiesOfVariables(environment: ContainerFacts['environment']
     const isLink = SERVICE_LINK.test(variable) || (variable.endsWith('_PORT') && value.startsWith('tcp://'));
     if (!isLink || definitionOf(name) !== undefined) values.set(name, unescaped(value));
   }
+  // Kafka accepts this, which a template leaves for a broker without a rack.
+  if (values.get('broker.rack') === '') values.delete('broker.rack');
   return values;
-}
-
-/** These would look like unknown properties, and the broker would start without their security settings. */
-export function rejectOtherImages(environment: ContainerFacts['environment']): void {
-  const variable = Object.keys(environment).find((name) => name.startsWith(`${PREFIX}CFG_`));
-  if (variable === undefined) return;
-  throw new BrokerConfigError(
-    `${variable} is a variable of Bitnami's image, which are not supported. Allowed: those of Apache's image, such as ${variable.replace('CFG_', '')}`,
-  );
 }
 
 function propertyOf(variable: string): string {
