@@ -29,8 +29,21 @@ export function formatEndpoint({ host, port }: Endpoint): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** `1@host:port,2@host:port,…` with distinct ids and addresses. */
+/** The largest metadata quorum that so many nodes can form. */
+export function quorumSizeFor(nodes: number): number {
+  return [5, 3].find((size) => size <= nodes) ?? 1;
+}
+
 export function parseVoters(text: string): readonly Voter[] {
+  const voters = parseNodes(text);
+  if (voters.length !== quorumSizeFor(voters.length)) {
+    throw new RefusedConfigError(`${voters.length} voters are listed, but a metadata quorum needs 1, 3 or 5`);
+  }
+  return voters;
+}
+
+/** `1@host:port,2@host:port,…` with distinct ids and addresses. Returns them in the order of their ids. */
+export function parseNodes(text: string): readonly Voter[] {
   const voters: Voter[] = [];
   const ids = new Set<number>();
   const addresses = new Set<string>();
@@ -48,9 +61,6 @@ export function parseVoters(text: string): readonly Voter[] {
     ids.add(brokerId);
     addresses.add(address);
     voters.push({ brokerId, ...endpoint });
-  }
-  if (voters.length !== 1 && voters.length !== 3 && voters.length !== 5) {
-    throw new RefusedConfigError(`${voters.length} voters are listed, but a metadata quorum needs 1, 3 or 5`);
   }
   return voters.sort((left, right) => left.brokerId - right.brokerId);
 }

@@ -70,6 +70,18 @@ test("Kafka's own server.properties, with its dynamic quorum of one, is accepted
   expect(config['controller.quorum.voters']).toEqual([{ brokerId: 7, host: 'localhost', port: 9093 }]);
 });
 
+test.each([
+  [2, [1]],
+  [4, [1, 2, 3]],
+  [7, [1, 2, 3, 4, 5]],
+])('of %i voters, those with the lowest ids remain, and the others are brokers', (count, ids) => {
+  const voters = Array.from({ length: count }, (_, at) => `${count - at}@host-${count - at}:9093`).join();
+  const { config, warnings } = parse({ 'node.id': count, 'controller.quorum.voters': voters });
+  expect(config['controller.quorum.voters'].map(({ brokerId }) => brokerId)).toEqual(ids);
+  expect(config.raftAdvertised).toEqual({ host: `host-${count}`, port: 9093 });
+  expect(warnings.join()).toContain(`lists ${count} nodes`);
+});
+
 test('references are resolved before the translation', () => {
   const reference = (name: string) => `\${env:${name}}`;
   const changes = { 'node.id': reference('ID'), listeners: `CLIENT://:9092,CONTROLLER://${reference('POD')}:9093` };

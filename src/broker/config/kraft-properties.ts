@@ -2,7 +2,15 @@
 import { isLoopback } from '../../std/is-loopback.ts';
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, refusal } from './broker-property.ts';
-import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint, parseVoters, type Voter } from './endpoint.ts';
+import {
+  type Endpoint,
+  formatEndpoint,
+  isWildcard,
+  parseEndpoint,
+  parseNodes,
+  quorumSizeFor,
+  type Voter,
+} from './endpoint.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap, RAFT_LISTENER } from './listener.ts';
 import { nameInFile, parseListenerPropertyName } from './listener-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -16,7 +24,7 @@ const BOOTSTRAP_SERVERS = 'controller.quorum.bootstrap.servers';
 const CONTROLLER_NAMES = 'controller.listener.names';
 const PROTOCOLS = 'listener.security.protocol.map';
 const DEFAULT_RAFT_PORT = parseEndpoint(BROKER_PROPERTIES['raft.listener'].defaultText!).port;
-const COMBINED_MODE = `one, three or five nodes with process.roles=broker,controller, each with a controller listener in listeners and ${CONTROLLER_NAMES}, and all of them in ${VOTERS}`;
+const COMBINED_MODE = `nodes with process.roles=broker,controller, each with a controller listener in listeners and ${CONTROLLER_NAMES}, and all of them in ${VOTERS}`;
 
 const SYNONYMS = { 'broker.id': 'node.id', 'log.dir': 'log.dirs' };
 /** Kafka's own clients and administrators rely on these to reject requests. */
@@ -30,8 +38,10 @@ export function isKafkaFile(values: ReadonlyMap<string, string>, resolve: Resolv
   if (values.has('raft.listener') || values.has('raft.advertised.listener')) return false;
   if (!values.has(CONTROLLER_NAMES) && !values.has('zookeeper.connect')) return false;
   if (!values.has(VOTERS) || !values.has('node.id')) return true;
-  const own = new KraftProperties(values, resolve).ownVoter();
-  return own !== undefined && own.port !== DEFAULT_RAFT_PORT;
+  const properties = new KraftProperties(values, resolve);
+  const { length } = properties.voters();
+  const own = properties.ownVoter();
+  return length !== quorumSizeFor(length) || (own !== undefined && own.port !== DEFAULT_RAFT_PORT);
 }
 
 /** Throws {@link BrokerConfigError} for what cannot be translated. */
@@ -59,9 +69,13 @@ class KraftProperties {
     this.#resolve = resolve;
   }
 
+  voters(): readonly Voter[] {
+    return this.#parsed(VOTERS, parseNodes) ?? [];
+  }
+
   ownVoter(): Voter | undefined {
     const id = Number(this.#text('node.id'));
-    return this.#parsed(VOTERS, parseVoters)?.find(({ brokerId }) => brokerId === id);
+    return this.voters().find(({ brokerId }) => brokerId === id);
   }
 
   translate(): { values: Map<string, string>; warnings: string[] } {
@@ -87,6 +101,7 @@ class KraftProperties {
     const address = this.ownVoter() ?? advertised.find(({ name }) => name === controller.name);
     this.#values.set('raft.listener', formatEndpoint(controller));
     if (address !== undefined) this.#setDefault('raft.advertised.listener', formatEndpoint(address));
+    warnings.push(...this.#limitVoters());
     this.#moveListenerProperties(controller.name, names);
     for (const name of ['process.roles', CONTROLLER_NAMES]) this.#values.delete(name);
     return { values: this.#values, warnings };
@@ -185,6 +200,18 @@ class KraftProperties {
     }
     this.#values.delete(BOOTSTRAP_SERVERS);
     this.#values.set(VOTERS, `${this.#text('node.id') ?? 1}@${formatEndpoint(server)}`);
+  }
+
+  /** Every node chooses the same voters, and the others join as brokers. Returns warnings. */
+  #limitVoters(): string[] {
+    const listed = this.voters();
+    const voters = listed.slice(0, quorumSizeFor(listed.length));
+    if (voters.length === listed.length) return [];
+    this.#values.set(VOTERS, voters.map((voter) => `${voter.brokerId}@${formatEndpoint(voter)}`).join(','));
+    const ids = voters.map(({ brokerId }) => brokerId).join(', ');
+    return [
+      `Property ${VOTERS} lists ${listed.length} nodes, but a metadata quorum has 1, 3 or 5. Its voters are: ${ids}. The other nodes are ordinary brokers`,
+    ];
   }
 
   /** Kafka's nodes connect only to the first controller listener, so the properties of further ones are not needed. */

@@ -43,8 +43,9 @@ export function explainDirectoryError(
 ): unknown {
   const reason = UNUSABLE[(error as NodeJS.ErrnoException).code ?? ''];
   if (reason === undefined) return error;
+  const user = process.getuid === undefined ? '' : ` (uid ${process.getuid()})`;
   return new DataDirectoryError(
-    `${directoryText(directory, property)} cannot be written: ${reason}. Create it for the user that runs the broker, or set ${property} to another directory`,
+    `${directoryText(directory, property)} cannot be written: ${reason}. Create it for the user that runs the broker${user}, or set ${property} to another directory`,
   );
 }
 

@@ -14,7 +14,7 @@ export function rejectBitnami(variables: ReadonlyMap<string, string>, isKafka: b
   const name = [...variables.keys()].find((each) => each.startsWith(BITNAMI) && (!isKafka || mayProtect(each)));
   if (name === undefined) return;
   throw new BrokerConfigError(
-    `${variableOf(name)} is a variable of Bitnami's image, which are not supported. Allowed: those of Apache's image, such as ${variableOf(name.slice(BITNAMI.length))}`,
+    `${variableOf(name)} is a variable of Bitnami's image, and those are not supported. Allowed: those of Apache's image, such as ${variableOf(name.slice(BITNAMI.length))}`,
   );
 }
 
