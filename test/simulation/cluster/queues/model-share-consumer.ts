@@ -120,8 +120,8 @@ export class ModelShareConsumer {
     if (unexpected !== undefined)
       throw new Violation(`A share consumer of ${nameOf(source)} gets ${errorName(unexpected)}`);
     if (errors.some((code) => MOVED.includes(code)) || this.#errs(0.02)) return false;
-    // With little response memory, a fetch gets only a few records.
-    return this.phase === 'draining' && jobs.length > 0 ? this.#visit(port, source) : true;
+    // With little response memory, a fetch gets only a few records. Its acknowledgements free keys for the next one.
+    return this.phase === 'draining' && jobs.length + decisions.length > 0 ? this.#visit(port, source) : true;
   }
 
   async #fetch(session: MemberSession, source: Source, decisions: readonly Decision[]): Promise<Reply> {
