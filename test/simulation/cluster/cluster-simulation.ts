@@ -719,7 +719,7 @@ export class ClusterSimulation {
     // A first backup and a restore together would make a seed too slow.
     // A reassignment to a spare broker would download the restored records once more.
     const restores = plan.brokers <= 3 && drawsOf(this.#seed)('largeData.restores').chance(0.6);
-    const checks: Record<(typeof LARGE_WORK)[number], (() => Promise<void>) | undefined> = {
+    const checks: Record<(typeof LARGE_WORK)[number], (() => Promise<unknown>) | undefined> = {
       'wide replay': plan.tier && (() => checkWideReplay(stage, this.#backup!.backup.bucket)),
       'long compaction': (plan.compaction ?? plan.combined) ? undefined : () => checkLongCompaction(stage),
       // The backup would upload its megabytes in hundreds of the simulation's tiny objects.

@@ -17,6 +17,7 @@ import { checkLongCompaction, SLOW_CLEANER } from '../cluster/large-data/long-co
 import { checkLongRestore } from '../cluster/large-data/long-restore.ts';
 import { checkWideReplay } from '../cluster/large-data/wide-replay.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { Violation } from '../raft-oracle.ts';
 import { backedUpStage } from './backed-up-stage.ts';
 import { exportStage } from './export-stage.ts';
 import { expectSame, recoverAll, STEP_MS, valuesIn, write } from './recovery/recovery-stage.ts';
@@ -36,7 +37,12 @@ async function wideReplay(seed: number): Promise<void> {
   const shared = backedUpStage(seed, 60_000);
   const [cluster, stage] = smallCluster(seed, shared);
   await cluster.form();
-  await cluster.step(checkWideReplay(stage, shared.backup.bucket));
+  const [batches, ...others] = await cluster.step(checkWideReplay(stage, shared.backup.bucket));
+  // The cache holds three full chunks. So it serves more partitions at once only if its chunks shrink.
+  if (others.length === 0 && batches! < 3)
+    throw new Violation(
+      `A lone consumer of tiered partitions gets only ${batches!.toFixed(1)} batches with each Fetch`,
+    );
 }
 
 async function interruptedCopy(seed: number): Promise<void> {

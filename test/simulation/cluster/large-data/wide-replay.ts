@@ -13,7 +13,8 @@ const TIERING_MS = 300_000;
 const REPLAY_MS = 300_000;
 const DOWNLOADED_MAX = 1.5;
 
-export async function checkWideReplay(stage: LargeStage, bucket: SimulatedBucket): Promise<void> {
+/** Resolves to the average number of batches in the Fetch responses of each consumer. */
+export async function checkWideReplay(stage: LargeStage, bucket: SimulatedBucket): Promise<number[]> {
   const { random } = stage;
   const node = random.pick(stage.nodes);
   await stage.createTopic(
@@ -32,9 +33,10 @@ export async function checkWideReplay(stage: LargeStage, bucket: SimulatedBucket
   };
   const consumers = random.pick([1, 3]);
   const shares = Array.from({ length: consumers }, (_, at) => PARTITIONS.filter((each) => each % consumers === at));
-  await Promise.all(shares.map((share) => replay(stage, node, share)));
+  const batchesPerFetch = await Promise.all(shares.map((share) => replay(stage, node, share)));
   const sizeBytes = machines.flatMap(({ tier }) => tier.extents).reduce((sum, extent) => sum + extent.sizeBytes, 0);
   expectWithin('A replay has downloaded', downloadedBytes, sizeBytes, DOWNLOADED_MAX);
+  return batchesPerFetch;
 }
 
 async function fill(stage: LargeStage, partition: number): Promise<void> {
@@ -46,12 +48,13 @@ async function fill(stage: LargeStage, partition: number): Promise<void> {
  * Each Fetch asks for all of a broker's partitions that have not ended. A slow consumer outwaits the cache between two of
  * them. It follows the partitions that the controller moves meanwhile.
  */
-async function replay(stage: LargeStage, first: SimulatedNode, share: readonly number[]): Promise<void> {
+async function replay(stage: LargeStage, first: SimulatedNode, share: readonly number[]): Promise<number> {
   const positions = new Map(share.map((partition) => [partition, 0]));
   const client = stage.newClient();
   let node = first;
   let connection = (await client.connect(node.port))!;
   const handlingMs = stage.random.pick([0, 0, 1_000]);
+  let fetches = 0;
   const poll = async (): Promise<boolean> => {
     const leaders = [...positions.keys()].flatMap((partition) => stage.leaderOf(TOPIC, partition) ?? []);
     if (leaders.length > 0 && !leaders.includes(node)) {
@@ -66,6 +69,7 @@ async function replay(stage: LargeStage, first: SimulatedNode, share: readonly n
     }));
     const request = { maxWaitMs: 100, minBytes: 1, topics: [{ topic: TOPIC, partitions }], forgottenTopicsData: [] };
     const { responses } = await connection.request(fetchApi, 12, request);
+    fetches++;
     let hasRecords = false;
     for (const { partitionIndex, records } of responses[0]!.partitions) {
       for (const { lastOffset } of iterateBatches(records ?? new Uint8Array(0))) {
@@ -83,4 +87,5 @@ async function replay(stage: LargeStage, first: SimulatedNode, share: readonly n
     () => `A replay of tiered partitions stands at offsets ${[...positions.values()]}`,
   );
   connection.close();
+  return (share.length * BATCHES) / fetches;
 }
