@@ -115,7 +115,7 @@ describe('starting and stopping', () => {
     await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '5' }] });
     await expect(admin.deleteTopics({ topics: ['other', '__consumer_offsets'] })).rejects.toThrow();
     await admin.deleteTopics({ topics: await admin.listTopics() });
-    expect(await admin.listTopics()).toEqual(['__consumer_offsets']);
+    expect(await admin.listTopics()).toEqual(['__consumer_offsets', '__transaction_state']);
   });
 
   test('broker 1 takes the given port, unless it is in use', async () => {

@@ -23,6 +23,7 @@ import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import { mayBeFalseDuplicate } from './false-duplicates.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
 import { endpointsOf, localPartition, otherLeaderHint } from './partition-access.ts';
+import { produceTimeoutMs } from './produce-timeout.ts';
 
 type TopicResponse = ProduceResponse['responses'][number];
 type PartitionResponse = TopicResponse['partitionResponses'][number];
@@ -73,7 +74,7 @@ function produce(
     refusal === undefined && isAcks(acks)
       ? {
           acks,
-          timeoutMs: request.timeoutMs,
+          timeoutMs: produceTimeoutMs(request, cluster.image),
           apiVersion: context.apiVersion,
           transactionalId: request.transactionalId,
           client: context,

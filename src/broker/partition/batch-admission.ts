@@ -53,9 +53,6 @@ export interface BatchAdmissionOptions {
   readonly idTermsFor: (count: number) => IdTerms | undefined;
 }
 
-/** On Kafka, the timeout covers only the wait for followers. So a sole replica gets at least this long for its flush. */
-const OWN_FLUSH_MS = 5_000;
-
 export class BatchAdmission {
   readonly #options: BatchAdmissionOptions;
   readonly #log: AdmittingLog;
@@ -192,7 +189,8 @@ export class BatchAdmission {
       recordCount: batch.recordCount,
       sequence,
       ids,
-      timeoutMs: this.#timeoutOf(options),
+      // Without acks=all, the response waits for the commit or the loss of leadership.
+      timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
       confirmDuplicate: needsConfirmation(batch, options)
         ? (result) => confirmDuplicate(this.#log, batch, result)
@@ -299,12 +297,6 @@ export class BatchAdmission {
     // A leader is in sync with itself.
     if (required > 1 && this.#log.isReady && this.#group.inSyncBrokers.length < required) return undefined;
     return required > this.#majority() ? required : 0;
-  }
-
-  /** Without acks=all, the response waits for the commit or the loss of leadership. */
-  #timeoutOf({ acks, timeoutMs }: ProduceOptions): number | undefined {
-    if (acks !== -1 || timeoutMs === undefined) return undefined;
-    return this.#group.membership.voters.length === 1 ? Math.max(timeoutMs, OWN_FLUSH_MS) : timeoutMs;
   }
 
   /** min.insync.replicas, capped at the number of voters. */

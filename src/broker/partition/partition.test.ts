@@ -229,15 +229,6 @@ describe('produce', () => {
     expect(answers.map(({ result }) => result!.baseOffset)).toEqual([0, 1, 2]);
   });
 
-  it('lets a sole replica finish its flush despite a short timeout, but not wait for a stalled disk', async () => {
-    group.membership = { ...group.membership, voters: group.membership.voters.slice(0, 1) };
-    const answer = produce(testBatch(), { timeoutMs: 0 });
-    await fixture.time.runFor(4_000);
-    expect(answer.result).toBeUndefined();
-    await fixture.time.runFor(1_500);
-    expect(answer.result).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT });
-  });
-
   it('responds once with REQUEST_TIMED_OUT when the commit comes too late', async () => {
     const slow = produce(testBatch(), { timeoutMs: 1_000 });
     const slower = produce(testBatch(), { timeoutMs: 3_000 });
