@@ -66,7 +66,7 @@ export const comparison: Workload = {
     ]),
     {
       ...cell('disk', "The disk alone, with three brokers' writes", (context) => writeAsBrokers(context, 'twice')),
-      flotillaOnly: true,
+      machineOnly: true,
     },
   ],
 };
