@@ -11,6 +11,7 @@ import { dirname, resolve } from 'node:path';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
+import { formatEndpoint } from '../broker/config/endpoint.ts';
 import { budgetShare, fitToMemory, memoryShortage } from '../broker/config/memory-budgets.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { EXIT } from '../host/exit-codes.ts';
@@ -256,7 +257,7 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   feedWatchdog(log);
   const { host, port } = config.advertised[0]!;
   log.info(
-    { listener: `${host}:${port || broker.kafkaPort}`, tookMs: Math.round(performance.now()) },
+    { listener: formatEndpoint({ host, port: port || broker.kafkaPort }), tookMs: Math.round(performance.now()) },
     'Serving clients',
   );
 }

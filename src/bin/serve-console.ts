@@ -1,6 +1,7 @@
 /** The console on a real machine. */
 
 import { fileURLToPath } from 'node:url';
+import { formatEndpoint } from '../broker/config/endpoint.ts';
 import { readListenerSecurity } from '../cli/client-properties.ts';
 import { createClient } from '../cli/connection-options.ts';
 import { print } from '../cli/terminal.ts';
@@ -29,7 +30,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
     timers: nodeTimers,
     random: nodeRandom,
   });
-  const bootstrapServer = addressOf(options.bootstrapServer[0]!);
+  const bootstrapServer = formatEndpoint(options.bootstrapServer[0]!);
   const app = createApp({
     settings: { name: options.name ?? bootstrapServer, bootstrapServer, isReadOnly: readOnly },
     sessions,
@@ -43,7 +44,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
       code === 'EADDRINUSE'
         ? 'is in use: choose another --port'
         : `cannot be listened on (${code}): check --host and --port`;
-    throw new Error(`${addressOf(options)} ${problem}`);
+    throw new Error(`${formatEndpoint(options)} ${problem}`);
   });
   sessions.start();
   const risk =
@@ -51,15 +52,11 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
       ? `It has no authentication: anyone who can reach it can read${readOnly ? '' : ' and delete'} records`
       : 'Passwords reach it unencrypted, unless it is reachable only through a TLS proxy';
   return {
-    url: urls[0]?.origin ?? `http://${addressOf({ host, port: server.port })}`,
+    url: urls[0]?.origin ?? `http://${formatEndpoint({ host, port: server.port })}`,
     warning: isLoopback(host) ? undefined : risk,
     close() {
       server.close();
       sessions.close();
     },
   };
-}
-
-function addressOf({ host, port }: { readonly host: string; readonly port: number }): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

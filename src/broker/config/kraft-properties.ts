@@ -1,7 +1,7 @@
 /** Translates the properties of a Kafka node in KRaft's combined mode. Its controller listener becomes the Raft listener. */
 import { isLoopback } from '../../std/is-loopback.ts';
 import { BROKER_PROPERTIES } from './broker-properties.ts';
-import { BrokerConfigError, refusal } from './broker-property.ts';
+import { BrokerConfigError, readProperty, refusal } from './broker-property.ts';
 import {
   type Endpoint,
   formatEndpoint,
@@ -13,7 +13,6 @@ import {
 } from './endpoint.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap, RAFT_LISTENER } from './listener.ts';
 import { nameInFile, parseListenerPropertyName } from './listener-properties.ts';
-import { RefusedConfigError } from './refused-config-error.ts';
 import { protects } from './unserved-properties.ts';
 
 /** Returns a property's value with its references resolved. */
@@ -246,12 +245,7 @@ class KraftProperties {
   }
 
   #parse<T>(name: string, text: string, parse: (text: string) => T, allowed = 'host:port'): T {
-    try {
-      return parse(text);
-    } catch (error) {
-      if (!(error instanceof RefusedConfigError)) throw error;
-      throw refusal(name, this.#values.get(name)!, error.message, allowed);
-    }
+    return readProperty(name, this.#values.get(name)!, allowed, () => parse(text));
   }
 }
 

@@ -1,7 +1,7 @@
 /** Reads the known properties from a file and resolves references. Unknown ones cause a warning or an error. */
 
 import { BROKER_PROPERTIES } from './broker-properties.ts';
-import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
+import { BrokerConfigError, definitionOf, readProperty, refusal, shown } from './broker-property.ts';
 import { closestName } from './closest-name.ts';
 import { isKafkaFile, type Resolve, translateKraft } from './kraft-properties.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
@@ -133,10 +133,5 @@ export function textOf(name: string, value: string, elsewhere: ReferencedValues 
     );
   }
   if (elsewhere === undefined) return value;
-  try {
-    return resolveReferences(value, elsewhere);
-  } catch (error) {
-    if (!(error instanceof RefusedConfigError)) throw error;
-    throw refusal(name, value, error.message, REFERENCE_FORMS);
-  }
+  return readProperty(name, value, REFERENCE_FORMS, () => resolveReferences(value, elsewhere));
 }

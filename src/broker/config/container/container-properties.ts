@@ -1,9 +1,9 @@
 /** Builds a broker's properties as Apache's and Confluent's images do, from variables and mounted files. */
-import { BrokerConfigError, definitionOf, refusal } from '../broker-property.ts';
-import { isWildcard } from '../endpoint.ts';
+import { BROKER_PROPERTIES } from '../broker-properties.ts';
+import { BrokerConfigError, definitionOf, readProperty } from '../broker-property.ts';
+import { formatEndpoint, isWildcard, parseEndpoint } from '../endpoint.ts';
 import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
-import { RefusedConfigError } from '../refused-config-error.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
 import { dataVolume, developmentDirectory, rejectDevelopmentData } from './data-volume.ts';
@@ -20,8 +20,6 @@ const KAFKA_MODES = [
   'controller.quorum.bootstrap.servers',
   'zookeeper.connect',
 ];
-const RAFT_PORT = 9192;
-const HTTP_PORT = 9292;
 
 /** Throws {@link BrokerConfigError}. The result has only properties that the broker knows. */
 export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
@@ -31,7 +29,7 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
   const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
   rejectBitnami(variables, isKafka);
-  rejectPolicies(given);
+  if (!isKafka) rejectPolicies(given);
 
   completeListeners(given, facts, isForDevelopment ? 'localhost' : facts.hostname);
   const listeners = listenersIn(given, 'listeners', facts);
@@ -44,7 +42,7 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
     : { values: given, warnings: [] as string[] };
   chooseDirectory(values, facts, isForDevelopment);
   if (isForDevelopment) warnings.push(runAlone(values, ports));
-  if (!values.has('http.listener')) values.set('http.listener', `127.0.0.1:${unusedPort(HTTP_PORT, ports)}`);
+  if (!values.has('http.listener')) values.set('http.listener', unusedDefault('http.listener', ports));
 
   rejectUnserved(values);
   const unknown = [...values.keys()].filter((name) => definitionOf(name) === undefined);
@@ -113,14 +111,17 @@ function runAlone(values: Map<string, string>, takenPorts: readonly number[]): s
       `Property controller.quorum.voters is not set, but node ${id} seems to be part of a cluster. Allowed: id@host:port for each node; or node.id=1 for a single development broker`,
     );
   }
-  const address = values.get('raft.listener') ?? `127.0.0.1:${unusedPort(RAFT_PORT, takenPorts)}`;
+  const address = values.get('raft.listener') ?? unusedDefault('raft.listener', takenPorts);
   values.delete('broker.id');
   values.set('node.id', id).set('raft.listener', address).set('controller.quorum.voters', `1@${address}`);
   return `Starting a single broker for development, because the container has no properties file and no voters. Its data in ${values.get('log.dirs')} is not replicated`;
 }
 
-function unusedPort(wanted: number, taken: readonly number[]): number {
-  return taken.includes(wanted) ? unusedPort(wanted + 1, taken) : wanted;
+/** The property's default address, or the next port that no client listener has taken. */
+function unusedDefault(name: 'http.listener' | 'raft.listener', takenPorts: readonly number[]): string {
+  let { host, port } = parseEndpoint(BROKER_PROPERTIES[name].defaultText!);
+  while (takenPorts.includes(port)) port++;
+  return formatEndpoint({ host, port });
 }
 
 function listenersIn(
@@ -138,10 +139,6 @@ function parsed<T>(
   parse: (text: string) => T,
 ): T | undefined {
   const value = values.get(name);
-  try {
-    return value === undefined ? undefined : parse(textOf(name, value, facts));
-  } catch (error) {
-    if (!(error instanceof RefusedConfigError)) throw error;
-    throw refusal(name, value!, error.message, definitionOf(name)!.allowed);
-  }
+  if (value === undefined) return undefined;
+  return readProperty(name, value, definitionOf(name)!.allowed, () => parse(textOf(name, value, facts)));
 }
