@@ -4,6 +4,7 @@ import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
+import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { encodeCommand } from './list-state-machine.ts';
 import { ObservedPartition } from './observed-partition.ts';
@@ -100,4 +101,28 @@ test.each([
   expect(hasBegun).toBe(true);
   expect(installs.mock.contexts.filter((list) => list === follower.listOf(lacking!.groupId))).toHaveLength(1);
   expect(follower.listOf(moving!.groupId)!.items).toEqual([]);
+});
+
+test('a snapshot transfer that waits for its turn causes no warning', async () => {
+  const { time, brokers, untilReady } = await smallCluster(3, 4, { catchUpsReceivingMax: 1 }, 'partition');
+  const [follower, ...others] = brokers;
+  follower!.crash(new SeededRandom(1), false);
+  await untilReady(others, time.now);
+  const groups = others.flatMap(({ driver }) => [...driver!.all()].filter(({ isReady }) => isReady));
+  const rounds = 24;
+  let id = 0;
+  for (let round = 0; round < rounds; round++) {
+    for (const group of groups) group.propose([encodeCommand(++id, LARGE_BYTES)], () => {});
+    await time.runFor(200);
+    for (const { driver } of others) for (const { groupId } of groups) driver!.checkpoint(groupId);
+    await time.runFor(100);
+  }
+
+  const [info, warn] = [vi.spyOn(SILENT_LOG, 'info'), vi.spyOn(SILENT_LOG, 'warn')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  follower!.start();
+  const hasCaughtUp = () => groups.every(({ groupId }) => follower!.listOf(groupId)?.items.length === rounds);
+  await time.runUntilTrue(hasCaughtUp, 60_000);
+  expect(warn.mock.calls).toEqual([]);
+  expect(info.mock.calls.map(([, message]) => message)).toContain('A snapshot transfer was postponed');
 });

@@ -105,7 +105,7 @@ export class CatchUpSender {
     const sending = new Sending(this.#context, id, replica, follower, peer, (index, reason) => {
       this.#running.delete(id);
       queue.running--;
-      this.#ended(replica, follower, index, reason);
+      this.#ended(sending, index, reason);
       const behindEntries = index === undefined ? 0 : replica.commitIndex - index;
       // Repeat only while the lag halves: the throttle may be below the produce rate.
       const isAgain =
@@ -119,14 +119,13 @@ export class CatchUpSender {
     sending.begin((fromIndex) => this.#hold(replica, follower, fromIndex));
   }
 
-  #ended(replica: GroupReplica, follower: ReplicaId, index: LogIndex | undefined, reason: string): void {
+  #ended({ replica, follower, isDeclined }: Sending, index: LogIndex | undefined, reason: string): void {
     const { metrics, log, nowMs, config } = this.#context;
     if (index === undefined) {
       metrics.catchUpsFailed++;
-      log.warn(
-        { event: 'catch-up-failed', groupId: replica.groupId, follower, reason },
-        'A snapshot transfer was abandoned',
-      );
+      const fields = { event: 'catch-up-failed', groupId: replica.groupId, follower, reason };
+      if (isDeclined) log.info(fields, 'A snapshot transfer was postponed');
+      else log.warn(fields, 'A snapshot transfer was abandoned');
       const broker = replica.brokerOf(follower);
       if (broker !== undefined) replica.withholding.catchUpFailed(broker);
       this.#release(replica, follower);
@@ -231,6 +230,8 @@ function holdKey(replica: GroupReplica, follower: ReplicaId): string {
 /** One catch-up: position asked → source opened → pieces within the follower's credit → end → installed. */
 class Sending {
   pieceSentMs = 0;
+  /** The follower could not begin yet, which is usual after it restarts. */
+  isDeclined = false;
   readonly #context: DriverContext;
   readonly #id: number;
   readonly #replica: GroupReplica;
@@ -312,6 +313,7 @@ class Sending {
         if (this.#source !== undefined) this.#end(this.#source.index, 'Installed');
         return;
       case 'catchUpAbort':
+        this.isDeclined = this.#source === undefined && !this.#reading;
         return this.#end(undefined, item.reason);
       default:
         return;
