@@ -48,7 +48,7 @@ export const PEER_SERVICES = 'services between brokers';
 export async function listInterfaces(): Promise<Interfaces> {
   const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as Record<
     'bin' | 'scripts' | 'exports',
-    object
+    Record<string, unknown>
   >;
   const json = new JsonKeys();
   const keysOfLocal = (words: readonly string[]): string[] => json.ofFile(`src/local/${words.at(-1)}.ts`);
@@ -58,7 +58,7 @@ export async function listInterfaces(): Promise<Interfaces> {
       'topic configs': Object.keys(TOPIC_CONFIGS),
       programs: Object.keys(manifest.bin),
       'npm run': Object.keys(manifest.scripts),
-      exports: Object.keys(manifest.exports),
+      exports: Object.keys(manifest.exports).filter((path) => manifest.exports[path] !== null),
       'flotilla/testing': matchesIn(
         ['src/testing/testing.d.cts'],
         /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm,

@@ -61,7 +61,7 @@ test('the types of this version are recorded: `npm run interfaces` does that', (
 });
 
 test('every export of the package that has types is covered', () => {
-  const typed = Object.keys(manifest.exports).filter((path) => manifest.exports[path].types !== undefined);
+  const typed = Object.keys(manifest.exports).filter((path) => manifest.exports[path]?.types !== undefined);
   // The preload exports nothing.
   expect(typed.filter((path) => path !== './kafkajs/register')).toEqual(TYPED_EXPORTS.map((name) => `./${name}`));
   expect(() => usesOf('export type A = 1;\nexport { B } from "b";')).toThrow('No use covers "export { B }');
