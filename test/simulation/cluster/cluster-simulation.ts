@@ -842,6 +842,9 @@ export class ClusterSimulation {
     // A broker that learned the cluster id before the first feature level was set is running, although it is rejected.
     if (!isEven && this.#faults.upgradeLatecomers())
       isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
+    // A small window lets one piece through in each round trip, so copying a whole cluster can take minutes.
+    if (!isEven && this.plan.budgets.raft?.catchUpWindowBytes !== undefined)
+      isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
     // The cleaner also needs time for the records of the calm period.
     if (problem?.endsWith(NOT_COMPACTED) === true) {
       const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? SLOW_CLEANER_MS : 0);
