@@ -797,19 +797,10 @@ export class ClusterSimulation {
         image === undefined ? 'nobody knows the topics' : (oracle.missing(image) ?? tier.missing(image, core, oracle));
       return missing === undefined;
     };
-    // After a recovery, logs with large records are uploaded again in hundreds of the simulation's tiny objects.
-    // The newest point may still predate the recovery, so progress is measured from the end of the first period.
-    let leftBefore = Number.POSITIVE_INFINITY;
     const startMs = this.#time.now;
-    while (!(await this.#runUntil(this.#time.now + BACKUP_MS, isComplete))) {
-      const left = oracle.recordsToBackfill();
-      if (left === 0 || left >= leftBefore)
-        throw new Violation(`Not in the bucket ${Math.round(this.#time.now - startMs)} ms after healing: ${missing}`);
-      leftBefore = left;
-    }
+    if (!(await this.#runWhileBackfilling(isComplete)))
+      throw new Violation(`Not in the bucket ${Math.round(this.#time.now - startMs)} ms after healing: ${missing}`);
     this.#log('everything is in the bucket');
-    // A restored copy is uploaded in the same tiny objects as its original.
-    const restoreMs = BACKUP_MS + 3 * (this.#time.now - startMs);
     const { restorer } = this.#backup;
     const image = newestImage(core)!;
     const hasAll = core.length === this.#nodes.length;
@@ -819,9 +810,7 @@ export class ClusterSimulation {
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));
       // The hold lasts until the topic is backed up again, which takes too long with large records and small objects.
       const isSmall = this.plan.largeRecordBytes === 0;
-      if (isSmall && !(await this.#runUntil(this.#time.now + restoreMs, isWhole))) {
-        throw new Violation('A restore does not end');
-      }
+      if (isSmall && !(await this.#runWhileBackfilling(isWhole))) throw new Violation('A restore does not end');
       await this.#becomeQuiet(core);
     }
     const isFilled = (): boolean => partitionsOf(core).every(({ machine }) => machine.hasAllRecords);
@@ -830,6 +819,20 @@ export class ClusterSimulation {
     }
     await this.#settle(restorer.compare(core), CONVERGE_MS, 'Comparing restored topics');
     this.#coverage['backup.restoredTopicReplicas'] = restorer.restored;
+  }
+
+  /**
+   * Returns false if the backfill stalls before `isDone`. A recovered or restored log is uploaded in thousands of the
+   * simulation's tiny objects. The newest point may still predate it, so progress counts from the end of the first period.
+   */
+  async #runWhileBackfilling(isDone: () => boolean): Promise<boolean> {
+    let leftBefore = Number.POSITIVE_INFINITY;
+    while (!(await this.#runUntil(this.#time.now + BACKUP_MS, isDone))) {
+      const left = this.#backup!.oracle.recordsToBackfill();
+      if (left === 0 || left >= leftBefore) return false;
+      leftBefore = left;
+    }
+    return true;
   }
 
   async #becomeQuiet(core: readonly SimulatedNode[]): Promise<void> {
