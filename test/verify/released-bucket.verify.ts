@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
+import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { withFewThreads } from '../support/broker-process.ts';
 import { build, builtFile, ROOT } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
@@ -53,7 +54,7 @@ test('a released bucket moves into lists under load and kills, and every record 
     await cluster.start([id]);
   }
   expect(keysWith('/list')).toEqual([]);
-  await expect.poll(() => cluster.cli('cluster', 'raise'), PATIENTLY).toContain('16');
+  await expect.poll(() => cluster.cli('cluster', 'raise'), PATIENTLY).toContain(`${HIGHEST_FEATURE_LEVEL}`);
   for (const id of cluster.ids) {
     await cluster.broker(id).end('SIGKILL');
     await cluster.start([id]);
