@@ -58,6 +58,8 @@ async function joinPlatformatic(name, groupId, groupProtocol, topic, groupInstan
     stream.on('data', ({ value }) => say(name, 'record', value)).on('error', failed);
   };
   await consume();
+  // The end of its last stream would unsubscribe it, and its partitions would move for that reason.
+  consumer.topics.track(topic);
   return async () => {
     clearInterval(timer);
     say(name, 'revoked', ...before);
