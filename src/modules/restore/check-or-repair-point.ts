@@ -1,7 +1,7 @@
 import type { NamedHole } from '../../admin-api/restore.ts';
 import type { MetadataState } from '../../broker/cluster/metadata/metadata-state.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
-import { checkPoint, type FoundPoint } from '../remote/backup/restorable-point.ts';
+import { checkUnheldPoint, type FoundPoint } from '../remote/backup/restorable-point.ts';
 import { rebuildTieredLists } from './rebuild-tiered-lists.ts';
 import { type Hole, type RepairedPoint, type RepairOptions, repairPoint } from './repair-point.ts';
 
@@ -14,7 +14,7 @@ export interface LookOptions extends RepairOptions {
 export async function checkOrRepairPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
   const survivors = await rebuildTieredLists(found, options.isCheck);
   if (options.skipsDamaged) return repairPoint(found, options, survivors);
-  await checkPoint(found, (_, state) => void decodePartitionState(state));
+  await checkUnheldPoint(found, (_, state) => void decodePartitionState(state));
   return { point: found.point, holes: [] };
 }
 

@@ -4,7 +4,7 @@ import { crc32c } from '../../../std/crc32c.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { pointKey } from './backup-keys.ts';
 import { encodePoint } from './point.ts';
-import { type ChosenPoint, checkPoint, findPoint, type PointSelector } from './restorable-point.ts';
+import { type ChosenPoint, checkPoint, checkUnheldPoint, findPoint, type PointSelector } from './restorable-point.ts';
 
 const STATE = Buffer.from('state');
 const STATES = 'data/000000000001/pack-1-00';
@@ -95,5 +95,18 @@ describe('checkPoint()', () => {
     await expect(check()).rejects.toThrow('has 5 bytes instead of 10');
     await store.remove([`old/${STATES}`]);
     await expect(check()).rejects.toThrow('is missing');
+  });
+});
+
+describe('checkUnheldPoint()', () => {
+  it('does not report the objects of a point that has expired as damage', async () => {
+    const store = new MapObjectStore('s3://b');
+    await backupOf(store, 'old', [false]);
+    const found = await find(store, OWN);
+    const check = (): Promise<void> => checkUnheldPoint(found, () => undefined);
+    await store.remove([`old/${STATES}`]);
+    await expect(check()).rejects.toThrow('is missing');
+    await store.remove([`old/${pointKey(1)}`]);
+    await expect(check()).rejects.toThrow('Recovery point 1 has just expired: try again');
   });
 });

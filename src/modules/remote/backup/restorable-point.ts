@@ -174,6 +174,19 @@ export async function checkPoint(
   if (problems.length > 0) throw damage(point, problems);
 }
 
+/** Like {@link checkPoint}, for a point without a hold. Its objects may vanish meanwhile, which is no damage. */
+export async function checkUnheldPoint(
+  found: FoundPoint,
+  see: (row: PointRow, state: Uint8Array) => void,
+): Promise<void> {
+  try {
+    await checkPoint(found, see);
+  } catch (error) {
+    if (error instanceof BackupDamageError) await readExisting(found.folder, found.point.number);
+    throw error;
+  }
+}
+
 /** Groups rows whose states are adjacent in one object, so that one request reads them all. */
 function runsOf(rows: readonly PointRow[]): PointRow[][] {
   const sorted = [...rows].sort(({ state: some }, { state: other }) =>
