@@ -801,11 +801,11 @@ export class ClusterSimulation {
     if (!(await this.#runWhileBackfilling(isComplete)))
       throw new Violation(`Not in the bucket ${Math.round(this.#time.now - startMs)} ms after healing: ${missing}`);
     this.#log('everything is in the bucket');
-    const { restorer } = this.#backup;
+    const { backup, restorer } = this.#backup;
     const image = newestImage(core)!;
     const hasAll = core.length === this.#nodes.length;
     if (hasAll && image.featureLevel >= LEVEL.topicRestore && image.topics.has(TOPIC_NAMES[0])) {
-      await this.#settle(restorer.restoreLast(), BACKUP_MS, 'A restore in a healthy cluster');
+      await this.#settle(restorer.restoreLast(backup.bucket), BACKUP_MS, 'A restore in a healthy cluster');
       const isWhole = (): boolean =>
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));
       // The hold lasts until the topic is backed up again, which takes too long with large records and small objects.

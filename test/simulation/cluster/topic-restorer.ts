@@ -13,6 +13,7 @@ import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
 import { confirmRetention } from './confirm-retention.ts';
 import { newestImage } from './node-image.ts';
+import type { SimulatedBackup } from './simulated-backup.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { VirtualClient, type VirtualClientOptions } from './virtual-client.ts';
 
@@ -54,11 +55,17 @@ export class TopicRestorer {
   }
 
   /** This restore must succeed, because the cluster is healthy and fully backed up. */
-  async restoreLast(): Promise<void> {
+  async restoreLast({ faults }: SimulatedBackup['bucket']): Promise<void> {
     const topic = this.#pick([TOPIC_NAMES[0]]);
     const restore = (): Promise<string | undefined> => startRestore(this.#client, topic, 'copy-last', () => true);
     // Simulated points expire within a second, so the chosen one can be gone before it is held.
-    const refusal = (await restore()) && (await restore());
+    let refusal = (await restore()) && (await restore());
+    if (refusal?.includes('has just expired')) {
+      // In a slow bucket, the check of a large point always takes longer than that.
+      faults.slowness = 0.05;
+      refusal = await restore();
+      faults.slowness = 1;
+    }
     if (refusal !== undefined) throw new Violation(`A topic cannot be restored: ${refusal}`);
     await confirmRetention(this.#client);
   }
