@@ -96,6 +96,18 @@ describe('checkPoint()', () => {
     await store.remove([`old/${STATES}`]);
     await expect(check()).rejects.toThrow('is missing');
   });
+
+  it('reports an object as missing if it vanishes after its size was checked', async () => {
+    const store = new MapObjectStore('s3://b');
+    await backupOf(store, 'old', [false]);
+    const found = await find(store, OWN);
+    const read = store.read.bind(store);
+    store.read = async (key, range) => {
+      await store.remove([`old/${STATES}`]);
+      return read(key, range);
+    };
+    await expect(checkPoint(found, () => undefined)).rejects.toThrow(`${STATES} is missing`);
+  });
 });
 
 describe('checkUnheldPoint()', () => {

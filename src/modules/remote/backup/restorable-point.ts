@@ -164,10 +164,11 @@ export async function checkPoint(
     const last = rows.at(-1)!.state;
     const range = { from: position, to: last.position + last.sizeBytes };
     const bytes = await folder.store.read(folder.keyOf(key), range);
+    if (bytes === undefined) return void problems.push(`${folder.addressOf(key)} is missing`);
     for (const row of rows) {
       const from = row.state.position - position;
-      const state = bytes?.subarray(from, from + row.state.sizeBytes);
-      if (state?.length === row.state.sizeBytes && crc32c(state) === row.state.checksum) see(row, state);
+      const state = bytes.subarray(from, from + row.state.sizeBytes);
+      if (state.length === row.state.sizeBytes && crc32c(state) === row.state.checksum) see(row, state);
       else problems.push(`${folder.addressOf(key)} is corrupt between bytes ${range.from} and ${range.to}`);
     }
   });
