@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
+import type { RaftGroup } from '../../src/raft/raft-group.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
@@ -13,6 +14,25 @@ import { smallCluster } from './small-cluster.ts';
 const GROUP = groupId(1);
 const LARGE_BYTES = 200_000;
 const SMALL_BYTES = 100;
+
+/** Writes so much that a stopped follower needs a snapshot. Returns the number of entries in each group. */
+async function outgrowWal(
+  { time, brokers }: Pick<Awaited<ReturnType<typeof smallCluster>>, 'time' | 'brokers'>,
+  groups: readonly RaftGroup[],
+  entriesPerRound: number,
+): Promise<number> {
+  const rounds = 24;
+  let id = 0;
+  for (let round = 0; round < rounds; round++) {
+    for (const group of groups) {
+      for (let left = entriesPerRound; left > 0; left--) group.propose([encodeCommand(++id, LARGE_BYTES)], () => {});
+    }
+    await time.runFor(200);
+    for (const { driver } of brokers) for (const { groupId } of groups) driver?.checkpoint(groupId);
+    await time.runFor(100);
+  }
+  return rounds * entriesPerRound;
+}
 
 test.each([
   { meanwhile: [100], catchUps: 1 },
@@ -66,19 +86,8 @@ test.each([
   const others = voters.filter((voter) => !isFollower(voter));
   if (isLearner) expect(await time.settle(moving!.changeVoters(others, voters.filter(isFollower)))).toBe(true);
   await time.runFor(500);
-  let id = 0;
-  const writeWithoutFollower = async (): Promise<void> => {
-    for (let round = 0; round < 24; round++) {
-      for (const group of [moving!, lacking!]) {
-        for (let left = 3; left > 0; left--) group.propose([encodeCommand(++id, LARGE_BYTES)], () => {});
-      }
-      await time.runFor(200);
-      for (const broker of brokers) for (const { groupId } of [moving!, lacking!]) broker.driver?.checkpoint(groupId);
-      await time.runFor(100);
-    }
-  };
   follower.crash(new SeededRandom(1), false);
-  await writeWithoutFollower();
+  const written = await outgrowWal({ time, brokers }, [moving!, lacking!], 3);
 
   // The less urgent transfer never ends, and the other fails until that one has begun.
   let hasBegun = false;
@@ -96,7 +105,7 @@ test.each([
     for (const { driver } of brokers)
       Object.defineProperty(driver!.get(lacking!.groupId)!.stateMachine, 'inSyncMin', { value: 3 });
   }
-  await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === id / 2, 20_000);
+  await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === written, 20_000);
   await time.runFor(100);
   expect(hasBegun).toBe(true);
   expect(installs.mock.contexts.filter((list) => list === follower.listOf(lacking!.groupId))).toHaveLength(1);
@@ -109,19 +118,12 @@ test('a snapshot transfer that waits for its turn causes no warning', async () =
   follower!.crash(new SeededRandom(1), false);
   await untilReady(others, time.now);
   const groups = others.flatMap(({ driver }) => [...driver!.all()].filter(({ isReady }) => isReady));
-  const rounds = 24;
-  let id = 0;
-  for (let round = 0; round < rounds; round++) {
-    for (const group of groups) group.propose([encodeCommand(++id, LARGE_BYTES)], () => {});
-    await time.runFor(200);
-    for (const { driver } of others) for (const { groupId } of groups) driver!.checkpoint(groupId);
-    await time.runFor(100);
-  }
+  const written = await outgrowWal({ time, brokers }, groups, 1);
 
   const [info, warn] = [vi.spyOn(SILENT_LOG, 'info'), vi.spyOn(SILENT_LOG, 'warn')];
   onTestFinished(() => void vi.restoreAllMocks());
   follower!.start();
-  const hasCaughtUp = () => groups.every(({ groupId }) => follower!.listOf(groupId)?.items.length === rounds);
+  const hasCaughtUp = () => groups.every(({ groupId }) => follower!.listOf(groupId)?.items.length === written);
   await time.runUntilTrue(hasCaughtUp, 60_000);
   expect(warn.mock.calls).toEqual([]);
   expect(info.mock.calls.map(([, message]) => message)).toContain('A snapshot transfer was postponed');

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';
+import { HEALTHY_BUCKET } from '../simulated-object-store.ts';
 import type { AppliedBatches } from './applied-batches.ts';
 import type { BackupOracle } from './backup-oracle.ts';
 import { TOPIC_NAMES } from './cluster-workload.ts';
@@ -64,7 +65,7 @@ export class TopicRestorer {
       // In a slow bucket, the check of a large point always takes longer than that.
       faults.slowness = 0.05;
       refusal = await restore();
-      faults.slowness = 1;
+      faults.slowness = HEALTHY_BUCKET.slowness;
     }
     if (refusal !== undefined) throw new Violation(`A topic cannot be restored: ${refusal}`);
     await confirmRetention(this.#client);
