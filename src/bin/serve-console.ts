@@ -1,7 +1,6 @@
 /** The console on a real machine. */
 
 import { fileURLToPath } from 'node:url';
-import { formatEndpoint } from '../broker/config/endpoint.ts';
 import { readListenerSecurity } from '../cli/client-properties.ts';
 import { createClient } from '../cli/connection-options.ts';
 import { print } from '../cli/terminal.ts';
@@ -12,6 +11,7 @@ import { readSite, serveSite } from '../node/http/serve-site.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { holdProgramFiles } from '../node/program-files.ts';
+import { formatEndpoint } from '../std/format-endpoint.ts';
 import { isLoopback } from '../std/is-loopback.ts';
 
 export async function serveConsole(options: ConsoleOptions): Promise<RunningConsole> {

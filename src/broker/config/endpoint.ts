@@ -1,3 +1,4 @@
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 export interface Endpoint {
@@ -23,10 +24,6 @@ export function parseEndpoint(text: string): Endpoint {
   const port = Number(match[2]);
   if (port > 65_535) throw new RefusedConfigError(`Port ${port} is above 65535`);
   return { host, port };
-}
-
-export function formatEndpoint({ host, port }: Endpoint): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
 /** The largest metadata quorum that so many nodes can form. */
@@ -56,7 +53,7 @@ export function parseNodes(text: string): readonly Voter[] {
       throw new RefusedConfigError(`"${part.trim()}" needs a host and a port that other brokers can connect to`);
     }
     if (ids.has(brokerId)) throw new RefusedConfigError(`Voter ${brokerId} is listed twice`);
-    const address = `${endpoint.host}:${endpoint.port}`;
+    const address = formatEndpoint(endpoint);
     if (addresses.has(address)) throw new RefusedConfigError(`Address ${address} is listed twice`);
     ids.add(brokerId);
     addresses.add(address);

@@ -1,6 +1,7 @@
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerPropertyName } from './broker-properties.ts';
-import { type Endpoint, formatEndpoint } from './endpoint.ts';
+import type { Endpoint } from './endpoint.ts';
 import { hostedFolder, hostedId } from './host-layout.ts';
 import type { NamedEndpoint } from './listener.ts';
 

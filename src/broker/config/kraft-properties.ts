@@ -1,16 +1,9 @@
 /** Translates the properties of a Kafka node in KRaft's combined mode. Its controller listener becomes the Raft listener. */
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { isLoopback } from '../../std/is-loopback.ts';
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, readProperty, refusal } from './broker-property.ts';
-import {
-  type Endpoint,
-  formatEndpoint,
-  isWildcard,
-  parseEndpoint,
-  parseNodes,
-  quorumSizeFor,
-  type Voter,
-} from './endpoint.ts';
+import { type Endpoint, isWildcard, parseEndpoint, parseNodes, quorumSizeFor, type Voter } from './endpoint.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap, RAFT_LISTENER } from './listener.ts';
 import { nameInFile, parseListenerPropertyName } from './listener-properties.ts';
 import { protects } from './unserved-properties.ts';

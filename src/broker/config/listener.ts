@@ -1,6 +1,8 @@
 /** Parses client listeners (`NAME://host:port,…`) and their security protocols. */
+
 import { assert } from '../../std/assert.ts';
-import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint } from './endpoint.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
+import { type Endpoint, isWildcard, parseEndpoint } from './endpoint.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** A bind address or an advertised address. The listener name pairs the two. */

@@ -3,6 +3,7 @@
  * never rejects a configuration that used to start.
  */
 
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { isLoopback } from '../../std/is-loopback.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { isWildcard } from './endpoint.ts';
@@ -28,7 +29,7 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
     if (problem === undefined) return [];
     const [what, wayOut] = problem;
     const trusted = `set listener.name.${name.toLowerCase()}.network.trusted=true if this is intended`;
-    const warning = `Listener ${name} on ${host}:${port} (${protocol}) ${what}. Use ${wayOut}, or ${trusted}`;
+    const warning = `Listener ${name} on ${formatEndpoint({ host, port })} (${protocol}) ${what}. Use ${wayOut}, or ${trusted}`;
     return [{ name, isAnonymous: !isProven, warning }];
   });
   return [...open, ...openHttp(config), ...openRegistry(config)];
@@ -41,7 +42,7 @@ export function controllerListenerWarnings(config: BrokerConfig): string[] {
   const { name, host, port } = listener;
   const how = authenticates(config, name) ? '' : ' without authentication';
   return [
-    `Listener ${name} on ${host}:${port} serves clients${how}, unlike Kafka's controller listener. Brokers use raft.listener instead, so remove it from listeners, or rename it if clients use it`,
+    `Listener ${name} on ${formatEndpoint({ host, port })} serves clients${how}, unlike Kafka's controller listener. Brokers use raft.listener instead, so remove it from listeners, or rename it if clients use it`,
   ];
 }
 
@@ -66,7 +67,7 @@ function openHttp(config: BrokerConfig): OpenListener[] {
   const isProtected = config['http.token'] !== undefined || httpClientAuth(config) !== 'none';
   if (isLoopback(host) || isProtected || listenerProperty(config, 'network.trusted', { listener: HTTP_LISTENER }))
     return [];
-  const warning = `http.listener on ${host}:${port} exposes topic and group names to anyone who can reach it. Use a loopback address or http.token, or set listener.name.http.network.trusted=true if this is intended`;
+  const warning = `http.listener on ${formatEndpoint({ host, port })} exposes topic and group names to anyone who can reach it. Use a loopback address or http.token, or set listener.name.http.network.trusted=true if this is intended`;
   return [{ name: HTTP_LISTENER, isAnonymous: true, warning }];
 }
 
@@ -76,7 +77,7 @@ function openRegistry(config: BrokerConfig): OpenListener[] {
   if (address === undefined || isLoopback(address.host) || registryAdmitsAnonymous(config)) return [];
   const isTrusted = listenerProperty(config, 'network.trusted', { listener: REGISTRY_LISTENER });
   if (isTrusted || config['schema.registry.security.protocol'] === 'SSL') return [];
-  const warning = `schema.registry.listener on ${address.host}:${address.port} is not encrypted, so passwords can be intercepted. Use schema.registry.security.protocol=SSL, or set listener.name.schema_registry.network.trusted=true if this is intended`;
+  const warning = `schema.registry.listener on ${formatEndpoint(address)} is not encrypted, so passwords can be intercepted. Use schema.registry.security.protocol=SSL, or set listener.name.schema_registry.network.trusted=true if this is intended`;
   return [{ name: REGISTRY_LISTENER, isAnonymous: false, warning }];
 }
 

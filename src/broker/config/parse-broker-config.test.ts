@@ -198,6 +198,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
       /gives every authenticated user full access/,
     ],
     ['http.listener=0.0.0.0:9292', /exposes topic and group names/],
+    ['http.listener=[::]:9292', /^http.listener on \[::\]:9292 exposes/],
   ])('warns about %s unless the network is trusted', (lines, warning) => {
     expect(parseBrokerConfig(`${MINIMAL}${lines}\n`).warnings).toEqual([expect.stringMatching(warning)]);
     const trusted = 'network.trusted=true\n';

@@ -8,6 +8,7 @@ import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { capital } from '../../std/capital.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { absentVoters, electionAdvice } from '../cluster/membership/election-advice.ts';
 import { VOTERS_MIN } from '../cluster/membership/metadata-membership.ts';
 import { expectedInSync } from '../cluster/placement/expected-in-sync.ts';
@@ -63,7 +64,7 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
       severity: held > 0 ? 'warning' : 'notice',
       problem: wholeHost
         ? `Host ${wholeHost.name} is offline, with brokers ${absent.join(', ')}`
-        : `Broker ${brokerId} (${host}:${port}) is offline`,
+        : `Broker ${brokerId} (${formatEndpoint({ host, port })}) is offline`,
       cause: 'It is not running, or the other brokers cannot reach its Raft port',
       consequence:
         held > 0
@@ -115,7 +116,7 @@ function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {
       code: 'restarts',
       broker: brokerId,
       severity: 'warning',
-      problem: `Broker ${brokerId} (${host}:${port}) keeps restarting`,
+      problem: `Broker ${brokerId} (${formatEndpoint({ host, port })}) keeps restarting`,
       cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes. Unless you restarted it, it is crashing or being killed`,
       consequence: 'Each time, its partitions change leaders and its replicas have to catch up',
       remedy: 'Check its last log lines before each start',

@@ -5,6 +5,7 @@
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { advise, bySeverity, hasTrait } from '../../admin-api/finding.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { sleep } from '../../std/sleep.ts';
 import { isFinalError, type KafkaClient } from '../kafka-client.ts';
 import { type Visit, visitBroker, visitBrokers } from './visit-brokers.ts';
@@ -118,7 +119,7 @@ function noAnswer(visit: Visit): Finding {
     code: 'no-answer',
     severity: 'critical',
     broker: id,
-    problem: `Broker ${id} (${host}:${port}) is not responding`,
+    problem: `Broker ${id} (${formatEndpoint({ host, port })}) is not responding`,
     cause: causeOf(visit),
     consequence:
       'Its clients have to wait. Its partitions fail over only if the other brokers also lose contact with it',

@@ -3,6 +3,7 @@
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, isIP } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
 import type { Listener, ListenerAddress, Network, Socket } from '../../std/network.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
@@ -88,7 +89,7 @@ export function connectSocket(
     socket.setNoDelay();
     if (!keepsProcessAlive) socket.unref();
     const giveUp = (): void => {
-      socket.destroy(new Error(`Connecting to ${host}:${port} timed out`));
+      socket.destroy(new Error(`Connecting to ${formatEndpoint({ host, port })} timed out`));
     };
     socket.once('error', reject);
     // With one name server down, the lookup alone takes seconds. The resolver has time limits of its own.

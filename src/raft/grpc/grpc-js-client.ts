@@ -2,6 +2,7 @@
  * Makes one call with grpc-js, on a connection of its own. TLS is ours, so that new certificates and revocation apply.
  * So is the socket, because a graceful close would wait for a frozen peer.
  */
+
 import type { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import {
@@ -13,6 +14,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import type { HostPort } from '../transport.ts';
 import { GrpcJsCall } from './grpc-js-call.ts';
 import { SHARED_OPTIONS, unchanged } from './grpc-js-options.ts';
@@ -21,7 +23,6 @@ import { type CallStatus, STATUS } from './http2/grpc-status.ts';
 import { PARTING_MS, type PeerCall } from './peer-call.ts';
 import type { PeerNames } from './peer-names.ts';
 import { certificateOf, dialsTls, type PeerSecurity, problemOf, startTls } from './peer-security.ts';
-import { authorityOf } from './peer-service.ts';
 import type { PeerSockets } from './peer-sockets.ts';
 
 const OPTIONS: ChannelOptions = {
@@ -116,8 +117,8 @@ class Connection extends ChannelCredentials {
     const host = context.names.addressOf(address);
     const version = isIP(host);
     const scheme = version === 0 ? 'dns' : `ipv${version}`;
-    const options = { ...OPTIONS, 'grpc.default_authority': authorityOf(address) };
-    this.client = new Client(`${scheme}:${authorityOf({ host, port: address.port })}`, this, options);
+    const options = { ...OPTIONS, 'grpc.default_authority': formatEndpoint(address) };
+    this.client = new Client(`${scheme}:${formatEndpoint({ host, port: address.port })}`, this, options);
   }
 
   close(): void {

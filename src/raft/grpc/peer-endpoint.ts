@@ -3,8 +3,10 @@
  * and reflection; the lean path carries records. It knows no identities: {@link PeerEndpoint.onHello} and
  * {@link PeerEndpoint.onLink} do.
  */
+
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import type { HostPort } from '../transport.ts';
 import { CallConnection } from './call-connection.ts';
 import { ChannelStream } from './channel-stream.ts';
@@ -28,7 +30,6 @@ import {
   type TakeSocket,
 } from './peer-security.ts';
 import {
-  authorityOf,
   decodeHelloRequest,
   decodeHelloResponse,
   encodeHelloRequest,
@@ -76,7 +77,7 @@ export class PeerEndpoint {
     if (refusal !== undefined) return Promise.reject(new Error(refusal));
     return new Promise((resolve, reject) => {
       this.#server.once('error', (error) =>
-        reject(new Error(`Cannot listen on ${authorityOf(address)} for peers: ${error.message}`, { cause: error })),
+        reject(new Error(`Cannot listen on ${formatEndpoint(address)} for peers: ${error.message}`, { cause: error })),
       );
       this.#server.listen(address.port, address.host, () => {
         resolve((this.#server.address() as AddressInfo).port);
@@ -91,7 +92,7 @@ export class PeerEndpoint {
     const connect: TakeSocket = (onread) => this.#sockets.add(connectToPeer(address, this.security, onread, ip));
     const connection = new CallConnection(connect, this.#timers);
     const scheme = dialsTls(this.security) ? 'https' : 'http';
-    connection.call({ path: LINK_PATH, scheme, authority: authorityOf(address) });
+    connection.call({ path: LINK_PATH, scheme, authority: formatEndpoint(address) });
     return new ChannelStream(connection);
   }
 

@@ -1,18 +1,11 @@
 /** The paths and codecs of the generated peer service. */
-import { isIPv6 } from 'node:net';
 import { type DescMethod, fromBinary, toBinary } from '@bufbuild/protobuf';
-import type { HostPort } from '../transport.ts';
 import { seal, unseal } from './message-checksum.ts';
 import { type HelloRequest, HelloRequestSchema, type HelloResponse, HelloResponseSchema, Peer } from './peer_pb.ts';
 
 export const HELLO_PATH = pathOf(Peer.method.hello);
 /** Its messages are those of frame-codec.ts. */
 export const LINK_PATH = pathOf(Peer.method.link);
-
-/** An address as gRPC writes it. */
-export function authorityOf({ host, port }: HostPort): string {
-  return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
-}
 
 export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;

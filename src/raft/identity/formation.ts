@@ -10,8 +10,10 @@
  * A broker id belongs to one store. A new store can take over an id only after cluster members have found it at the old
  * store's address, or after an operator has declared the old store lost.
  */
+
 import type { BrokerId } from '../../std/brands.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { bytesEqual } from '../../std/hex.ts';
 import type { Log } from '../../std/log.ts';
 import { type HostPort, isSamePlace } from '../transport.ts';
@@ -166,7 +168,7 @@ export class ClusterFormation {
     const crowded = this.#crowdedHost();
     if (crowded !== undefined) return crowded;
     const missing = this.#others.filter((voter) => !this.#seen.has(voter.brokerId));
-    const places = missing.map(({ brokerId, host, port }) => `${brokerId}@${host}:${port}`).join(', ');
+    const places = missing.map((voter) => `${voter.brokerId}@${formatEndpoint(voter)}`).join(', ');
     if (places === '') return 'The broker is joining its cluster';
     return `The broker is waiting for the other voters of its cluster (controller.quorum.voters): ${places}`;
   }
@@ -254,7 +256,7 @@ export class ClusterFormation {
     this.#followed.delete(member.brokerId);
     if (!this.#isOpen || !this.#isVoter) return;
     this.#waitFor(
-      `Broker ${member.brokerId} at ${member.host}:${member.port} belongs to a cluster that expects this broker, but no longer responds. Start it again. To form a new cluster instead, restart this broker while that one is stopped`,
+      `Broker ${member.brokerId} at ${formatEndpoint(member)} belongs to a cluster that expects this broker, but no longer responds. Start it again. To form a new cluster instead, restart this broker while that one is stopped`,
     );
   }
 

@@ -1,7 +1,8 @@
 /** Builds a broker's properties as Apache's and Confluent's images do, from variables and mounted files. */
+import { formatEndpoint } from '../../../std/format-endpoint.ts';
 import { BROKER_PROPERTIES } from '../broker-properties.ts';
 import { BrokerConfigError, definitionOf, readProperty } from '../broker-property.ts';
-import { formatEndpoint, isWildcard, parseEndpoint } from '../endpoint.ts';
+import { isWildcard, parseEndpoint } from '../endpoint.ts';
 import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
