@@ -1786,6 +1786,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'return false;',
   },
   {
+    name: 'late-founders-never-elect',
+    bug: 'A partition gets no leader if its target changes before its first replicas exist',
+    harness: 'story',
+    story: 'unstartedPartition',
+    file: 'src/broker/cluster/placement/first-replicas.ts',
+    find: 'version !== leastPendingChanges(placement)',
+    replace: 'version !== 0',
+  },
+  {
     name: 'founder-stays-learner',
     bug: 'A first replica that is created after a move never campaigns',
     harness: 'story',

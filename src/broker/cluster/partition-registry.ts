@@ -21,6 +21,7 @@ import {
 } from './metadata/metadata-image.ts';
 import { MetadataState } from './metadata/metadata-state.ts';
 import { FirstElections } from './placement/first-elections.ts';
+import { firstReplicasOf } from './placement/first-replicas.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
 
 export interface PartitionRegistryOptions {
@@ -139,15 +140,17 @@ export class PartitionRegistry {
 
   /** Creates the local replica, if `placement` has one. */
   #create(topic: TopicImage, placement: PartitionPlacement): RaftGroup | undefined {
-    const outgoing = this.#options.hasLostWal?.() ? placement.removing : [];
-    const own = this.#ownOf({ replicas: [...placement.replicas, ...outgoing] });
-    if (own === undefined) return undefined;
+    const hasLostWal = this.#options.hasLostWal?.() === true;
     const isFirstTarget = placement.version === 0;
-    const initialState = isFirstTarget ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
+    const first = (hasLostWal && !isFirstTarget ? undefined : firstReplicasOf(placement)) ?? [];
+    const own = this.#ownOf({ replicas: [...placement.replicas, ...(hasLostWal ? placement.removing : first)] });
+    if (own === undefined) return undefined;
+    const isFounder = first.includes(own);
+    const initialState = isFounder ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
     const group = this.#options.raft.create({
       groupId: placement.groupId,
       replicaId: own.replicaId,
-      membership: initialMembership(placement, own),
+      membership: isFounder ? foundingMembership(first) : joiningMembership(placement, own),
       descriptor: encodeReplicaDescriptor({
         kind: 'partition',
         topic: topic.name,
@@ -156,7 +159,7 @@ export class PartitionRegistry {
         isInternal: topic.isInternal,
       }),
       initialState,
-      firstTerm: isFirstTarget ? this.#deletedEpochs.of(topic.name) : undefined,
+      firstTerm: isFounder ? this.#deletedEpochs.of(topic.name) : undefined,
     });
     // A restored replica campaigns by itself once it can lead.
     const isFirst = isFirstTarget && placement.replicas[0] === own && initialState === undefined;
@@ -220,14 +223,13 @@ export class PartitionRegistry {
   }
 }
 
-/**
- * A new replica's membership until its log has one. A group's first replicas must all start with the same voters. A
- * later replica starts as a learner, so that it never campaigns.
- */
-function initialMembership(placement: PartitionPlacement, own: ReplicaPlacement): Membership {
-  if (placement.version === 0) {
-    return { voters: placement.replicas.map(member), votersOutgoing: [], learners: [] };
-  }
+/** A group's first replicas must all start with the same voters. */
+function foundingMembership(first: readonly ReplicaPlacement[]): Membership {
+  return { voters: first.map(member), votersOutgoing: [], learners: [] };
+}
+
+/** A later replica is a learner until its log has a membership, so that it never campaigns. */
+function joiningMembership(placement: PartitionPlacement, own: ReplicaPlacement): Membership {
   // Excludes the replica on this broker's previous data directory.
   const others = [...placement.replicas, ...placement.removing].filter(({ brokerId }) => brokerId !== own.brokerId);
   return { voters: others.map(member), votersOutgoing: [], learners: [member(own)] };

@@ -128,6 +128,7 @@ import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-vol
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { unknownLevel } from './unknown-level.ts';
+import { unstartedPartition } from './unstarted-partition.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
@@ -278,6 +279,7 @@ export const STORIES = {
   trimmedDamage,
   trimmedTieredTopic,
   uninformedCoordinator,
+  unstartedPartition,
   uncommittedMove,
   unknownHome,
   wrongClocks,
