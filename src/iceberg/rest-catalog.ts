@@ -26,7 +26,7 @@ import {
 import type { TableChange } from './table-change.ts';
 import { isUnavailable, TableError } from './table-error.ts';
 import { callStore, TableFiles } from './table-files.ts';
-import type { TableMetadata } from './table-metadata.ts';
+import { MAIN, refIdOf, type TableMetadata } from './table-metadata.ts';
 
 export interface RestCatalogOptions extends RestClientOptions {
   /** Opens the store of a table. Called again when its settings change. */
@@ -96,7 +96,7 @@ export class RestCatalog implements Catalog {
     noteFailure?: (reason: string) => void,
   ): Promise<CommitOutcome> {
     const { namespace, name } = table.identifier;
-    const path = await this.#pathOf(table.identifier);
+    const path = (await this.#pathOf(table.identifier)) + firstCommitGuard(table.metadata);
     const request = { identifier: { namespace, name }, requirements, updates };
     let reply: RestReply;
     try {
@@ -175,6 +175,15 @@ export class RestCatalog implements Catalog {
     const general = await this.#client.settings(this.#options.settings ?? {});
     return mergeSettings(general, { ...config, ...credentials?.config });
   }
+}
+
+/**
+ * Nessie before 0.101.1 ignores the requirement that a table is still empty, so a late first append would replace all
+ * its rows. A commit to `TABLE#COMMIT` conflicts with any change of the table since that Nessie commit.
+ */
+function firstCommitGuard(metadata: TableMetadata): string {
+  const commitId = metadata.properties?.['nessie.commit.id'];
+  return commitId === undefined || refIdOf(metadata, MAIN) !== undefined ? '' : encodeURIComponent(`#${commitId}`);
 }
 
 function keyOf({ namespace, name }: TableIdentifier): string {

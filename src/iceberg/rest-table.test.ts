@@ -162,6 +162,13 @@ describe('a table without history', () => {
     await expect(settle(append(table, 1))).rejects.toThrow('The outcome of an append to table kafka.events is unknown');
   });
 
+  it('does not let a late first append replace the rows of other exporters', async () => {
+    const late = await open();
+    await filled(2);
+    await expect(settle(append(late, 9))).rejects.toThrow('The outcome of an append to table kafka.events is unknown');
+    expect((await open()).watermark?.get('next')).toBe('2');
+  });
+
   it('does not give up the file of a merge that a later append hides', async () => {
     const table = await filled(2);
     const merged = merge(table, maintenance(behindProxy(() => append(table, 3))));

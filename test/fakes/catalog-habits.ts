@@ -11,6 +11,8 @@ export interface CatalogHabits {
   /** Whether a new table must or must not come with a location. */
   readonly location?: 'required' | 'rejected';
   readonly rejectsUsedSchemaIds?: boolean;
+  /** Lets any commit for an empty table pass, unless it is addressed to an outdated `TABLE#COMMIT`. */
+  readonly overwritesFirstSnapshot?: boolean;
   /** The status for a new table in a namespace that does not exist. */
   readonly missingNamespaceStatus?: number;
   readonly names?: RegExp;
@@ -32,6 +34,7 @@ export const VENDORS = {
     tagStatus: 409,
     hidesHistory: true,
     rejectsUsedSchemaIds: true,
+    overwritesFirstSnapshot: true,
     properties: { 'gc.enabled': 'false' },
   },
   Glue: { prefix: 'catalogs/111122223333', location: 'required' },

@@ -1,9 +1,10 @@
 /** The tables and request handling of an Iceberg REST catalog, without a transport. */
 import type { NewTable } from '../../src/iceberg/catalog.ts';
-import { parseJson } from '../../src/iceberg/exact-json.ts';
+import { parseJson, stringifyJson } from '../../src/iceberg/exact-json.ts';
 import { newTableMetadata } from '../../src/iceberg/new-table-metadata.ts';
 import { applyUpdates, isMet, type TableChange } from '../../src/iceberg/table-change.ts';
 import type { TableMetadata } from '../../src/iceberg/table-metadata.ts';
+import { crc32c } from '../../src/std/crc32c.ts';
 import type { CatalogHabits } from './catalog-habits.ts';
 
 export interface CatalogRequest {
@@ -59,16 +60,18 @@ export class RestCatalogTables {
       return refusal(method === 'GET' ? 404 : missingNamespaceStatus, 'NoSuchNamespaceException');
     if (tables === undefined) return { status: 200, body: { properties: this.namespaceProperties } };
     if (name === undefined) return this.#create(namespace, parseJson(body) as CreateRequest);
-    const key = `${namespace}/${name}`;
+    const [table, commitId] = this.habits.overwritesFirstSnapshot ? name.split('%23') : [name];
+    const key = `${namespace}/${table}`;
     const isRead = method === 'GET';
     const metadata = isRead ? seen.get(key) : this.tables.get(key);
     if (metadata === undefined) return refusal(404, 'NoSuchTableException');
     if (isRead) return this.#tableReply(metadata, url.endsWith('snapshots=refs'));
+    if (commitId !== undefined && commitId !== commitIdOf(metadata)) return refusal(409, 'CommitFailedException');
     return this.#commit(key, metadata, parseJson(body) as TableChange);
   }
 
   #commit(key: string, metadata: TableMetadata, { requirements, updates }: TableChange): CatalogReply {
-    const { tagStatus, hidesHistory, rejectsUsedSchemaIds } = this.habits;
+    const { tagStatus, hidesHistory, rejectsUsedSchemaIds, overwritesFirstSnapshot } = this.habits;
     const hasTag =
       requirements.some((each) => 'ref' in each && each.ref !== 'main') ||
       updates.some((each) => 'ref-name' in each && each['ref-name'] !== 'main');
@@ -76,9 +79,12 @@ export class RestCatalogTables {
     if (hidesHistory && updates.some(({ action }) => action === 'remove-snapshots')) {
       return refusal(400, 'UnsupportedOperationException');
     }
-    if (!requirements.every((requirement) => isMet(requirement, metadata)))
-      return refusal(409, 'CommitFailedException');
+    const checked = requirements.filter(
+      (each) => !(overwritesFirstSnapshot && 'ref' in each && each['snapshot-id'] === null),
+    );
+    if (!checked.every((requirement) => isMet(requirement, metadata))) return refusal(409, 'CommitFailedException');
     if (
+      checked.length === requirements.length &&
       updates.some((each) => 'snapshot' in each && each.snapshot['sequence-number'] <= metadata['last-sequence-number'])
     ) {
       return refusal(409, 'CommitFailedException', 'The sequence number is taken');
@@ -109,12 +115,24 @@ export class RestCatalogTables {
 
   #tableReply(metadata: TableMetadata, refsOnly: boolean): CatalogReply {
     const named = new Set(Object.values(metadata.refs ?? {}).map((ref) => ref['snapshot-id']));
-    const { hidesHistory, config = {} } = this.habits;
+    const { hidesHistory, overwritesFirstSnapshot, config = {} } = this.habits;
     const shown = metadata.snapshots?.filter((each) => !(refsOnly || hidesHistory) || named.has(each['snapshot-id']));
     const snapshots = hidesHistory ? shown?.map(({ 'parent-snapshot-id': _, ...rest }) => rest) : shown;
-    const body = { 'metadata-location': 'here', metadata: { ...metadata, snapshots }, config, ...this.extras };
+    const properties = overwritesFirstSnapshot
+      ? { ...metadata.properties, 'nessie.commit.id': commitIdOf(metadata) }
+      : metadata.properties;
+    const body = {
+      'metadata-location': 'here',
+      metadata: { ...metadata, snapshots, properties },
+      config,
+      ...this.extras,
+    };
     return { status: 200, body };
   }
+}
+
+function commitIdOf(metadata: TableMetadata): string {
+  return crc32c(Buffer.from(stringifyJson(metadata))).toString(16);
 }
 
 function problemOf(request: CreateRequest, habits: CatalogHabits): string | undefined {

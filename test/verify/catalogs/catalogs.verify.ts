@@ -60,6 +60,17 @@ async function race(properties: BrokerProperties): Promise<void> {
   }
 }
 
+/** An exporter pauses before a table's first commit, and resumes after another one has written. */
+async function appendLate(properties: BrokerProperties): Promise<void> {
+  const open = async () => openExportTable(await connect(properties), { ...TABLE, name: 'late' }, machine);
+  const [late, other] = [await open(), await open()];
+  const request = (by: string) => ({ files: [], watermark: new Map([['by', by]]) });
+  expect(await other.append(request('other'))).toBe('appended');
+  await late.append(request('late')).catch((error) => expect(error).toSatisfy(isUnavailable));
+  await other.refresh();
+  expect(other.watermark?.get('by')).toBe('other');
+}
+
 /** Does now what a broker does after hours. */
 async function mergeAndExpire(catalog: Catalog): Promise<void> {
   const table = await openExportTable(catalog, TABLE, machine);
@@ -79,6 +90,7 @@ test.each(Object.entries(REAL_CATALOGS))('%s', async (vendor, start) => {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-catalog-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const properties = await start(folder);
+  await appendLate(properties);
   // The manual warns that SeaweedFS accepts conflicting commits, and rejects the list of expired files.
   if (vendor === 'SeaweedFS') await expect(race(properties)).rejects.toThrow(/length of 1 but got [23]/);
   else await race(properties);
