@@ -182,8 +182,10 @@ export class RestCatalog implements Catalog {
  * its rows. A commit to `TABLE#COMMIT` conflicts with any change of the table since that Nessie commit.
  */
 function firstCommitGuard(metadata: TableMetadata): string {
-  const commitId = metadata.properties?.['nessie.commit.id'];
-  return commitId === undefined || refIdOf(metadata, MAIN) !== undefined ? '' : encodeURIComponent(`#${commitId}`);
+  // A table that was moved out of Nessie can keep the id, but only Nessie's REST server adds the branch.
+  const { 'nessie.commit.id': commitId, 'nessie.commit.ref': branch } = metadata.properties ?? {};
+  const isNessie = commitId !== undefined && branch !== undefined;
+  return isNessie && refIdOf(metadata, MAIN) === undefined ? encodeURIComponent(`#${commitId}`) : '';
 }
 
 function keyOf({ namespace, name }: TableIdentifier): string {

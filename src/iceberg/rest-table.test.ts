@@ -189,6 +189,11 @@ describe('a table without history', () => {
 });
 
 describe('a new table', () => {
+  it('takes its first rows although it has a property that was copied from a table in Nessie', async () => {
+    const table = await open({ properties: { 'nessie.commit.id': 'c0ffee' } });
+    expect(await settle(append(table, 1))).toBe('appended');
+  });
+
   it("has format version 2 whatever the catalog's default", async () => {
     vendor.server.habits = { properties: { 'format-version': '3' } };
     await open();

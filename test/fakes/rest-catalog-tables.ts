@@ -119,7 +119,7 @@ export class RestCatalogTables {
     const shown = metadata.snapshots?.filter((each) => !(refsOnly || hidesHistory) || named.has(each['snapshot-id']));
     const snapshots = hidesHistory ? shown?.map(({ 'parent-snapshot-id': _, ...rest }) => rest) : shown;
     const properties = overwritesFirstSnapshot
-      ? { ...metadata.properties, 'nessie.commit.id': commitIdOf(metadata) }
+      ? { ...metadata.properties, 'nessie.commit.id': commitIdOf(metadata), 'nessie.commit.ref': 'main' }
       : metadata.properties;
     const body = {
       'metadata-location': 'here',
