@@ -142,7 +142,7 @@ export class PartitionRegistry {
   #create(topic: TopicImage, placement: PartitionPlacement): RaftGroup | undefined {
     const hasLostWal = this.#options.hasLostWal?.() === true;
     const isFirstTarget = placement.version === 0;
-    const first = (hasLostWal && !isFirstTarget ? undefined : firstReplicasOf(placement)) ?? [];
+    const first = (hasLostWal && !isFirstTarget ? undefined : firstReplicasOf(this.#reconciled!, placement)) ?? [];
     const own = this.#ownOf({ replicas: [...placement.replicas, ...(hasLostWal ? placement.removing : first)] });
     if (own === undefined) return undefined;
     const isFounder = first.includes(own);

@@ -55,7 +55,11 @@ const NOTHING = {
   appointment: undefined,
 } as const;
 
-export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: string) => boolean): GroupPlan {
+export function planGroup(
+  facts: GroupFacts,
+  survey: Pick<Survey, 'storeIds' | 'replicas'>,
+  isLost: (storeId: string) => boolean,
+): GroupPlan {
   const { groupId, members, expected } = facts;
   // An unreachable replica may have applied entries that the chosen one lacks, and could never follow it.
   const silent = members.filter(({ storeId }) => !isLost(storeId) && !survey.storeIds.has(storeId));

@@ -34,6 +34,7 @@ import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
 import type { SalvagedReplicas } from '../salvage/salvaged-replicas.ts';
+import { expectedReplicas } from './expected-replicas.ts';
 import { LONG_PAUSE_MS } from './pause-fence.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { imageAfter } from './replica-extent.ts';
@@ -307,7 +308,8 @@ export class Recovery {
       const era = eraOf(originOf(image, topic.topicId, placement)?.seed.term ?? 0) + ERAS_PER_PLACEMENT * version;
       const members = [...replicas, ...removing].filter(({ storeId }) => !isLost(storeId));
       const hasAllMembers = members.length === replicas.length + removing.length;
-      const facts = { groupId, members, expected: replicas, era, hosts: hostsOf(image), hasAllMembers };
+      const expected = expectedReplicas(image, placement, survey);
+      const facts = { groupId, members, expected, era, hosts: hostsOf(image), hasAllMembers };
       return { topic, placement, plan: planGroup(facts, survey, isLost) };
     });
   }

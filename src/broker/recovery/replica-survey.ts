@@ -2,7 +2,7 @@
 import pMap from 'p-map';
 import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
-import type { BrokerId, GroupId, ReplicaId, Term } from '../../std/brands.ts';
+import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId, type Term } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import type { SalvagedFiles, SalvagedReplicas } from '../salvage/salvaged-replicas.ts';
@@ -44,6 +44,8 @@ export type SurveyedReplica = ReplicaReport &
 export interface Survey {
   /** The data directories that responded. */
   readonly storeIds: ReadonlySet<string>;
+  /** How far each of them has applied the metadata, if it has said so. */
+  readonly metadataIndexes: ReadonlyMap<string, number | undefined>;
   readonly replicas: ReadonlyMap<GroupId, readonly SurveyedReplica[]>;
 }
 
@@ -58,6 +60,8 @@ export interface LeaderAppointment {
 
 interface SurveyAnswer {
   readonly storeId: string;
+  /** Older brokers leave this out. */
+  readonly metadataIndex?: number;
   readonly replicas: readonly SurveyedReplica[];
 }
 
@@ -94,6 +98,7 @@ export class ReplicaSurvey {
     answers.push(await this.#answer(request));
     return {
       storeIds: new Set(answers.map(({ storeId }) => storeId)),
+      metadataIndexes: new Map(answers.map(({ storeId, metadataIndex }) => [storeId, metadataIndex])),
       replicas: groupBy(
         answers.flatMap(({ replicas }) => replicas),
         ({ groupId }) => groupId,
@@ -131,7 +136,9 @@ export class ReplicaSurvey {
       const unapplied = readsLog ? raft.unappliedCommands(groupId) : undefined;
       return [{ ...report, groupId, ...(await extentOf(raft.get(groupId)?.stateMachine, unapplied)) }];
     };
-    return { storeId: raft.storeId, replicas: (await pMap(groupIds, describe, { concurrency: READS_AT_ONCE })).flat() };
+    const metadataIndex = raft.get(METADATA_GROUP_ID)?.appliedIndex ?? 0;
+    const replicas = (await pMap(groupIds, describe, { concurrency: READS_AT_ONCE })).flat();
+    return { storeId: raft.storeId, metadataIndex, replicas };
   }
 
   #appointHere({ groupId, survivor, term, membership, commands }: LeaderAppointment): Promise<boolean> {

@@ -48,7 +48,7 @@ function afterChanges(brokerIds: typeof BROKERS, changes: readonly Change[]) {
     else if (change.kind === 'finish') apply({ kind: 'replicasFinal', partitions: [at] });
     else apply({ kind: 'replaceReplica', ...at, replicaId: replicas[change.position % replicas.length]!.replicaId });
   }
-  return { created, found: firstReplicasOf(placement()) };
+  return { created, found: firstReplicasOf(state, placement()) };
 }
 
 test('never takes other replicas for the first ones', () => {
@@ -61,8 +61,8 @@ test('never takes other replicas for the first ones', () => {
   );
 });
 
-test('finds them after any number of lost disks, and after a reassignment beside one of them', () => {
-  const changes = fc.oneof(fc.array(lostDisk), fc.tuple(move), fc.tuple(move, lostDisk), fc.tuple(lostDisk, move));
+test('finds them after any number of lost disks, or after a reassignment', () => {
+  const changes = fc.oneof(fc.array(lostDisk), fc.tuple(move));
   fc.assert(
     fc.property(someBrokers, changes, (brokerIds, changes) => {
       const { created, found } = afterChanges(brokerIds, changes);
@@ -70,4 +70,13 @@ test('finds them after any number of lost disks, and after a reassignment beside
     }),
     { numRuns: 1_000 },
   );
+});
+
+test('does not name them during a reassignment that involves a lost disk, which may have been recovered', () => {
+  const [first, second, third] = BROKERS;
+  const changes = [
+    { kind: 'move', brokerIds: [second!, third!] },
+    { kind: 'lostDisk', broker: first! },
+  ] as const;
+  expect(afterChanges([first!], changes as never).found).toBeUndefined();
 });

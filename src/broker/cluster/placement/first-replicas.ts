@@ -1,4 +1,9 @@
-import { brokersOf, type PartitionPlacement, type ReplicaPlacement } from '../metadata/metadata-image.ts';
+import {
+  brokersOf,
+  type MetadataImage,
+  type PartitionPlacement,
+  type ReplicaPlacement,
+} from '../metadata/metadata-image.ts';
 
 /**
  * The replicas that a partition was created with. Its target can change before their brokers have seen it, and the group
@@ -7,21 +12,22 @@ import { brokersOf, type PartitionPlacement, type ReplicaPlacement } from '../me
  * Undefined unless the pending changes account for the whole version. Any other change may have dropped a first replica,
  * and a wrong set of voters could elect an empty leader.
  */
-export function firstReplicasOf(placement: PartitionPlacement): readonly ReplicaPlacement[] | undefined {
+export function firstReplicasOf(
+  { retiredStores }: Pick<MetadataImage, 'retiredStores'>,
+  placement: PartitionPlacement,
+): readonly ReplicaPlacement[] | undefined {
   const { replicas, removing, movedFrom, version } = placement;
-  if (version !== leastPendingChanges(placement)) return undefined;
   const oldestFirst = [...replicas, ...removing].sort((some, other) => some.replicaId - other.replicaId);
+  // A recovery by version 0.4.0 may have appointed a leader without waiting for the outgoing replicas.
+  if (movedFrom !== undefined && oldestFirst.some(({ storeId }) => retiredStores.has(storeId))) return undefined;
+  if (version !== leastPendingChanges(placement)) return undefined;
   return oldestFirst.slice(0, (movedFrom ?? replicas).length);
 }
 
 /** Never more than the number of changes since the group last reached its target. */
-function leastPendingChanges(placement: PartitionPlacement): number {
-  const { removing, movedFrom } = placement;
+function leastPendingChanges({ removing, movedFrom }: PartitionPlacement): number {
   // Without a reassignment, each outgoing replica is that of one lost data directory.
   if (movedFrom === undefined) return removing.length;
-  // A single reassignment leaves one replica on each broker, and removes only from the original ones.
-  const brokers = [...brokersOf(placement), ...brokersOf({ replicas: removing })];
-  const isSingle =
-    new Set(brokers).size === brokers.length && removing.every(({ brokerId }) => movedFrom.includes(brokerId));
-  return isSingle ? 1 : 2;
+  // A single reassignment removes replicas only from the original brokers.
+  return brokersOf({ replicas: removing }).every((brokerId) => movedFrom.includes(brokerId)) ? 1 : 2;
 }
