@@ -643,7 +643,8 @@ export class ClusterSimulation {
     for (const [at, stopped] of stops.entries())
       await this.#settle(stopped, limitMs, `The requests to ${workloads[at]?.name}`);
     const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
-    await this.#settle(Promise.all(readers), CONVERGE_MS, 'Reading to the end with sessions and racks');
+    const readMs = CONVERGE_MS + this.#smallReadsMs;
+    await this.#settle(Promise.all(readers), readMs, 'Reading to the end with sessions and racks');
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
     if (this.#queues !== undefined) await this.#drain(this.#queues, core);
   }
