@@ -128,7 +128,7 @@ import { fullVolume, movedWal, stalledDataVolume, wrongVolumes } from './two-vol
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { unknownLevel } from './unknown-level.ts';
-import { unstartedPartition } from './unstarted-partition.ts';
+import { recoveredUnstartedPartition, unstartedPartition } from './unstarted-partition.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
@@ -280,6 +280,7 @@ export const STORIES = {
   trimmedTieredTopic,
   uninformedCoordinator,
   unstartedPartition,
+  recoveredUnstartedPartition,
   uncommittedMove,
   unknownHome,
   wrongClocks,

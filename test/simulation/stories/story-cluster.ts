@@ -254,15 +254,7 @@ export class StoryCluster {
     configs: readonly { name: string; value: string }[] = [],
     brokerIds?: readonly number[],
   ): Promise<void> {
-    const placed =
-      brokerIds === undefined
-        ? { numPartitions: 1, replicationFactor: IDS.length, assignments: [] }
-        : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds }] };
-    const body = {
-      topics: [{ name, ...placed, configs }],
-      timeoutMs: REQUEST_TIMEOUT_MS,
-      validateOnly: false,
-    };
+    const body = creationOf(name, configs, brokerIds);
     const create = async (): Promise<true | undefined> => {
       const answer = await this.client.ask(createTopicsApi, 4, body, 2 * REQUEST_TIMEOUT_MS);
       if (answer?.topics[0]?.errorCode === 0) return true;
@@ -377,4 +369,17 @@ export class StoryCluster {
     this.network.block(brokerId(some.brokerId), brokerId(other.brokerId));
     this.network.block(brokerId(other.brokerId), brokerId(some.brokerId));
   }
+}
+
+/** A CreateTopics request for one partition. */
+export function creationOf(
+  name: string,
+  configs: readonly { name: string; value: string }[],
+  brokerIds?: readonly number[],
+) {
+  const placed =
+    brokerIds === undefined
+      ? { numPartitions: 1, replicationFactor: IDS.length, assignments: [] }
+      : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds }] };
+  return { topics: [{ name, ...placed, configs }], timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: false };
 }
