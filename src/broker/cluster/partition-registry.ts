@@ -140,17 +140,15 @@ export class PartitionRegistry {
 
   /** Creates the local replica, if `placement` has one. */
   #create(topic: TopicImage, placement: PartitionPlacement): RaftGroup | undefined {
-    const hasLostWal = this.#options.hasLostWal?.() === true;
-    const isFirstTarget = placement.version === 0;
-    const first = (hasLostWal && !isFirstTarget ? undefined : firstReplicasOf(this.#reconciled!, placement)) ?? [];
-    const own = this.#ownOf({ replicas: [...placement.replicas, ...(hasLostWal ? placement.removing : first)] });
+    const { firstVoters, outgoing } = this.#creatable(placement);
+    const own = this.#ownOf({ replicas: [...placement.replicas, ...outgoing] });
     if (own === undefined) return undefined;
-    const isFounder = first.includes(own);
-    const initialState = isFounder ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
+    const isFirstVoter = firstVoters.includes(own);
+    const initialState = isFirstVoter ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
     const group = this.#options.raft.create({
       groupId: placement.groupId,
       replicaId: own.replicaId,
-      membership: isFounder ? foundingMembership(first) : joiningMembership(placement, own),
+      membership: isFirstVoter ? foundingMembership(firstVoters) : joiningMembership(placement, own),
       descriptor: encodeReplicaDescriptor({
         kind: 'partition',
         topic: topic.name,
@@ -159,12 +157,20 @@ export class PartitionRegistry {
         isInternal: topic.isInternal,
       }),
       initialState,
-      firstTerm: isFounder ? this.#deletedEpochs.of(topic.name) : undefined,
+      firstTerm: isFirstVoter ? this.#deletedEpochs.of(topic.name) : undefined,
     });
     // A restored replica campaigns by itself once it can lead.
-    const isFirst = isFirstTarget && placement.replicas[0] === own && initialState === undefined;
-    if (isFirst) this.#elections.begin(placement.groupId);
+    const campaigns = placement.version === 0 && placement.replicas[0] === own && initialState === undefined;
+    if (campaigns) this.#elections.begin(placement.groupId);
     return group;
+  }
+
+  /** Which replicas start as voters, and which outgoing ones are still created. */
+  #creatable(placement: PartitionPlacement): Record<'firstVoters' | 'outgoing', readonly ReplicaPlacement[]> {
+    const first = firstReplicasOf(this.#reconciled!, placement) ?? [];
+    if (!this.#options.hasLostWal?.()) return { firstVoters: first, outgoing: first };
+    // After the loss of the WAL, any replica may have existed before and have left files.
+    return { firstVoters: placement.version === 0 ? first : [], outgoing: placement.removing };
   }
 
   #ownOf({ replicas }: Pick<PartitionPlacement, 'replicas'>): ReplicaPlacement | undefined {

@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest';
+import { brokerId, groupId, logIndex, replicaId } from '../../std/brands.ts';
 import { expectedReplicas } from './expected-replicas.ts';
 
-const replica = (id: number) => ({ replicaId: id, brokerId: id, storeId: `store ${id}` });
+const replica = (id: number) => ({ replicaId: replicaId(id), brokerId: brokerId(id), storeId: `store ${id}` });
 const [OUTGOING, KEPT, LOST] = [replica(1), replica(2), replica(3)];
 
 function waitsForOutgoing({ version = 1, retired = [] as string[], metadataIndex = 10 as number | null }) {
-  const image = { appliedIndex: 10, retiredStores: new Set(retired) };
-  const placement = { replicas: [KEPT, LOST], removing: [OUTGOING], movedFrom: [1], version };
-  const metadataIndexes = new Map(metadataIndex === null ? [] : [[OUTGOING.storeId, metadataIndex]]);
-  const expected = expectedReplicas(image as never, placement as never, { metadataIndexes } as never);
+  const image = { appliedIndex: logIndex(10), retiredStores: new Set(retired) };
+  const move = { replicas: [KEPT, LOST], removing: [OUTGOING], movedFrom: [OUTGOING.brokerId] };
+  const stores = new Map([[OUTGOING.storeId, metadataIndex === null ? {} : { metadataIndex }]]);
+  const expected = expectedReplicas(image, { ...move, partition: 0, groupId: groupId(1), version }, { stores });
   expect(expected.slice(0, 2)).toEqual([KEPT, LOST]);
   return expected.length > 2;
 }

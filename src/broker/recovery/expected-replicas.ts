@@ -9,11 +9,11 @@ import type { Survey } from './replica-survey.ts';
 export function expectedReplicas(
   image: Pick<MetadataImage, 'appliedIndex' | 'retiredStores'>,
   placement: PartitionPlacement,
-  { metadataIndexes }: Pick<Survey, 'metadataIndexes'>,
+  { stores }: Pick<Survey, 'stores'>,
 ): ReplicaPlacement[] {
   const first = firstReplicasOf(image, placement) ?? [];
   const isBehind = (storeId: string): boolean =>
-    (metadataIndexes.get(storeId) ?? image.appliedIndex) < image.appliedIndex;
+    (stores.get(storeId)?.metadataIndex ?? image.appliedIndex) < image.appliedIndex;
   return [
     ...placement.replicas,
     ...placement.removing.filter((each) => first.includes(each) || isBehind(each.storeId)),

@@ -57,12 +57,12 @@ const NOTHING = {
 
 export function planGroup(
   facts: GroupFacts,
-  survey: Pick<Survey, 'storeIds' | 'replicas'>,
+  survey: Pick<Survey, 'stores' | 'replicas'>,
   isLost: (storeId: string) => boolean,
 ): GroupPlan {
   const { groupId, members, expected } = facts;
   // An unreachable replica may have applied entries that the chosen one lacks, and could never follow it.
-  const silent = members.filter(({ storeId }) => !isLost(storeId) && !survey.storeIds.has(storeId));
+  const silent = members.filter(({ storeId }) => !isLost(storeId) && !survey.stores.has(storeId));
   if (silent.length > 0) {
     const waitsFor = [...new Set(silent.map(({ brokerId }) => brokerId))].sort((a, b) => a - b);
     return { ...NOTHING, action: 'blocked', waitsFor };

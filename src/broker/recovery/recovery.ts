@@ -316,7 +316,7 @@ export class Recovery {
 
   #requireLevel(survey: Survey, isLost: (storeId: string) => boolean): void {
     for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
-      if (isLost(storeId) || survey.storeIds.has(storeId)) continue;
+      if (isLost(storeId) || survey.stores.has(storeId)) continue;
       throw new CommandRefusal(
         `A recovery raises the cluster to feature level ${LEVEL.recovery}, but broker ${brokerId} is not responding or does not support that level. Start it with this version, or list it in --lost`,
       );

@@ -42,10 +42,8 @@ export type SurveyedReplica = ReplicaReport &
   };
 
 export interface Survey {
-  /** The data directories that responded. */
-  readonly storeIds: ReadonlySet<string>;
-  /** How far each of them has applied the metadata, if it has said so. */
-  readonly metadataIndexes: ReadonlyMap<string, number | undefined>;
+  /** The data directories that responded, by id. */
+  readonly stores: ReadonlyMap<string, Pick<SurveyAnswer, 'metadataIndex'>>;
   readonly replicas: ReadonlyMap<GroupId, readonly SurveyedReplica[]>;
 }
 
@@ -60,7 +58,7 @@ export interface LeaderAppointment {
 
 interface SurveyAnswer {
   readonly storeId: string;
-  /** Older brokers leave this out. */
+  /** How far the broker has applied the metadata. Older brokers leave this out. */
   readonly metadataIndex?: number;
   readonly replicas: readonly SurveyedReplica[];
 }
@@ -97,8 +95,7 @@ export class ReplicaSurvey {
     const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
     answers.push(await this.#answer(request));
     return {
-      storeIds: new Set(answers.map(({ storeId }) => storeId)),
-      metadataIndexes: new Map(answers.map(({ storeId, metadataIndex }) => [storeId, metadataIndex])),
+      stores: new Map(answers.map((answer) => [answer.storeId, answer])),
       replicas: groupBy(
         answers.flatMap(({ replicas }) => replicas),
         ({ groupId }) => groupId,

@@ -74,9 +74,9 @@ test('finds them after any number of lost disks, or after a reassignment', () =>
 
 test('does not name them during a reassignment that involves a lost disk, which may have been recovered', () => {
   const [first, second, third] = BROKERS;
-  const changes = [
+  const changes: Change[] = [
     { kind: 'move', brokerIds: [second!, third!] },
     { kind: 'lostDisk', broker: first! },
-  ] as const;
-  expect(afterChanges([first!], changes as never).found).toBeUndefined();
+  ];
+  expect(afterChanges([first!], changes).found).toBeUndefined();
 });

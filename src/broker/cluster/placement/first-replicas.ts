@@ -1,9 +1,4 @@
-import {
-  brokersOf,
-  type MetadataImage,
-  type PartitionPlacement,
-  type ReplicaPlacement,
-} from '../metadata/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement, ReplicaPlacement } from '../metadata/metadata-image.ts';
 
 /**
  * The replicas that a partition was created with. Its target can change before their brokers have seen it, and the group
@@ -29,5 +24,5 @@ function leastPendingChanges({ removing, movedFrom }: PartitionPlacement): numbe
   // Without a reassignment, each outgoing replica is that of one lost data directory.
   if (movedFrom === undefined) return removing.length;
   // A single reassignment removes replicas only from the original brokers.
-  return brokersOf({ replicas: removing }).every((brokerId) => movedFrom.includes(brokerId)) ? 1 : 2;
+  return removing.every(({ brokerId }) => movedFrom.includes(brokerId)) ? 1 : 2;
 }
