@@ -168,6 +168,7 @@ export class BrokerInstance {
     services.stop();
     partitions.stop();
     await driver.transferAll(config['shutdown.transfer.timeout.ms']);
+    await services.controller.routes.depart();
     await front.close();
     // The next start writes any checkpoint that finds no space now.
     machine.disk.giveUp();

@@ -11,11 +11,11 @@ import type { HandlerServices } from './handler-services.ts';
 /** Kafka's `broker.session.timeout.ms`, which is longer than a consumer's heartbeat interval. */
 const LINGER_MS = 9_000;
 
-/** `sender` is that of a Metadata request. */
-export function lingeringBrokers({ raft, clock }: HandlerServices, sender: Sender): BrokerId[] {
+/** `sender` is that of a Metadata request. A broker that is stopping may still be live. */
+export function lingeringBrokers({ cluster, raft, clock }: HandlerServices, sender: Sender): BrokerId[] {
   if (!mayBePlatformatic(sender)) return [];
   const sinceMs = clock.monotonicMs() - LINGER_MS;
   return [...raft.livenessChangedAtMs]
-    .filter(([broker, atMs]) => atMs > sinceMs && !raft.isBrokerLive(broker))
+    .filter(([broker, atMs]) => !cluster.routes.isReachable(broker) && (atMs > sinceMs || raft.isBrokerLive(broker)))
     .map(([broker]) => broker);
 }

@@ -19,6 +19,7 @@ import { crowdedFetch } from './crowded-fetch.ts';
 import { CUT_STORIES } from './cuts/cut-stories.ts';
 import { delayedTransactions } from './delayed-transactions.ts';
 import { deletedUser } from './deleted-user.ts';
+import { departedBroker } from './departed-broker.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { disksInTurn } from './disks-in-turn.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -163,6 +164,7 @@ export const STORIES = {
   delayedTransactions,
   deletedObject,
   deletedUser,
+  departedBroker,
   diskStaysFull,
   earlierRejects,
   earlyCoordinator,

@@ -8,11 +8,12 @@
 import type { LeaderAnnouncement, RaftGroups } from '../../../raft/raft-group.ts';
 import type { NamedAddress } from '../../../raft/transport.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
-import type { TimerHandle, Timers } from '../../../std/environment.ts';
+import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
 import { binary, compactString, type Layout, remainingBytes, struct, uvarint } from '../../calls/binary.ts';
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 import type { Routes } from '../cluster.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
+import { Departures } from './departures.ts';
 
 /** Passes a request on, and returns the far broker's response. */
 export const RELAY = definePeerService({
@@ -51,6 +52,7 @@ export interface BrokerRoutesOptions {
   readonly brokerId: BrokerId;
   readonly raft: RaftGroups;
   readonly stateMachine: Pick<MetadataStateMachine, 'image' | 'onImageChanged'>;
+  readonly clock: Clock;
   readonly timers: Timers;
 }
 
@@ -58,6 +60,7 @@ export class BrokerRoutes implements Routes {
   /** Called several times a second while a link is cut. */
   onCut: () => void = () => undefined;
   readonly #options: BrokerRoutesOptions;
+  readonly #departures: Departures;
   readonly #searches = new Map<BrokerId, Search>();
   readonly #detours = new Map<BrokerId, Detour>();
   /** Addresses that are newer than the broker's last handshake. They outlast the detour. */
@@ -67,6 +70,7 @@ export class BrokerRoutes implements Routes {
 
   constructor(options: BrokerRoutesOptions) {
     this.#options = options;
+    this.#departures = new Departures(options);
     const { raft, stateMachine } = options;
     DESCRIBE.serve(raft, () => this.#describe());
     RELAY.serve(raft, ({ to, service, payload, timeoutMs }) => {
@@ -89,7 +93,13 @@ export class BrokerRoutes implements Routes {
     this.#review();
   }
 
+  /** Resolves when the linked peers no longer name this broker to clients. */
+  depart(): Promise<void> {
+    return this.#departures.announce(this.#peers().filter((id) => this.#hasLink(id)));
+  }
+
   isReachable(broker: BrokerId): boolean {
+    if (this.#departures.has(broker)) return false;
     return broker === this.#options.brokerId || this.#options.raft.isBrokerLive(broker) || this.#detours.has(broker);
   }
 

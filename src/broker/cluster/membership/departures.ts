@@ -1,0 +1,56 @@
+/**
+ * A stopping broker tells its peers before it closes its clients' connections, so that they stop listing it.
+ *
+ * Those clients ask for Metadata at once, while the broker still finishes its writes and counts as live. If librdkafka
+ * finds it listed, it keeps reconnecting with a growing backoff, and reads up to 10 s late after the broker's return.
+ */
+import type { RaftGroups } from '../../../raft/raft-group.ts';
+import type { BrokerId } from '../../../std/brands.ts';
+import type { Clock } from '../../../std/environment.ts';
+import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
+
+export const DEPART = definePeerService({
+  name: 'peer.depart',
+  request: json<{ readonly brokerId: BrokerId }>(),
+  response: emptyJson,
+});
+
+/** The longest that a silent peer delays a stop. */
+const ANNOUNCE_TIMEOUT_MS = 250;
+/** A replacement on another data directory counts as no start, so a departure must also expire. */
+const DEPARTURE_MS = 5_000;
+
+export interface DeparturesOptions {
+  readonly brokerId: BrokerId;
+  readonly raft: Pick<RaftGroups, 'serve' | 'request' | 'startsOf' | 'onBrokerLivenessChanged'>;
+  readonly clock: Clock;
+}
+
+export class Departures {
+  readonly #options: DeparturesOptions;
+  readonly #heardAtMs = new Map<BrokerId, number>();
+
+  constructor(options: DeparturesOptions) {
+    this.#options = options;
+    const { raft, clock } = options;
+    DEPART.serve(raft, ({ brokerId }) => {
+      this.#heardAtMs.set(brokerId, clock.monotonicMs());
+      return {};
+    });
+    raft.onBrokerLivenessChanged((broker) => this.#heardAtMs.delete(broker));
+  }
+
+  /** A peer that misses this, or runs an earlier release, lists this broker until its link is gone. */
+  async announce(peers: readonly BrokerId[]): Promise<void> {
+    const { raft, brokerId } = this.#options;
+    await Promise.allSettled(peers.map((peer) => DEPART.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS)));
+  }
+
+  has(broker: BrokerId): boolean {
+    const heardAtMs = this.#heardAtMs.get(broker);
+    if (heardAtMs === undefined) return false;
+    const ageMs = this.#options.clock.monotonicMs() - heardAtMs;
+    // A quick restart can leave the broker live throughout.
+    return ageMs < DEPARTURE_MS && this.#options.raft.startsOf(broker, ageMs) === 0;
+  }
+}
