@@ -76,9 +76,10 @@ async function soak(): Promise<boolean> {
   const work = load.run();
   const minutes: MemoryMinute[] = [];
   console.log(MemoryMinute.header);
-  const endMs = performance.now() + options.minutes * MINUTE_MS;
-  for (let minute = 1; performance.now() < endMs; minute++) {
-    minutes.push(...(await watch(minute, Math.min(endMs, performance.now() + MINUTE_MS))));
+  // Slow samples prolong the run. If they shortened its last minute, a single sample would count as that minute's minimum.
+  for (let passed = 0; passed < options.minutes; passed++) {
+    const durationMs = Math.min(1, options.minutes - passed) * MINUTE_MS;
+    minutes.push(...(await watch(passed + 1, performance.now() + durationMs)));
   }
   load.stop();
   await work;
