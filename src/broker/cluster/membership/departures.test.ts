@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import type { LivenessListener } from '../../../raft/raft-group.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { Departures } from './departures.ts';
@@ -17,6 +17,7 @@ beforeEach(async () => {
     new Departures({
       brokerId: id,
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
+      timers: { after: () => ({ cancel() {} }) },
       raft: {
         serve: (_, handler) => void handlers.set(id, handler),
         request: (to, _, payload) => handlers.get(to)?.(id, payload) ?? Promise.reject(new Error('Unknown service')),
@@ -43,6 +44,20 @@ test('a departure ends with a restart during which the broker stayed live', () =
 test('a departure ends when a broker with that id becomes live', () => {
   livenessChanged(STOPPING, true, 100);
   expect(departures.has(STOPPING)).toBe(false);
+});
+
+test('a broker whose Raft driver has failed stops waiting for its peers after 250 ms', async () => {
+  const after = vi.fn((_delayMs: number, _callback: () => void) => ({ cancel() {} }));
+  const failed = new Departures({
+    brokerId: STOPPING,
+    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    timers: { after },
+    raft: { serve() {}, request: () => new Promise(() => {}), startsOf: () => 0, onBrokerLivenessChanged() {} },
+  });
+  const announced = failed.announce([STAYING]);
+  const [delayMs, expire] = after.mock.calls[0]!;
+  expire();
+  expect([delayMs, await announced]).toEqual([250, undefined]);
 });
 
 test('a departure expires after five seconds', () => {

@@ -6,7 +6,7 @@
  */
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId } from '../../../std/brands.ts';
-import type { Clock } from '../../../std/environment.ts';
+import type { Clock, Timers } from '../../../std/environment.ts';
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 
 export const DEPART = definePeerService({
@@ -24,6 +24,7 @@ export interface DeparturesOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'serve' | 'request' | 'startsOf' | 'onBrokerLivenessChanged'>;
   readonly clock: Clock;
+  readonly timers: Pick<Timers, 'after'>;
 }
 
 export class Departures {
@@ -42,8 +43,16 @@ export class Departures {
 
   /** A peer that misses this, or runs an earlier release, lists this broker until its link is gone. */
   async announce(peers: readonly BrokerId[]): Promise<void> {
-    const { raft, brokerId } = this.#options;
-    await Promise.allSettled(peers.map((peer) => DEPART.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS)));
+    const { raft, brokerId, timers } = this.#options;
+    const calls = peers.map((peer) => DEPART.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS));
+    await new Promise<void>((resolve) => {
+      // A Raft driver that has failed settles no call.
+      const timer = timers.after(ANNOUNCE_TIMEOUT_MS, resolve);
+      void Promise.allSettled(calls).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   has(broker: BrokerId): boolean {
