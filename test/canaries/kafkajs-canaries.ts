@@ -392,6 +392,15 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     replace: '(atMs > sinceMs && !raft.isBrokerLive(broker))',
   },
   {
+    name: 'departure-unreported',
+    bug: 'Doctor finds no problem while a broker stops',
+    harness: 'story',
+    story: 'departedBroker',
+    file: 'src/broker/findings/cluster-findings.ts',
+    find: '.filter((id) => cluster.routes.isReachable(id))',
+    replace: '',
+  },
+  {
     name: 'consumers-not-released',
     bug: 'A stopping broker closes its listener while consumers still use it',
     harness: 'story',

@@ -50,7 +50,8 @@ function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
 
 /** A host whose brokers are all offline is one finding, about its first broker. */
 function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
-  const live = new Set(cluster.liveBrokers());
+  // A stopping broker stays live for a while after it has closed its listeners.
+  const live = new Set(cluster.liveBrokers().filter((id) => cluster.routes.isReachable(id)));
   const hosts = hostsOf(cluster.image);
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;

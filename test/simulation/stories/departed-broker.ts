@@ -1,9 +1,10 @@
-/** When a stopping broker closes a connection, the others have already stopped listing it. */
+/** When a stopping broker closes a connection, the others have already stopped listing it, and doctor reports it. */
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { brokerId } from '../../../src/std/brands.ts';
 import { Violation } from '../raft-oracle.ts';
 import { STEP_MS } from './kafkajs/kafkajs-stage.ts';
 import { type Identity, WireClient } from './kafkajs/wire-client.ts';
+import { problemsAt } from './problems-at.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const LIBRDKAFKA: Identity = { apiVersions: 3 };
@@ -32,6 +33,10 @@ export async function departedBroker(seed: number): Promise<void> {
   await cluster.until(() => !connection.isOpen, STEP_MS, 'A stopping broker keeps its connections');
   await expectListed('A broker is listed after it has closed its connections', LIBRDKAFKA, false);
   await expectListed('A stopping broker is hidden from @platformatic/kafka', PLATFORMATIC, true);
+  const problems = await problemsAt(cluster, random.pick(others));
+  if (!problems.some(({ code, broker }) => code === 'broker-away' && broker === stopping.brokerId)) {
+    throw new Violation('Doctor does not report a stopping broker');
+  }
 
   await cluster.step(stopped);
   stopping.start();
