@@ -102,7 +102,12 @@ describe('the contents of the package', () => {
   });
 
   it('include the manual, and every file that it links to outside the source code', () => {
-    const pages = ['README.md', 'CONTRIBUTING.md', ...filesIn(join(ROOT, 'docs')).map((file) => join('docs', file))];
+    const pages = [
+      'README.md',
+      'CHANGELOG.md',
+      'CONTRIBUTING.md',
+      ...filesIn(join(ROOT, 'docs')).map((file) => join('docs', file)),
+    ];
     const targets = pages
       .filter((page) => page.endsWith('.md'))
       .flatMap((page) =>
