@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { compressFrameSync } from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
 import { Codec, decompress } from './compression.ts';
-import { ProtocolError } from './protocol-error.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
 
 // The encoder that kafkajs' snappy plugin uses.
@@ -114,6 +114,41 @@ describe('decompress()', () => {
   });
 });
 
+// The outcomes are those of Kafka's Java decoders.
+describe('concatenated streams', () => {
+  const text = (codec: Codec, parts: readonly Uint8Array[], limit = 100): string =>
+    Buffer.from(decompress(codec, Buffer.concat(parts), limit)).toString();
+  const zstd = (value: string): Uint8Array => zstdCompress(Buffer.from(value));
+  const SKIPPABLE = Buffer.from('502a4d1802000000abcd', 'hex');
+
+  for (const [name, codec, encode] of encoders.filter(([name]) => /gzip|framed|zstd/.test(name))) {
+    it(`of ${name} are all read, within one limit`, () => {
+      const parts = ['', 'ab', '', 'cd', ''].map((value) => encode(Buffer.from(value)));
+      expect(text(codec, parts, 4)).toBe('abcd');
+      expect(() => text(codec, parts, 3)).toThrow(ExpansionError);
+    });
+  }
+
+  it('of lz4 end with the first frame', () => {
+    const parts = ['ab', 'cd'].map((value) => compressFrameSync(Buffer.from(value)));
+    expect(text(Codec.lz4, parts)).toBe('ab');
+  });
+
+  it('of zstd may have skippable frames anywhere', () => {
+    expect(text(Codec.zstd, [SKIPPABLE, zstd('ab'), SKIPPABLE, zstd('cd'), SKIPPABLE])).toBe('abcd');
+    expect(text(Codec.zstd, [SKIPPABLE])).toBe('');
+    expect(text(Codec.zstd, [])).toBe('');
+  });
+
+  it.each([
+    ['a byte', '07'],
+    ['zeroes', '0000000000'],
+    ['a frame with a corrupt block', '28b52ffd20021d0000ffffff'],
+  ])('of zstd are rejected if %s follows a sound frame', (_, hex) => {
+    expect(() => text(Codec.zstd, [zstd('ab'), Buffer.from(hex, 'hex')])).toThrow(ProtocolError);
+  });
+});
+
 describe('zstdOutputBytesMax()', () => {
   it('is what a frame declares', () => {
     expect(zstdOutputBytesMax(zstdCompress(ZEROES))).toBe(ZEROES.length);
@@ -156,6 +191,12 @@ describe('zstd', () => {
     // A decoder that reaches the last block reports corruption instead.
     expect(() => decompress(Codec.zstd, frame, 2 ** 20)).toThrow(/buffer is too small|larger than/);
     expect(frame.toString('hex')).toBe(hex);
+  });
+
+  it('counts tiny frames against the limit, because each needs a decoder', () => {
+    const frames = Buffer.concat(new Array(1_000).fill(zstdCompress(Buffer.from('a'))));
+    expect(() => decompress(Codec.zstd, frames, 2 ** 20)).toThrow(ExpansionError);
+    expect(decompress(Codec.zstd, frames, 2 ** 24).length).toBe(1_000);
   });
 
   it('still reads a valid frame whose window was widened', () => {

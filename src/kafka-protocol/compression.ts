@@ -8,12 +8,16 @@ import { messageOf } from '../std/message-of.ts';
 import { decompressLz4 } from './lz4.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { decompressSnappy } from './snappy.ts';
-import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
+import { withEnforcedSizes, zstdFrames, zstdOutputBytesMax } from './zstd-frame.ts';
 
 export const Codec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 export type Codec = (typeof Codec)[keyof typeof Codec];
 
 type Decompress = (input: Uint8Array, outputBytesMax: number) => Uint8Array;
+
+/** Node allocates this much for each zstd frame, however small, so the limit on bytes also limits the frames. */
+const FRAME_COST_BYTES = 16 * 1024;
+const FREE_FRAMES = 8;
 
 const zstd = loadZstd();
 
@@ -45,7 +49,15 @@ function decompressZstd(input: Uint8Array, outputBytesMax: number): Uint8Array {
   const bound = zstdOutputBytesMax(input);
   if (bound > outputBytesMax)
     throw new ExpansionError(`Decompression may produce ${bound} bytes, but the limit is ${outputBytesMax}`);
-  return guarded(() => decompressFrame(input, outputBytesMax));
+  // Node 22, and some releases of 24, silently stop after the first frame.
+  const frames = zstdFrames(input, FREE_FRAMES + Math.floor(outputBytesMax / FRAME_COST_BYTES));
+  let roomBytes = outputBytesMax;
+  const parts = frames.map((frame) => {
+    const part = guarded(() => decompressFrame(frame, Math.max(roomBytes, 1)));
+    roomBytes -= part.length;
+    return part;
+  });
+  return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
 }
 
 /** Converts a library's errors to {@link ProtocolError}. */

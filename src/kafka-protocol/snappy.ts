@@ -45,6 +45,11 @@ function framedBlocks(input: Uint8Array): Block[] {
   const blocks: Block[] = [];
   let at = FRAMING_HEADER_BYTES;
   while (at < input.length) {
+    // snappy-java reads concatenated streams. No length begins with this byte.
+    if (input[at] === FRAMING_MAGIC[0] && isFramed(input.subarray(at))) {
+      at += FRAMING_HEADER_BYTES;
+      continue;
+    }
     if (input.length - at < 4) throw malformed('a truncated block length');
     const length = view.getInt32(at);
     at += 4;

@@ -5,7 +5,7 @@
  *     frame: 28 B5 2F FD, descriptor, [window], [dictionary id], [content size], blocks, [checksum u32]
  *     block: u24 (bit 0 last, bits 1-2 type: 0 raw, 1 repeated byte, 2 compressed; bits 3-23 size), data; little-endian
  */
-import { ProtocolError } from './protocol-error.ts';
+import { ExpansionError, ProtocolError } from './protocol-error.ts';
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
@@ -14,6 +14,8 @@ const BLOCK_BYTES_MAX = 128 * 1024;
 const WINDOW_LOG_MIN = 10;
 
 interface Frame {
+  readonly start: number;
+  readonly end: number;
   /** Undefined if the window is the declared size. */
   readonly windowAt: number | undefined;
   readonly declared: number | undefined;
@@ -28,6 +30,16 @@ export function zstdOutputBytesMax(input: Uint8Array): number {
     bound += declared ?? blocks;
   });
   return bound;
+}
+
+/** Leaves out skippable frames. Throws {@link ExpansionError} if there are more than `framesMax` others. */
+export function zstdFrames(input: Uint8Array, framesMax: number): Uint8Array[] {
+  const frames: Uint8Array[] = [];
+  forEachFrame(input, ({ start, end }) => {
+    if (frames.length === framesMax) throw new ExpansionError(`More than ${framesMax} zstd frames`);
+    frames.push(input.subarray(start, end));
+  });
+  return frames;
 }
 
 /**
@@ -65,6 +77,7 @@ function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
   };
 
   while (at < input.length) {
+    const start = at;
     const magic = view.getUint32(take(4), true);
     if ((magic & 0xffff_fff0) >>> 0 === SKIPPABLE_MAGIC) {
       take(view.getUint32(take(4), true));
@@ -89,7 +102,7 @@ function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
     }
     if ((descriptor & 0x04) !== 0) take(4);
     if (declared !== undefined && declared > blocks) throw malformed(`${declared} bytes declared, ${blocks} possible`);
-    visit({ windowAt, declared, blocks });
+    visit({ start, end: at, windowAt, declared, blocks });
   }
 }
 
