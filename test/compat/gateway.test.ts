@@ -1,4 +1,5 @@
 /** kafkajs through its gateway on five brokers, where a gateway has no replica of some partitions. */
+import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
@@ -354,6 +355,34 @@ test('a gateway retries a batch after a retriable error, and finally forwards th
   await cluster.startBroker(follower);
   await cluster.untilReady(follower);
   await until(async () => (await cluster.total('partitions_under_replicated')) === 0);
+});
+
+test('a producer with a transactionTimeout of 0 continues after a failed send while its seed broker is down', async () => {
+  const [topic, small] = [await createTopic(1), await createTopic(1, { 'max.message.bytes': '1000' })];
+  const { controllerId } = await (await connectionOf('java', 1)).request(metadataApi, 6, { topics: [] });
+  const seed = cluster.ids.find((id) => id !== controllerId)!;
+  const seedAddress = `127.0.0.1:${cluster.kafkaPort(seed)}`;
+  // The first producer has its metadata when the broker stops. The second starts afterwards.
+  let stopped: Promise<void> | undefined;
+  const socketFactory: kafkajs.ISocketFactory = ({ host, port, onConnect }) =>
+    connect(port, host, () => {
+      if (port !== cluster.kafkaPort(seed)) stopped ??= cluster.stopBroker(seed);
+      void Promise.resolve(stopped).then(onConnect);
+    });
+  onTestFinished(async () => {
+    await cluster.startBroker(seed);
+    await cluster.untilReady(seed);
+    await until(async () => (await cluster.total('partitions_under_replicated')) === 0);
+  });
+  for (const [clientId, brokers] of Object.entries({ early: [seedAddress], late: cluster.bootstrap })) {
+    const kafka = new kafkajs.Kafka({ clientId, brokers, socketFactory, connectionTimeout: 30_000, logLevel: 0 });
+    const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+    const producer = await connected(kafka.producer({ idempotent: true, transactionTimeout: 0, createPartitioner }));
+    const topicMessages = [topic, small].map((name) => ({ topic: name, messages: [{ value: 'x'.repeat(2_000) }] }));
+    await expect(producer.sendBatch({ topicMessages })).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
+    await producer.send({ topic, messages: [{ value: 'next' }] });
+  }
+  expect(await recordsOf(topic)).toBe(4);
 });
 
 test('a graceful restart of each broker fails no send, and keyed idempotent sends are stored once', async () => {

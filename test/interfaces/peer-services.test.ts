@@ -75,7 +75,7 @@ const EMPTY = [{}, '{}'] as const;
 
 golden(
   CLIENT_STARTS,
-  [{ checksum: 7 }, '{"checksum":7}'],
+  [{ checksum: 7, started: 'kafkajs' }, '{"checksum":7,"started":"kafkajs"}'],
   [{ kafkajs: 5, lookalike: 9 }, '{"kafkajs":5,"lookalike":9}'],
 );
 golden(MEASURE_NETWORK, EMPTY, [

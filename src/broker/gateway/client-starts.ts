@@ -1,10 +1,12 @@
 /**
  * Tells kafkajs with `transactionTimeout: 0` from sarama. Their InitProducerId is the same and can open its connection,
- * so only the Metadata request before it differs. Any broker may have received that request.
+ * so only the Metadata request before it differs. Any broker may have received that request. Sarama need not send one,
+ * so a producer counts as kafkajs only if a broker knows of kafkajs's request.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { InitProducerIdRequest, InitProducerIdResponse } from '../../kafka-protocol/messages/init-producer-id.ts';
 import type { MetadataRequest } from '../../kafka-protocol/messages/metadata.ts';
+import type { BrokerId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { definePeerService, json } from '../calls/peer-service.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
@@ -13,10 +15,13 @@ import { firstProducerEpoch, type Sender, type Starter, starterOf } from '../net
 
 type Times = Partial<Record<Starter, number>>;
 
-/** The milliseconds since each kind of client last started with the client id that has this checksum. */
+/**
+ * The milliseconds since each kind of client last started with the client id that has this checksum. With `started`,
+ * the broker first notes that such a client has just started at the caller.
+ */
 export const CLIENT_STARTS = definePeerService({
   name: 'gateway.client-starts',
-  request: json<{ checksum: number }>(),
+  request: json<{ checksum: number; started?: Starter }>(),
   response: json<Times>(),
 });
 
@@ -24,30 +29,36 @@ const CLIENT_IDS_MAX = 10_000;
 const CALL_TIMEOUT_MS = 1_000;
 /** When an application repeats a failed `connect()`, kafkajs reuses metadata of up to this age. */
 const METADATA_AGE_MS_MAX = 300_000;
-/** Assumed for a broker that does not respond or has just started. Only a recent lookalike outweighs it. */
-const UNKNOWN_AGES: Times = { kafkajs: 600_000 };
+/** How many other brokers learn of a start of kafkajs, whose own broker may fail before the InitProducerId. */
+const WITNESSES = 2;
+const WITNESS_TIMEOUT_MS = 100;
 
-/** When clients last started at this broker, by client id. An address can differ between a client's connections. */
+/** When clients last started, by client id. An address can differ between a client's connections. */
 export class ClientStarts {
   readonly #services: HandlerServices;
-  readonly #createdMs: number;
   /** Oldest first. */
   readonly #startsMs = new Map<number, Times>();
 
   constructor(services: HandlerServices) {
     this.#services = services;
-    this.#createdMs = services.clock.monotonicMs();
-    CLIENT_STARTS.serve(services.raft, ({ checksum }) => this.#agesOf(checksum));
+    CLIENT_STARTS.serve(services.raft, ({ checksum, started }) => {
+      if (started !== undefined) this.#note(checksum, started);
+      return this.#agesOf(checksum);
+    });
   }
 
-  observe(request: MetadataRequest, sender: Sender): void {
+  /** For a start of kafkajs, it waits briefly until another broker knows of it. It never rejects. */
+  async observe(request: MetadataRequest, sender: Sender): Promise<void> {
     const starter = starterOf(request, sender);
     if (starter === undefined) return;
     const checksum = checksumOf(sender);
-    const startsMs = { ...this.#startsMs.get(checksum), [starter]: this.#services.clock.monotonicMs() };
-    this.#startsMs.delete(checksum);
-    if (this.#startsMs.size === CLIENT_IDS_MAX) this.#startsMs.delete(this.#startsMs.keys().next().value!);
-    this.#startsMs.set(checksum, startsMs);
+    this.#note(checksum, starter);
+    if (starter !== 'kafkajs') return;
+    const { cluster, raft } = this.#services;
+    const others = cluster.liveBrokers().filter((to) => to !== cluster.brokerId);
+    const tell = (to: BrokerId): Promise<Times> =>
+      CLIENT_STARTS.call(raft, to, { checksum, started: starter }, WITNESS_TIMEOUT_MS);
+    await Promise.any(others.slice(0, WITNESSES).map(tell)).catch(() => {});
   }
 
   /** Wraps InitProducerId. */
@@ -62,21 +73,28 @@ export class ClientStarts {
     return { ...ordinary, handle };
   }
 
+  #note(checksum: number, starter: Starter): void {
+    const startsMs = { ...this.#startsMs.get(checksum), [starter]: this.#services.clock.monotonicMs() };
+    this.#startsMs.delete(checksum);
+    if (this.#startsMs.size === CLIENT_IDS_MAX) this.#startsMs.delete(this.#startsMs.keys().next().value!);
+    this.#startsMs.set(checksum, startsMs);
+  }
+
   async #hasKafkajsStarted(checksum: number): Promise<boolean> {
     const { cluster, raft } = this.#services;
     const others = [...cluster.image.brokers.keys()].filter((broker) => broker !== cluster.brokerId);
     const calls = others.map((to) => CLIENT_STARTS.call(raft, to, { checksum }, CALL_TIMEOUT_MS));
-    const ages = [this.#agesOf(checksum), ...(await Promise.all(calls.map((call) => call.catch(() => UNKNOWN_AGES))))];
+    const ages = [this.#agesOf(checksum), ...(await Promise.all(calls.map((call) => call.catch((): Times => ({})))))];
     const latest = (starter: Starter): number =>
       Math.min(...ages.map((each) => each[starter] ?? Number.POSITIVE_INFINITY));
-    // In doubt both get kafkajs's rules, without which kafkajs cannot continue.
+    // If both have started lately, both get kafkajs's rules, without which kafkajs cannot continue.
     return latest('kafkajs') < Math.max(METADATA_AGE_MS_MAX, latest('lookalike'));
   }
 
   #agesOf(checksum: number): Times {
     const nowMs = this.#services.clock.monotonicMs();
     const ages = Object.entries(this.#startsMs.get(checksum) ?? {}).map(([starter, ms]) => [starter, nowMs - ms]);
-    return { ...(nowMs - this.#createdMs < METADATA_AGE_MS_MAX && UNKNOWN_AGES), ...Object.fromEntries(ages) };
+    return Object.fromEntries(ages);
   }
 }
 

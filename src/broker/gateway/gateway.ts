@@ -223,8 +223,11 @@ export class Gateway {
     };
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as MetadataRequest;
-      starts.observe(request, context);
-      return isKafkajs(ApiKey.Metadata, context) ? nameGateway(request, context) : ordinary.handle(request, context);
+      const observed = starts.observe(request, context);
+      if (!isKafkajs(ApiKey.Metadata, context)) return ordinary.handle(request, context);
+      return request.topics === null
+        ? observed.then(() => nameGateway(request, context))
+        : nameGateway(request, context);
     };
     return { ...ordinary, handle };
   }

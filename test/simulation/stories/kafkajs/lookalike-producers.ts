@@ -36,6 +36,10 @@ const CASES = [
   { name: 'such a kafkajs whose seed broker froze', before: ['kafkajs', 'freeze'], isKafkajs: true },
   { name: 'such a kafkajs whose seed broker restarted', before: ['kafkajs', 'restart'], isKafkajs: true },
   { name: 'sarama after that restart', before: ['sarama'], isKafkajs: false },
+  { name: 'sarama without Metadata.Full after a restart', before: ['restart'], isKafkajs: false },
+  { name: 'sarama without Metadata.Full while a broker is down', before: ['killAnother'], isKafkajs: false },
+  { name: 'such a kafkajs while a broker is down', before: ['killAnother', 'wait', 'kafkajs'], isKafkajs: true },
+  { name: 'such a kafkajs whose seed broker is down', before: ['kafkajs', 'kill'], isKafkajs: true },
 ] as const;
 
 export async function lookalikeProducers(seed: number): Promise<void> {
@@ -74,6 +78,8 @@ async function startProducer(cluster: StoryCluster, clientId: string, each: (typ
     else if (step === 'waitLong') await cluster.time.runFor(METADATA_AGE_MS_MAX);
     else if (step === 'freeze') seedBroker!.pause();
     else if (step === 'freezeAnother') another!.pause();
+    else if (step === 'kill') seedBroker!.crash(cluster.random, false);
+    else if (step === 'killAnother') another!.crash(cluster.random, false);
     else if (step === 'restart') await restart(cluster, seedBroker!);
     else {
       const { version, topics } = METADATA[step];
@@ -84,12 +90,17 @@ async function startProducer(cluster: StoryCluster, clientId: string, each: (typ
   const { initTimeoutMs, initVersion } = { initTimeoutMs: 0, initVersion: 1, ...each };
   const producer = await new WireClient(cluster, controller, { clientId }).newProducer(initTimeoutMs, initVersion);
   for (const node of cluster.nodes) if (node.state === 'paused') node.resume();
+  for (const node of cluster.nodes) if (node.state === 'down') await start(cluster, node);
   await cluster.time.runFor(LATER_MS);
   return producer;
 }
 
 async function restart(cluster: StoryCluster, node: SimulatedNode): Promise<void> {
   node.crash(cluster.random, false);
+  await start(cluster, node);
+}
+
+async function start(cluster: StoryCluster, node: SimulatedNode): Promise<void> {
   node.start();
   await cluster.until(() => node.isReady, STEP_MS, `Broker ${node.brokerId} does not start`);
   await cluster.time.runFor(LATER_MS);
@@ -98,12 +109,12 @@ async function restart(cluster: StoryCluster, node: SimulatedNode): Promise<void
 /** Only the Metadata request before its InitProducerId differs from kafkajs's. */
 async function checkKafkaPython(cluster: StoryCluster): Promise<void> {
   const client = (): WireClient => new WireClient(cluster, cluster.random.pick(cluster.nodes));
-  const start = async () => {
+  const init = async () => {
     const connection = await client().connect();
     await connection.request(metadataApi, 7, { topics: [], allowAutoTopicCreation: false });
     return connection.request(initProducerIdApi, 1, { transactionalId: null, transactionTimeoutMs: 60_000 });
   };
-  const { producerId, producerEpoch } = await cluster.settle(start(), STEP_MS, 'No producer id');
+  const { producerId, producerEpoch } = await cluster.settle(init(), STEP_MS, 'No producer id');
   const batch = { producerId, producerEpoch, baseSequence: 0 };
   expectCode('kafka-python', await client().produce(TOPIC, 'first', batch), NONE);
   const reused = await client().produce(TOPIC, 'other bytes', batch);
