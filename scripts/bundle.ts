@@ -23,7 +23,7 @@ const EXTERNALS = [
   // Native code.
   '@node-rs/crc32',
   '@toondepauw/node-zstd',
-  // flotilla/kafkajs extends the installed copy.
+  // flotilla/kafkajs extends the application's copy.
   'kafkajs',
   // Optional peers.
   '@azure/identity',
@@ -81,6 +81,12 @@ const options: BuildOptions = {
 };
 const COMMAND: BuildOptions = { banner: { js: `#!/usr/bin/env node\n${banner}` } };
 const ES_MODULE: BuildOptions = { format: 'esm', banner: {}, define: {} };
+/** The demo has its own kafkajs, because the application may have any version. */
+const WITH_KAFKAJS: BuildOptions = {
+  ...ES_MODULE,
+  external: EXTERNALS.filter((name) => name !== 'kafkajs'),
+  banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+};
 /** CommonJS serves both import and require. Applications may bundle it again. */
 const LIBRARY: BuildOptions = { banner: { js: PORTABLE_BANNER }, minifyWhitespace: false, sourcemap: 'external' };
 /** For bundles that mostly hold libraries, and for the second copy of the broker, which only tests run. */
@@ -116,7 +122,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'web-tokens.cjs': { source: 'src/broker/security/sasl/web-tokens.ts', kind: SHORT_NAMES },
   'local.cjs': { source: 'src/bin/local.ts' },
   'local-console.js': { source: 'src/local/console-main.ts', kind: ES_MODULE },
-  'local-demo.js': { source: 'src/local/demo/demo.ts', kind: ES_MODULE },
+  'local-demo.js': { source: 'src/local/demo/demo.ts', kind: WITH_KAFKAJS },
   'kafkajs.cjs': { source: 'src/kafkajs/kafkajs.ts', kind: LIBRARY, types: 'src/kafkajs/kafkajs.d.cts' },
   'kafkajs-register.cjs': { source: 'src/kafkajs/register.ts', kind: LIBRARY, types: 'src/kafkajs/register.d.cts' },
   'queue.cjs': { source: 'src/queue/queue.ts', kind: LIBRARY, types: 'src/queue/queue.d.cts' },

@@ -96,6 +96,12 @@ describe('the contents of the package', () => {
     expect(fetched.filter((path) => packages[path].hasInstallScript)).toEqual([]);
   });
 
+  it("accept the application's kafkajs in any version, which the demo does not load", () => {
+    // Yarn installs no peers, so it is a dependency too. The check `package` tries the managers.
+    expect([manifest.dependencies.kafkajs, manifest.peerDependencies.kafkajs]).toEqual(['*', '*']);
+    expect(read('dist/src/local-demo.js')).not.toMatch(/from ?"kafkajs"/);
+  });
+
   it('have commands for which a package manager can write a Windows shim', () => {
     for (const file of Object.values<string>(manifest.bin))
       expect(read(file).split('\n', 1)).toEqual(['#!/usr/bin/env node']);
@@ -364,9 +370,7 @@ describe('the packed package', () => {
     });
 
     it('leaves an untested version unrepaired, and warns once', async () => {
-      const copy = join(application, 'node_modules/untested');
-      cpSync(join(ROOT, 'node_modules/kafkajs'), copy, { recursive: true });
-      writeFileSync(join(copy, 'package.json'), JSON.stringify({ name: 'kafkajs', version: '2.3.0' }));
+      installCopy(join(application, 'node_modules/untested'), 'kafkajs', '2.3.0');
       const { stdout, stderr } = await node(
         '-r',
         REGISTER,
@@ -375,6 +379,42 @@ describe('the packed package', () => {
       );
       expect(stdout).toBe('10\n');
       expect(stderr.match(/kafkajs 2.3.0 gets Flotilla's socket factory/g)).toHaveLength(1);
+    });
+
+    function installCopy(folder: string, name: string, version = '2.2.4'): void {
+      cpSync(join(ROOT, 'node_modules/kafkajs'), folder, { recursive: true });
+      writeFileSync(join(folder, 'package.json'), JSON.stringify({ name, version }));
+    }
+
+    it('gives a fork the socket factory and one warning, whatever its version', async () => {
+      installCopy(join(application, 'node_modules/@acme/kafka'), '@acme/kafka');
+      const imports = `const { Kafka } = require('@acme/kafka');
+        require.cache[require.resolve('@acme/kafka/src/network/socketFactory')] && console.log('plain sockets');`;
+      const { stdout, stderr } = await node('-r', REGISTER, '-e', countRequests(imports));
+      expect(stdout).toBe('10\n');
+      expect(stderr.match(/@acme\/kafka 2.2.4 gets Flotilla's socket factory/g)).toHaveLength(1);
+    });
+
+    it('does not repair a fork that is installed as kafkajs, with the Kafka of flotilla/kafkajs either', async () => {
+      const cwd = join(project, 'forked');
+      installCopy(join(cwd, 'node_modules/kafkajs'), '@acme/kafka');
+      for (const file of ['package.json', 'dist/src/kafkajs.cjs'])
+        cpSync(join(installed, file), join(cwd, 'node_modules/flotilla', file));
+      const args = ['-e', countRequests("const { Kafka } = require('flotilla/kafkajs');"), cluster.bootstrap[0]!];
+      const { stdout, stderr } = await run(process.execPath, args, { cwd, timeout: 60_000 });
+      expect(stdout).toBe('10\n');
+      expect(stderr.match(/@acme\/kafka 2.2.4 gets Flotilla's socket factory/g)).toHaveLength(1);
+    });
+
+    it('leaves a package alone that only has files of the same names', async () => {
+      const folder = join(application, 'node_modules/unrelated');
+      const parts = ['cluster', 'network/socketFactory', 'producer', 'consumer'];
+      mkdirSync(join(folder, 'src/network'), { recursive: true });
+      writeFileSync(join(folder, 'package.json'), '{ "name": "unrelated", "main": "src/index.js" }');
+      for (const part of parts) writeFileSync(join(folder, `src/${part}.js`), `module.exports = '${part}';`);
+      writeFileSync(join(folder, 'src/index.js'), `module.exports = [${parts.map((part) => `require('./${part}')`)}];`);
+      const output = await node('-r', REGISTER, '-p', "require('unrelated').join()");
+      expect(output).toEqual({ stdout: `${parts}\n`, stderr: '' });
     });
 
     it('warns if kafkajs was loaded first', async () => {

@@ -1,5 +1,5 @@
-/** The copy of kafkajs that is installed with Flotilla. Every path is a literal, so that bundlers can follow it. */
-exports.version = require('kafkajs/package.json').version;
+/** The application's kafkajs, which is a peer dependency. Every path is a literal, so that bundlers can follow it. */
+exports.manifest = require('kafkajs/package.json');
 exports.Client = require('kafkajs/src/index.js');
 exports.loadEntryPoint = () => require('kafkajs');
 exports.loaders = {

@@ -1,13 +1,13 @@
 /** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
 import type { Consumer, KafkaConfig, Producer } from 'kafkajs';
-import { Client, loadEntryPoint, loaders, version } from './installed-copy.cjs';
+import { Client, loadEntryPoint, loaders, manifest } from './installed-copy.cjs';
 import type { Cluster, Parts } from './internals.ts';
 import { repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
 
 export { createSocketFactory };
 
-const repairs = repairsFor(version, (path) => loaders[path]());
+const repairs = repairsFor(manifest, (path) => loaders[path]());
 const { producer, consumer } = Client.prototype;
 let hidesTracing = '__wrapped' in producer;
 

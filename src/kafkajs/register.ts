@@ -3,12 +3,12 @@
  * kafkajs is CommonJS, so it gets its parts through `require`, even if the application imports it. Tracing libraries
  * wrap its `Kafka` class, and so see the repaired clients.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { KafkaConfig } from 'kafkajs';
 import { entryOf } from '../std/entry-of.ts';
-import { type Repairs, repairsFor } from './repairs.ts';
+import { type Manifest, type Repairs, repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
 
 /** The module of kafkajs that defines `Kafka`, and how it names the functions that make its parts. */
@@ -20,12 +20,17 @@ const PARTS = new Map<string, keyof Repairs | 'socketFactory' | 'cluster'>([
   ['./consumer', 'consumer'],
 ]);
 
-/** Undefined for any other file. The folder's name says nothing, because a package can be installed under an alias. */
-function versionOfClient(file: string | null | undefined): string | undefined {
+/** The name of a private member of `Kafka`. */
+const CLIENT_MARK = 'private:Kafka:createCluster';
+
+/** Undefined for any other file. It goes by the code, because an alias has another folder, and a fork another name. */
+function manifestOfClient(file: string | null | undefined): Manifest | undefined {
   if (!file?.endsWith(CLIENT_FILE)) return undefined;
   try {
-    const { name, version } = JSON.parse(readFileSync(join(file, '../../package.json'), 'utf8'));
-    return name === 'kafkajs' ? String(version) : undefined;
+    // A bundle that contains kafkajs has the mark too, but not the files.
+    const isClient =
+      existsSync(join(file, '../network/socketFactory.js')) && readFileSync(file, 'utf8').includes(CLIENT_MARK);
+    return isClient ? JSON.parse(readFileSync(join(file, '../../package.json'), 'utf8')) : undefined;
   } catch {
     return undefined;
   }
@@ -46,17 +51,17 @@ const copies = new Map<Module | undefined, Repairs>();
 const ordinary = Module.prototype.require;
 Module.prototype.require = function (this: Module | undefined, id: string): unknown {
   const part = PARTS.get(id);
-  const version = part && versionOfClient(this?.filename);
-  if (part === undefined || version === undefined) return ordinary.call(this, id);
+  const manifest = part && manifestOfClient(this?.filename);
+  if (part === undefined || manifest === undefined) return ordinary.call(this, id);
   if (part === 'socketFactory') return createSocketFactory;
   if (part === 'cluster') return keepingRetry(ordinary.call(this, id));
-  const repairs = entryOf(copies, this, () => repairsFor(version, (path) => ordinary.call(this, `./${path}`)));
+  const repairs = entryOf(copies, this, () => repairsFor(manifest, (path) => ordinary.call(this, `./${path}`)));
   const create = ordinary.call(this, id);
   return (parts: never): unknown => repairs[part](create(parts), parts);
 } as typeof ordinary;
 
 const { cache } = createRequire(process.execPath);
-const loaded = Object.keys(cache).filter((file) => cache[file]?.loaded && versionOfClient(file) !== undefined);
+const loaded = Object.keys(cache).filter((file) => cache[file]?.loaded && manifestOfClient(file) !== undefined);
 // `flotilla/kafkajs` loads this file without the package's entry point, which can then still get a repaired one.
 for (const file of loaded) delete cache[file];
 if (loaded.some((file) => cache[join(file, '../../index.js')]?.loaded)) {

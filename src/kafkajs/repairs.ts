@@ -16,16 +16,23 @@ export interface Repairs {
   readonly consumer: Repair<Consumer, ConsumerConfig>;
 }
 
-export function repairsFor(version: string, load: Load): Repairs {
+/** A copy's package.json. */
+export interface Manifest {
+  readonly name: string;
+  readonly version: string;
+}
+
+export function repairsFor({ name, version }: Manifest, load: Load): Repairs {
   let hasWarned = false;
 
   function isWanted(): boolean {
     // It is read for each client, because applications load their .env files after the preload.
     if (!['', '0', 'false'].includes(process.env.FLOTILLA_NO_KAFKAJS_REPAIRS ?? '')) return false;
-    if (TESTED_VERSIONS.includes(version)) return true;
+    // A fork numbers its versions itself, so they say nothing about its code.
+    if (name === 'kafkajs' && TESTED_VERSIONS.includes(version)) return true;
     if (!hasWarned) {
       process.emitWarning(
-        `kafkajs ${version} gets Flotilla's socket factory, but not its repairs. Install kafkajs ${TESTED_VERSIONS.at(-1)}, or set FLOTILLA_NO_KAFKAJS_REPAIRS=1 to silence this warning.`,
+        `${name} ${version} gets Flotilla's socket factory, but not its repairs. Install kafkajs ${TESTED_VERSIONS.at(-1)}, or set FLOTILLA_NO_KAFKAJS_REPAIRS=1 to silence this warning.`,
       );
     }
     hasWarned = true;

@@ -33,6 +33,23 @@ interface Manager {
 const IN_PROCESS = `import { startBroker } from 'flotilla/testing';
   await using cluster = await startBroker({ topics: { orders: 1 } });
   console.log('leader ' + await cluster.leader('orders'));`;
+/** Prints whether the codec that it registers is used, and whether an error has the class that it knows. */
+const OWN_KAFKAJS = `import { Kafka } from 'flotilla/kafkajs';
+  import { startBroker } from 'flotilla/testing';
+  import { gzipSync } from 'node:zlib';
+  import kafkajs from 'kafkajs';
+  process.on('warning', ({ message }) => console.log(message));
+  kafkajs.CompressionCodecs[1] = () => ({ compress: ({ buffer }) => (console.log('own codec'), gzipSync(buffer)) });
+  await using cluster = await startBroker({ topics: { orders: 1 } });
+  const producer = new Kafka({ brokers: cluster.brokers, logLevel: 0 }).producer();
+  await producer.connect();
+  await producer.send({ topic: 'orders', compression: 1, messages: [{ value: 'first' }] });
+  await producer.send({}).catch((error) => console.log('own error: ' + (error instanceof kafkajs.KafkaJSError)));
+  await producer.disconnect();`;
+const WITHOUT_KAFKAJS = `import { Kafka } from 'flotilla/kafkajs';
+  process.on('warning', ({ message }) => console.log(message));
+  new Kafka({ brokers: [], logLevel: 0 }).producer();
+  console.log('created');`;
 const NPX = ['exec', '--no', '--'];
 const MANAGERS: Readonly<Record<string, Manager>> = {
   'npm 11': { program: 'npm11/bin/npm-cli.js', runner: NPX },
@@ -119,6 +136,19 @@ describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = ur
     await flotilla('topics', 'create', 'orders');
     await flotilla('produce', 'orders');
     expect(await flotilla('consume', 'orders', '--from', 'earliest', '--limit', '1')).toBe('first\n');
+  });
+
+  test.each(['before', 'after'])("builds on the application's kafkajs, which is added %s Flotilla", async (order) => {
+    const project = createProject({ 'broker.mjs': WITHOUT_KAFKAJS });
+    const manager = (...args: readonly string[]) => run(project, join(TOOLS, program), ...args);
+    if (order === 'before') await manager('add', 'kafkajs@2.2.3');
+    await manager('add', tarball);
+    if (order === 'after') {
+      expect(await manager('run', 'broker')).toMatch(/^created$(?!.*kafkajs)/ms);
+      await manager('add', 'kafkajs@2.2.3');
+    }
+    writeFileSync(join(project, 'broker.mjs'), OWN_KAFKAJS);
+    expect(await manager('run', 'broker')).toMatch(/kafkajs 2.2.3 gets .*own codec.*own error: true/s);
   });
 });
 

@@ -11,7 +11,7 @@ it('says what to install only if a package is missing', async () => {
 });
 
 it('names the versions that the tests use', () => {
-  const { peerDependencies, devDependencies } = require('../../../package.json');
-  const tested = Object.keys(peerDependencies).map((name) => `${name}@${devDependencies[name]}`);
+  const { peerDependenciesMeta, devDependencies } = require('../../../package.json');
+  const tested = Object.keys(peerDependenciesMeta).map((name) => `${name}@${devDependencies[name]}`);
   expect(Object.values(OPTIONAL_PACKAGES).join(' ').split(' ').sort()).toEqual(tested);
 });
