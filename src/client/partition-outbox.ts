@@ -16,7 +16,7 @@ const EPOCH_MAX = 2 ** 15 - 2;
 /** The partition has lost track of the producer's sequence. */
 const FORGOTTEN: readonly number[] = [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID];
 /** A part of the batch may be accepted. */
-const BAD_BATCH: readonly number[] = [...TOO_LARGE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP];
+export const BAD_BATCH: readonly number[] = [...TOO_LARGE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP];
 /** Brokers give these only for a request that has stored nothing. That is not true of NOT_LEADER_OR_FOLLOWER. */
 export const NOT_STORED: readonly number[] = [
   ...FORGOTTEN,
@@ -27,6 +27,7 @@ export const NOT_STORED: readonly number[] = [
   ErrorCode.SASL_AUTHENTICATION_FAILED,
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
 ];
 
 export interface OutboxBatch {
@@ -84,8 +85,17 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
     return this.#first === undefined;
   }
 
+  get first(): Entry | undefined {
+    return this.#first?.entry;
+  }
+
   *entries(countMax = Number.POSITIVE_INFINITY): Generator<Entry> {
     for (let place = this.#first, count = 0; place && count < countMax; place = place.next, count++) yield place.entry;
+  }
+
+  /** The entries that are certainly not stored, and belong to no batch. */
+  unpacked(): Entry[] {
+    return [...this.entries()].slice(Math.max(this.#splitInDoubt, this.#batch?.entryCount ?? 0));
   }
 
   add(entry: Entry): void {
@@ -122,6 +132,15 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
     return Array.from({ length: entryCount }, () => this.#shift());
   }
 
+  /** An owner without sequences may call `stored` at once. This undoes that, and `batch` is the one that has failed. */
+  putBack(entries: readonly Entry[], batch?: Batch): void {
+    this.#batch = batch;
+    for (const entry of entries.toReversed()) {
+      this.#first = { entry, next: this.#first };
+      this.#last ??= this.#first;
+    }
+  }
+
   /**
    * The partition has rejected the batch and ended its epoch, so no copy is or will be stored. `takes` gets each entry of
    * the batch, and returns true for those that are not to be sent again.
@@ -132,10 +151,7 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
     this.#splitInDoubt = 0;
     this.#startEpoch();
     const rest = entries.filter((entry, at) => !takes(entry, at));
-    for (const entry of rest.toReversed()) {
-      this.#first = { entry, next: this.#first };
-      this.#last ??= this.#first;
-    }
+    this.putBack(rest);
     this.#remainder = rest.length;
   }
 

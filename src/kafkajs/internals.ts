@@ -1,4 +1,5 @@
 /** The private parts of kafkajs that the repairs rely on. kafkajs publishes no types for them. */
+import type { Socket } from 'node:net';
 import type * as kafkajs from 'kafkajs';
 
 /** The modules of one copy of kafkajs, by their paths in its `src` folder. An application may have several copies. */
@@ -41,8 +42,18 @@ export interface Codec {
   compress(encoder: Encoder): Promise<Buffer>;
 }
 
+export interface RequestQueue {
+  readonly pending: readonly unknown[];
+  readonly requestTimeout: number;
+  maxInFlightRequests: number | null;
+  scheduleCheckPendingRequests(): void;
+  fulfillRequest(response: object): void;
+  createSocketRequest(request: object): { readonly requestTimeout: number; timeoutRequest(): void };
+}
+
 export interface Connection {
-  readonly requestQueue: { readonly pending: readonly unknown[]; scheduleCheckPendingRequests(): void };
+  readonly socket?: Socket;
+  readonly requestQueue: RequestQueue;
   rejectRequests(error: Error): void;
 }
 
@@ -51,7 +62,7 @@ export interface ConnectionPool {
   readonly port: number;
   readonly pool: readonly Connection[];
   isConnected(): boolean;
-  send(exchange: { readonly request: object; readonly response: object }): Promise<unknown>;
+  send(exchange: { request: object; response: object; requestTimeout: number | undefined }): Promise<unknown>;
 }
 
 export interface Broker {
@@ -61,9 +72,7 @@ export interface Broker {
   connect(): Promise<void>;
   disconnect(): Promise<void>;
   findGroupCoordinator(request: object): Promise<{ coordinator: { nodeId: number; host: string; port: number } }>;
-  addPartitionsToTxn(request: object): Promise<unknown>;
   addOffsetsToTxn(request: object): Promise<unknown>;
-  txnOffsetCommit(request: object): Promise<unknown>;
   endTxn(request: object): Promise<unknown>;
 }
 

@@ -1,5 +1,5 @@
 /** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
-import type { Consumer, KafkaConfig, Producer } from 'kafkajs';
+import type { Admin, Consumer, KafkaConfig, Producer } from 'kafkajs';
 import { Client, loadEntryPoint, loaders, manifest } from './installed-copy.cjs';
 import type { Cluster, Parts } from './internals.ts';
 import { repairsFor } from './repairs.ts';
@@ -8,7 +8,7 @@ import { createSocketFactory } from './sockets/socket-factory.ts';
 export { createSocketFactory };
 
 const repairs = repairsFor(manifest, (path) => loaders[path]());
-const { producer, consumer } = Client.prototype;
+const { producer, consumer, admin } = Client.prototype;
 let hidesTracing = '__wrapped' in producer;
 
 export class Kafka extends Client {
@@ -30,6 +30,10 @@ export class Kafka extends Client {
       return #retry in this
         ? repairs.consumer(plain, this.#partsOf({ ...config, retry: config.retry ?? { retries: 5 } }))
         : plain;
+    };
+    Client.prototype.admin = function (config = {}): Admin {
+      const plain = admin.call(this, config);
+      return #retry in this ? repairs.admin(plain, this.#partsOf(config)) : plain;
     };
   }
 

@@ -18,6 +18,7 @@ const PARTS = new Map<string, keyof Repairs | 'socketFactory' | 'cluster'>([
   ['./network/socketFactory', 'socketFactory'],
   ['./producer', 'producer'],
   ['./consumer', 'consumer'],
+  ['./admin', 'admin'],
 ]);
 
 /** The name of a private member of `Kafka`. */

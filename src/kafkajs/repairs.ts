@@ -1,5 +1,6 @@
 /** Decides whether a copy of kafkajs is repaired. The preload and the `Kafka` class both start here. */
-import type { Consumer, ConsumerConfig, Producer, ProducerConfig } from 'kafkajs';
+import type { Admin, AdminConfig, Consumer, ConsumerConfig, Producer, ProducerConfig } from 'kafkajs';
+import { hideCommittedStarts } from './consumer/forgotten-start.ts';
 import { repairConsumer } from './consumer/repair-consumer.ts';
 import { repairIdleTimer } from './idle-timer.ts';
 import type { Load, Parts } from './internals.ts';
@@ -14,6 +15,7 @@ type Repair<Client, Config> = (client: Client, parts: Parts<Config>) => Client;
 export interface Repairs {
   readonly producer: Repair<Producer, ProducerConfig>;
   readonly consumer: Repair<Consumer, ConsumerConfig>;
+  readonly admin: Repair<Admin, AdminConfig>;
 }
 
 /** A copy's package.json. */
@@ -53,5 +55,5 @@ export function repairsFor({ name, version }: Manifest, load: Load): Repairs {
     };
   }
 
-  return { producer: once(repairProducer), consumer: once(repairConsumer) };
+  return { producer: once(repairProducer), consumer: once(repairConsumer), admin: once(hideCommittedStarts) };
 }

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import kafkajs from 'kafkajs';
 import { Kafka } from '../../src/kafkajs/kafkajs.ts';
 import type * as Testing from '../../src/testing/testing.d.cts';
-import { clusterForTest, connected } from './testing-package.ts';
+import { clusterForTest, connected, kafkaOf } from './testing-package.ts';
 
 export const SLOW = { timeout: 30_000 };
 
@@ -56,6 +56,7 @@ export async function watchedConsumer(cluster: Testing.Cluster, options: Options
   await consumer.subscribe({ topic: 't', fromBeginning });
   let admin: kafkajs.Admin | undefined;
   return {
+    kafka,
     consumer,
     seen,
     run: (run: kafkajs.ConsumerRunConfig = {}): Promise<void> =>
@@ -71,7 +72,7 @@ export async function watchedConsumer(cluster: Testing.Cluster, options: Options
     /** Holds back the next request of this API. */
     intercept: (apiKey: number): Promise<HeldRequest> => new Promise((resolve) => interceptors.set(apiKey, resolve)),
     async committed(): Promise<number[]> {
-      admin ??= await connected(kafka.admin());
+      admin ??= await connected(kafkaOf(cluster, client).admin());
       const [topic] = await admin.fetchOffsets({ groupId: 'g', topics: ['t'] });
       return topic!.partitions.sort((a, b) => a.partition - b.partition).map(({ offset }) => Number(offset));
     },

@@ -2,9 +2,10 @@
  * The bug: a broker that fails during the handshake stops a consumer for good. A connection that breaks during the login
  * is reported like a wrong password, and one whose ApiVersions request has timed out counts as ready.
  */
+
+import { wrap } from '../wrap.ts';
 import { isOneOf, isTimeout, isUnreachable } from './errors.ts';
 import type { ConsumerConnection } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 const HANDSHAKE = ['ApiVersions', 'SaslHandshake', 'SaslAuthenticate'];
 

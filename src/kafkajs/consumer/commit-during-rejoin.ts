@@ -3,9 +3,9 @@
  * And one that is retried after a rejoin is accepted, although the consumer has lost the partition.
  */
 import type { Load } from '../internals.ts';
+import { wrap } from '../wrap.ts';
 import { needsRejoin } from './errors.ts';
 import type { ConsumerGroup, OffsetManager, Offsets, Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 const ILLEGAL_GENERATION = 22;
 

@@ -1,7 +1,8 @@
 /** The bug: the retry of a commit overwrites the commits that were made after it. Here it repeats the newest offset. */
+
+import { wrap } from '../wrap.ts';
 import type { Offsets, PartitionOffset, Runner } from './internals.ts';
 import type { Coordinator } from './moved-coordinator.ts';
-import { wrap } from './wrap.ts';
 
 export function repairCommitOrder(runner: Runner, coordinator: Coordinator): void {
   const newest = new Map<string, PartitionOffset>();

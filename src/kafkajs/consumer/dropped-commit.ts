@@ -2,8 +2,9 @@
  * The bug: once a stop has begun, `commitOffsets()` resolves without committing. The stop waits for running handlers, so
  * each graceful shutdown repeats their records.
  */
+
+import { wrap } from '../wrap.ts';
 import type { Offsets, Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 export function repairDroppedCommit(runner: Runner): void {
   const group = runner.consumerGroup;

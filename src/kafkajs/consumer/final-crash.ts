@@ -3,9 +3,9 @@
  * rebalance that rejects a handler's `commitOffsets()`, whose error is wrapped so that the runner does not recognize it.
  */
 import type { KafkajsError } from '../internals.ts';
+import { wrap } from '../wrap.ts';
 import { isOneOf, needsRejoin, rootCauseOf } from './errors.ts';
 import type { Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 const PASSING = ['KafkaJSGroupCoordinatorNotFound', 'KafkaJSLockTimeout', 'BROKER_NOT_AVAILABLE', 'UNKNOWN'];
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { clusterWithTopic, SLOW, watchedConsumer } from '../../../test/support/repaired-consumer.ts';
-import { clusterForTest } from '../../../test/support/testing-package.ts';
+import { clusterForTest, connected } from '../../../test/support/testing-package.ts';
 import { until } from '../../../test/support/until.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 
@@ -32,6 +32,19 @@ it.each([
   const offsets = await committed();
   fetch.send();
   expect(offsets).toEqual([offset]);
+});
+
+it('the admin client still shows that a group is new, until it has handled a record', async () => {
+  const cluster = await clusterWithTopic();
+  await cluster.produce('t', [{ value: 'old' }]);
+  const { kafka, run, seen } = await watchedConsumer(cluster, { fromBeginning: false });
+  const admin = await connected(kafka.admin());
+  const fetched = async () => (await admin.fetchOffsets({ groupId: 'g', topics: ['t'] }))[0]!.partitions;
+  await run();
+  await until(() => seen.fetches > 0);
+  expect(await fetched()).toEqual([{ partition: 0, offset: '-1', metadata: null }]);
+  await cluster.produce('t', [{ value: 'new' }]);
+  await expect.poll(fetched, SLOW).toEqual([{ partition: 0, offset: '2', metadata: null }]);
 });
 
 it('several fetchers agree on one start, and a seek overrides it', async () => {

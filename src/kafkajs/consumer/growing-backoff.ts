@@ -1,7 +1,7 @@
 /** The bug: only a rebalance resets the retries. Errors that are days apart double the backoff, and the sixth is a crash. */
 import type { Batch } from 'kafkajs';
+import { wrap } from '../wrap.ts';
 import type { Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 const keyOf = ({ topic, partition }: Batch): string => `${topic}/${partition}`;
 

@@ -3,8 +3,8 @@
  * replacing its fetchers, because a broker has come or gone, blocks the process in an endless loop.
  */
 import type { Consumer } from 'kafkajs';
+import { wrap } from '../wrap.ts';
 import type { Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 interface Run {
   /** Repeats the call with which the application has ended the run. */

@@ -1,6 +1,5 @@
 /** The private parts of kafkajs's consumer that the repairs rely on. */
-import type { Socket } from 'node:net';
-import type { Batch, EachBatchHandler } from 'kafkajs';
+import type { Batch, EachBatchHandler, TopicPartitionOffset } from 'kafkajs';
 import type { Broker, Cluster, Connection, KafkajsError } from '../internals.ts';
 
 export interface PartitionOffset {
@@ -14,15 +13,16 @@ export interface Offsets {
 
 export type GroupApi = 'joinGroup' | 'syncGroup' | 'heartbeat' | 'leaveGroup' | 'offsetFetch' | 'offsetCommit';
 
-export interface GroupBroker extends Record<GroupApi, (request: object) => Promise<unknown>> {
+export interface GroupBroker extends Broker, Record<GroupApi, (request: object) => Promise<unknown>> {
   isConnected(): boolean;
 }
 
 export type ConsumerCluster = Cluster & {
   readonly brokerPool: {
     readonly brokers: Readonly<Record<string, Broker>>;
+    readonly metadata: { readonly clusterId?: string | null } | null;
     metadataExpireAt: number | null;
-    findBroker(broker: { nodeId: string }): Promise<Broker & GroupBroker>;
+    findBroker(broker: { nodeId: string }): Promise<GroupBroker>;
   };
   getNodeIds(): string[];
   refreshMetadata(): Promise<void>;
@@ -38,6 +38,7 @@ export interface OffsetManager {
   readonly generationId: number;
   readonly memberAssignment: Readonly<Record<string, readonly number[]>>;
   readonly resolvedOffsets: Readonly<Record<string, Readonly<Record<number, unknown>>>>;
+  resolveOffset(handled: TopicPartitionOffset): void;
 }
 
 export interface ConsumerGroup {
@@ -50,6 +51,7 @@ export interface ConsumerGroup {
   /** The time of the last heartbeat. */
   lastRequest: number;
   joinAndSync(): Promise<void>;
+  heartbeat(options: object): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
   /** Each fetch starts with this. It applies the seeks of its partitions, and finds every missing position. */
   seekOffsets(partitions: object): Promise<void>;
@@ -78,7 +80,6 @@ export interface Runner {
 }
 
 export interface ConsumerConnection extends Connection {
-  readonly socket?: Socket;
   isConnected(): boolean;
   connect(): Promise<unknown>;
   disconnect(): Promise<unknown>;

@@ -2,8 +2,9 @@
  * The bug: a consumer that crashes in an outage cannot leave its group, and restarts as a new member. The group then
  * waits for the old member's session to expire.
  */
+
+import { wrap } from '../wrap.ts';
 import type { ConsumerGroup, Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 /** Returns the repair for each of the consumer's runners. */
 export function repairLostMemberId(): (runner: Runner) => void {

@@ -1,6 +1,7 @@
 /** The bug: a consumer that forgets its last broker is left without a seed. A TypeError can then stop it for good. */
+
+import { wrap } from '../wrap.ts';
 import type { ConsumerCluster } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 export function repairLostSeed(cluster: ConsumerCluster): void {
   wrap(cluster, 'removeBroker', (remove, address) => {

@@ -4,10 +4,10 @@
  */
 import { entryOf } from '../../std/entry-of.ts';
 import type { Load, RetrySettings } from '../internals.ts';
+import { wrap } from '../wrap.ts';
 import { isOneOf, isTimeout, isUnreachable, withoutClientRetries } from './errors.ts';
 import type { ConsumerCluster, GroupApi, GroupBroker, Runner } from './internals.ts';
 import { QuickRetries } from './quick-retries.ts';
-import { wrap } from './wrap.ts';
 
 const APIS: readonly GroupApi[] = ['joinGroup', 'syncGroup', 'heartbeat', 'leaveGroup', 'offsetFetch', 'offsetCommit'];
 const MOVING = ['NOT_COORDINATOR_FOR_GROUP', 'GROUP_COORDINATOR_NOT_AVAILABLE', 'GROUP_LOAD_IN_PROGRESS'];

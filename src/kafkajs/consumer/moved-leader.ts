@@ -4,11 +4,11 @@
  */
 import { entryOf } from '../../std/entry-of.ts';
 import type { KafkajsError, RetrySettings } from '../internals.ts';
+import { wrap } from '../wrap.ts';
 import { isOneOf, isTimeout, isUnreachable, withoutClientRetries } from './errors.ts';
 import type { Runner } from './internals.ts';
 import type { Coordinator } from './moved-coordinator.ts';
 import { QuickRetries } from './quick-retries.ts';
-import { wrap } from './wrap.ts';
 
 const MOVED = ['NOT_LEADER_FOR_PARTITION', 'LEADER_NOT_AVAILABLE', 'FENCED_LEADER_EPOCH', 'UNKNOWN_LEADER_EPOCH'];
 

@@ -1,5 +1,6 @@
 import type { Consumer, ConsumerConfig } from 'kafkajs';
 import type { Load, Parts, RetrySettings } from '../internals.ts';
+import { wrap } from '../wrap.ts';
 import { repairBrokenHandshake } from './broken-handshake.ts';
 import { repairCommitDuringRejoin } from './commit-during-rejoin.ts';
 import { repairCommitOrder } from './commit-order.ts';
@@ -14,10 +15,11 @@ import { repairLostMemberId } from './lost-member-id.ts';
 import { repairLostSeed } from './lost-seed.ts';
 import { repairMovedCoordinator } from './moved-coordinator.ts';
 import { repairMovedLeader } from './moved-leader.ts';
+import { noteDeliveries } from './noted-deliveries.ts';
 import { forEachRunner } from './runner-hook.ts';
 import { repairSerialCommits } from './serial-commits.ts';
 import { repairStaleSocket } from './stale-socket.ts';
-import { wrap } from './wrap.ts';
+import { repairUnstableOffsets } from './unstable-offsets.ts';
 
 export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>, load: Load): void {
   const cluster = parts.cluster as ConsumerCluster;
@@ -33,9 +35,11 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
   });
   const repairStopOf = repairIgnoredStop(consumer);
   const repairMemberIdOf = repairLostMemberId();
+  const noteDeliveriesOf = noteDeliveries(consumer, cluster, parts.groupId, load);
   forEachRunner(cluster, load, (runner) => {
     const coordinator = repairMovedCoordinator(runner, retry, load);
     repairMovedLeader(runner, coordinator, retry);
+    repairUnstableOffsets(coordinator, load);
     repairCommitOrder(runner, coordinator);
     repairCommitDuringRejoin(runner, load);
     repairDroppedCommit(runner);
@@ -44,6 +48,7 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     repairSerialCommits(runner);
     repairFinalCrash(runner);
     repairLongWait(runner, parts);
+    noteDeliveriesOf(runner);
     repairMemberIdOf(runner);
     repairStopOf(runner);
   });

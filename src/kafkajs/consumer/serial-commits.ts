@@ -3,8 +3,8 @@
  * takes a hundred round trips. Here batches that are handled in quick succession share a commit.
  */
 import type { Batch } from 'kafkajs';
+import { wrap } from '../wrap.ts';
 import type { Offsets, Runner } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 /** A commit is sent at most this long after its first batch began. A slower batch is committed as soon as it ends. */
 const WINDOW_MS = 20;

@@ -2,8 +2,9 @@
  * The bug: a connection mixes up its sockets. It keeps a partial response across a reconnect, and then misreads all
  * later ones. It also listens to its former socket, and opens two if two requests find it closed.
  */
+
+import { wrap } from '../wrap.ts';
 import type { ConsumerConnection } from './internals.ts';
-import { wrap } from './wrap.ts';
 
 const SIZE_BYTES = 4;
 

@@ -6,15 +6,10 @@
  * never used again.
  */
 import type { Endpoint, Metadata } from '../../client/kafka-client.ts';
-import type { AnyApi, Api, DecodedResponseOf, EncodableRequestOf } from '../../kafka-protocol/api.ts';
-import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
-import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { entryOf } from '../../std/entry-of.ts';
-import type { Broker, Cluster, Encoder, Errors, KafkajsError, Load, Modules } from '../internals.ts';
+import type { Broker, Cluster, Errors, KafkajsError, Load } from '../internals.ts';
 import { nameOf } from '../sockets/open-socket.ts';
-
-/** Flotilla gives a gateway to older versions of Metadata and Produce, and the socket factory reads no newer Metadata. */
-const VERSION_MAX = 8;
+import { repairSlowLink } from './slow-link.ts';
 
 interface Link {
   broker?: Broker;
@@ -23,9 +18,12 @@ interface Link {
 }
 
 export class BrokerLinks {
+  /** The application's options, which only kafkajs's connections know. */
+  readonly limits = { requestTimeoutMs: 0, inFlightMax: Number.POSITIVE_INFINITY };
+  /** Undefined before the first lookup. */
+  clusterId: string | null | undefined;
   readonly #cluster: Cluster;
   readonly #errors: Errors;
-  readonly #Encoder: Modules['protocol/encoder'];
   /** Without sequence numbers, only the same connection keeps a retry after the request that has timed out. */
   readonly #hasSequences: boolean;
   readonly #links = new Map<string, Link>();
@@ -39,14 +37,18 @@ export class BrokerLinks {
     this.#hasSequences = hasSequences;
     this.#cluster = cluster;
     this.#errors = load('errors');
-    this.#Encoder = load('protocol/encoder');
   }
 
   get brokerCount(): number {
     return this.#addresses.size;
   }
 
-  learn(brokers: Metadata['brokers']): void {
+  get brokerNames(): string[] {
+    return Array.from(this.#addresses.values(), nameOf);
+  }
+
+  learn({ brokers, clusterId }: Metadata): void {
+    this.clusterId = clusterId;
     if (brokers.length > this.brokerCount / 2) this.#addresses.clear();
     for (const broker of brokers) this.#addresses.set(broker.nodeId, broker);
   }
@@ -55,6 +57,7 @@ export class BrokerLinks {
   adopt(broker: Broker): void {
     if (broker === this.#seed) return;
     this.#seed = broker;
+    this.#prepare(broker);
     const link = { broker, connected: Promise.resolve(broker), hasConnected: true };
     entryOf(this.#links, nameOf(broker.connectionPool), () => link);
   }
@@ -83,43 +86,17 @@ export class BrokerLinks {
       return await work(await link.connected);
     } catch (error) {
       const { name: kind } = error as KafkajsError;
-      const isHarmless =
-        kind === 'KafkaJSProtocolError' || (!this.#hasSequences && kind === 'KafkaJSRequestTimeoutError');
-      if (!isHarmless || !link.hasConnected) this.#close(name, link);
+      const isTimeout = kind === 'KafkaJSRequestTimeoutError';
+      const isHarmless = kind === 'KafkaJSProtocolError' || (isTimeout && !this.#hasSequences);
+      if (!isHarmless || !link.hasConnected) this.#close(name, link, isTimeout);
       throw error;
     }
   }
 
-  /** Error codes stay in the response. */
-  send<A extends AnyApi>(broker: Broker, api: A, body: EncodableRequestOf<A>): Promise<DecodedResponseOf<A>> {
-    const { key, name, versions, request, response } = api as unknown as Api;
-    const version = Math.min(VERSION_MAX, versions.max, broker.versions[key]?.maxVersion ?? 0);
-    // kafkajs's headers end before the tagged fields.
-    const hasTags = request.isFlexible(version);
-    const encode = (): Encoder => {
-      const writer = new ByteWriter();
-      if (hasTags) writer.uvarint(0);
-      request.write(writer, body as never, version);
-      return this.encoderOf(Buffer.concat(writer.finish()));
-    };
-    const decode = (payload: Buffer): object => {
-      const reader = new ByteReader(payload);
-      if (hasTags) reader.skipTaggedFields();
-      const decoded = response.read(reader, version);
-      return { ...decoded, clientSideThrottleTime: decoded.throttleTimeMs };
-    };
-    return broker.connectionPool.send({
-      request: { apiKey: key, apiName: name, apiVersion: version, encode },
-      response: { decode, parse: (decoded: object) => decoded },
-    }) as Promise<DecodedResponseOf<A>>;
-  }
-
-  encoderOf(bytes: Buffer): Encoder {
-    return Object.assign(new this.#Encoder(1), { buf: bytes, offset: bytes.length });
-  }
-
   closeAll(): void {
     this.#closeCount++;
+    this.#addresses.clear();
+    this.clusterId = undefined;
     for (const [name, link] of this.#links) this.#close(name, link);
   }
 
@@ -128,15 +105,30 @@ export class BrokerLinks {
     const name = nameOf({ host, port });
     const connectionPool = await connectionPoolBuilder.build({ host, port });
     link.broker = brokerPool.createBroker({ connectionPool, logger: rootLogger });
+    this.#prepare(link.broker);
     await link.broker.connect();
     if (this.#links.get(name) !== link) throw this.#closedError(name);
     link.hasConnected = true;
     return link.broker;
   }
 
-  #close(name: string, link: Link): void {
+  #prepare({ connectionPool }: Broker): void {
+    for (const { requestQueue: queue } of connectionPool.pool) {
+      repairSlowLink(queue);
+      this.limits.requestTimeoutMs = queue.requestTimeout;
+      this.limits.inFlightMax = queue.maxInFlightRequests ?? Number.POSITIVE_INFINITY;
+      // Each partition keeps this limit itself, except for calls with `acks: 0`.
+      queue.maxInFlightRequests = null;
+    }
+  }
+
+  /** The rest of a request that has timed out would compete with its retry for a slow link. */
+  #close(name: string, link: Link, dropsUnsent = false): void {
     if (this.#links.get(name) === link) this.#links.delete(name);
-    for (const connection of link.broker?.connectionPool.pool ?? []) connection.rejectRequests(this.#closedError(name));
+    for (const connection of link.broker?.connectionPool.pool ?? []) {
+      connection.rejectRequests(this.#closedError(name));
+      if (dropsUnsent) connection.socket?.destroy();
+    }
     void link.broker?.disconnect();
   }
 

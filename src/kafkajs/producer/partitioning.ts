@@ -6,17 +6,24 @@ import { AsyncResource } from 'node:async_hooks';
 import type { Message, TopicMessages } from 'kafkajs';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { entryOf } from '../../std/entry-of.ts';
-import { type ProducerKit, protocolError } from './producer-kit.ts';
+import { protocolError } from '../exchange.ts';
+import type { ProducerKit } from './producer-kit.ts';
 import { nowMs } from './real-time.ts';
 import { isRetriable, type RetryBudget } from './retry-budget.ts';
-import { type FixedRecord, fixedRecord, type Part, type SendCall } from './send-call.ts';
+import { type FixedRecord, fixedRecord, isAbandoned, type Part, type SendCall } from './send-call.ts';
 import type { Lookup, Topic, TopicLeaders } from './topic-leaders.ts';
 
 /** A much longer name could not be encoded, and would fail the lookup of other topics. */
 const TOPIC_LENGTH_MAX = 1000;
 
-/** The records of a call that have no partition yet. The partitioner gets the message. */
-type Drafts = Map<Topic, { message: Message; readonly record: FixedRecord }[]>;
+/** A record without a partition. The partitioner gets the message. */
+interface Draft {
+  message: Message;
+  readonly record: FixedRecord;
+}
+
+type Drafts = Map<Topic, Draft[]>;
+type Groups = Map<number, FixedRecord[]>;
 
 interface WaitingCall {
   readonly call: SendCall;
@@ -63,7 +70,7 @@ export class Partitioning {
       // A short `metadataMaxAge` is no reason to pause between lookups.
       if (!this.#latest.has(topic) && topic.learnedMs >= topic.askedMs) topic.pauseMs = 0;
       this.#latest.set(topic, waiting);
-      for (const draft of ofTopic) draft.message = snapshotOf(draft.message, draft.record);
+      for (const draft of ofTopic) draft.message = draft.record.message;
     }
   }
 
@@ -84,6 +91,36 @@ export class Partitioning {
     this.#latest = blocked;
   }
 
+  /** Partitions these parts again, because their partition does not exist. */
+  repeat(topic: Topic, parts: readonly Part[]): void {
+    for (const part of parts) this.#move(topic, part, () => true);
+  }
+
+  /** Records that can be stored anywhere leave a partition without a leader, if the partitioner agrees. */
+  avoid(topic: Topic, partition: number, parts: readonly Part[]): void {
+    if (topic.leaders.size === 0) return;
+    for (const part of parts)
+      if (part.records.every(isKeyless)) this.#move(topic, part, (groups) => !groups.has(partition));
+  }
+
+  cancel(error: Error): void {
+    for (const { call } of this.#waiting) call.fail(error);
+    this.lookedUp(new Map());
+  }
+
+  #move(topic: Topic, part: Part, isBetter: (groups: Groups) => boolean): void {
+    if (isAbandoned(part)) return;
+    try {
+      const drafts = part.records.map((record) => ({ message: record.message, record }));
+      const groups = this.#groupsOf(topic, drafts);
+      if (!isBetter(groups)) return;
+      this.#deliverAll(topic, part.call, groups);
+      part.call.withdraw(part);
+    } catch (error) {
+      part.call.fail(error as Error);
+    }
+  }
+
   #spendRetries(waiting: WaitingCall, lookup: Lookup): void {
     for (const topic of waiting.drafts.keys()) {
       const failure = lookup.get(topic);
@@ -99,7 +136,7 @@ export class Partitioning {
   }
 
   #isFresh({ partitions, learnedMs }: Topic, startMs: number): boolean {
-    return partitions.length > 0 && learnedMs >= startMs - Math.max(0, this.#kit.metadataMaxAge);
+    return partitions.length > 0 && learnedMs > startMs - Math.max(0, this.#kit.metadataMaxAge);
   }
 
   #draftsOf(topicMessages: readonly TopicMessages[]): Drafts {
@@ -107,9 +144,12 @@ export class Partitioning {
     const wallMs = Date.now();
     for (const { topic, messages } of topicMessages) {
       if (typeof topic !== 'string' || topic.length > TOPIC_LENGTH_MAX)
-        throw this.#finalError(protocolError(this.#kit, ErrorCode.INVALID_TOPIC_EXCEPTION));
+        throw this.#finalError(protocolError(this.#kit.load, ErrorCode.INVALID_TOPIC_EXCEPTION));
       const ofTopic = entryOf(drafts, this.#leaders.topic(topic), () => []);
-      for (const message of messages) ofTopic.push({ message, record: fixedRecord(message, wallMs) });
+      for (const message of messages) {
+        const record = fixedRecord(message, wallMs);
+        ofTopic.push({ message: hasUsualKey(message) ? message : record.message, record });
+      }
     }
     return drafts;
   }
@@ -117,17 +157,24 @@ export class Partitioning {
   #place(call: SendCall, drafts: Drafts, topics: readonly Topic[]): void {
     try {
       for (const topic of topics) {
-        const groups = new Map<number, FixedRecord[]>();
-        for (const { message, record } of drafts.get(topic)!)
-          entryOf(groups, this.#partitionOf(topic, message), () => []).push(record);
+        this.#deliverAll(topic, call, this.#groupsOf(topic, drafts.get(topic)!));
         drafts.delete(topic);
-        for (const [partition, records] of [...groups].sort(([a], [b]) => a - b))
-          this.#deliver(topic, partition, call.newPart(records));
       }
       if (drafts.size === 0) call.seal();
     } catch (error) {
       call.fail(error as Error);
     }
+  }
+
+  #groupsOf(topic: Topic, drafts: readonly Draft[]): Groups {
+    const groups: Groups = new Map();
+    for (const { message, record } of drafts) entryOf(groups, this.#partitionOf(topic, message), () => []).push(record);
+    return groups;
+  }
+
+  #deliverAll(topic: Topic, call: SendCall, groups: Groups): void {
+    for (const [partition, records] of [...groups].sort(([a], [b]) => a - b))
+      this.#deliver(topic, partition, call.newPart(records));
   }
 
   #partitionOf({ name, partitions }: Topic, message: Message): number {
@@ -144,15 +191,14 @@ export function missingPartition(
   partition: number,
 ): Error {
   const message = `Topic ${name} has no partition ${partition}. Its partitions are numbered from 0 to ${partitions.length - 1}`;
-  return Object.assign(protocolError(kit, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), { message, retriable: false });
+  return Object.assign(protocolError(kit.load, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), { message, retriable: false });
 }
 
-/** The application may reuse its objects before the partitioner sees them. */
-function snapshotOf(message: Message, { key, value }: FixedRecord): Message {
-  const copy = { ...message };
-  if (message.key !== undefined) copy.key = Buffer.isBuffer(message.key) ? key : message.key;
-  if (message.partition !== undefined) copy.partition = message.partition;
-  if (message.headers) copy.headers = { ...message.headers };
-  copy.value = Buffer.isBuffer(message.value) ? value : message.value;
-  return copy;
+/** kafkajs's partitioners would hash any other array of bytes as the text of its numbers. */
+function hasUsualKey({ key }: Message): boolean {
+  return !ArrayBuffer.isView(key) || Buffer.isBuffer(key);
+}
+
+function isKeyless({ key, message }: FixedRecord): boolean {
+  return key === null && (message.partition ?? null) === null;
 }

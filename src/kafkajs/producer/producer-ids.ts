@@ -5,9 +5,10 @@
 import { IDENTITY_REQUEST, type Identity } from '../../client/produce-requests.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../kafka-protocol/messages/init-producer-id.ts';
+import { exchange, protocolError } from '../exchange.ts';
 import type { Broker } from '../internals.ts';
 import type { PartitionSends } from './partition-sends.ts';
-import { type ProducerKit, protocolError } from './producer-kit.ts';
+import type { ProducerKit } from './producer-kit.ts';
 import { withRetries } from './retry-budget.ts';
 import type { Admission } from './shared-requests.ts';
 
@@ -56,7 +57,7 @@ export async function initProducerId(
   broker: Broker,
   body: typeof IDENTITY_REQUEST.body,
 ): Promise<Identity> {
-  const { errorCode, producerId, producerEpoch } = await kit.links.send(broker, initProducerIdApi, body);
-  if (errorCode !== ErrorCode.NONE) throw protocolError(kit, errorCode);
+  const { errorCode, producerId, producerEpoch } = await exchange(kit.load, broker, initProducerIdApi, body);
+  if (errorCode !== ErrorCode.NONE) throw protocolError(kit.load, errorCode);
   return { producerId, producerEpoch };
 }

@@ -1,6 +1,5 @@
 import type { Logger, PartitionerArgs } from 'kafkajs';
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { Errors, KafkajsError, Load } from '../internals.ts';
+import type { Errors, Load } from '../internals.ts';
 import type { BrokerLinks } from './broker-links.ts';
 import type { RetryBudget } from './retry-budget.ts';
 
@@ -15,10 +14,4 @@ export interface ProducerKit {
   readonly newBudget: () => RetryBudget;
   /** Runs work that serves many calls outside the async context of any of them. */
   readonly detach: (work: () => void) => void;
-}
-
-/** The error that kafkajs would throw for this code. It predates PRODUCER_FENCED. */
-export function protocolError({ load }: ProducerKit, code: number): KafkajsError {
-  const known = code === ErrorCode.PRODUCER_FENCED ? ErrorCode.INVALID_PRODUCER_EPOCH : code;
-  return load('protocol/error').createErrorFromCode(known);
 }

@@ -188,7 +188,7 @@ describe('a repaired producer', () => {
     expect(await valuesIn(cluster, 'changing')).toEqual(numbers(2));
   });
 
-  test('sends calls with different options separately and in order, before it disconnects', async () => {
+  test('sends calls with different options together and in order, before it disconnects', async () => {
     await cluster.createTopic('options', 1);
     const producer = await open({ idempotent: false });
     const calls = [{}, {}, { acks: 1 }, { timeout: 9000 }, { timeout: 9000, compression: 1 }].map((options, at) =>
@@ -197,7 +197,7 @@ describe('a repaired producer', () => {
     const disconnected = producer.disconnect();
     await expect(put(producer, 'options', 'late')).rejects.toThrow('The producer is disconnecting');
     await disconnected;
-    expect(producer.count()).toBe(4);
+    expect(producer.count()).toBe(1);
     await Promise.all(calls);
     await producer.connect();
     const unacknowledged = producer.send({ topic: 'options', messages: [{ value: '5' }], acks: 0 });

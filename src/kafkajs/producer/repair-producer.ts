@@ -5,7 +5,6 @@ import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import type { Load, Parts } from '../internals.ts';
 import { durationOf, retrySettings } from '../retry-settings.ts';
 import { BrokerLinks } from './broker-links.ts';
-import { OpenCalls } from './open-calls.ts';
 import { ProducerIds } from './producer-ids.ts';
 import type { ProducerKit } from './producer-kit.ts';
 import { nowMs } from './real-time.ts';
@@ -25,7 +24,6 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
   const kit = kitFor(producer, parts, policy, load);
   const ids = new ProducerIds(kit, idempotent);
   const requests = new SharedRequests(kit, ids);
-  const plainSends = new OpenCalls();
   const createMessageProducer = load('producer/messageProducer');
   let status: 'connected' | 'disconnecting' | 'disconnected' = 'disconnected';
   /** Calls of `connect()` and `disconnect()` during a disconnect take their turns after it. */
@@ -43,10 +41,7 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
   }
 
   async function sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
-    // Without responses, no producer notices that a leader has moved. Plain kafkajs's gateway forwards such sends.
-    const hasAcks = batch.acks === undefined || Math.abs(batch.acks) === 1;
-    const isPlain = status === 'connected' && (isAncient || !hasAcks);
-    return isPlain ? plainSends.add(plain.sendBatch(batch)) : send(requests, batch);
+    return isAncient && status === 'connected' ? plain.sendBatch(batch) : send(requests, batch);
   }
   Object.assign(producer, withSend(sendBatch));
 
@@ -64,6 +59,7 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
   }
   producer.on(producer.events.CONNECT, () => {
     status = 'connected';
+    transactions?.open();
     const seed = cluster.brokerPool.seedBroker;
     if (!seed?.versions) return;
     isAncient = (seed.versions[produceApi.key]?.maxVersion ?? 0) < produceApi.versions.min;
@@ -76,8 +72,9 @@ export function repairProducer(producer: Producer, parts: Parts<ProducerConfig>,
   async function disconnect(): Promise<void> {
     status = 'disconnecting';
     policy.endMs = nowMs() + DISCONNECT_MS;
-    await Promise.all([requests.idle(), plainSends.settle(), transactions?.settle()]);
+    await Promise.all([requests.idle(), transactions?.close()]);
     policy.endMs = Number.POSITIVE_INFINITY;
+    requests.forgetMetadata();
     kit.links.closeAll();
     await plain.disconnect();
   }

@@ -15,6 +15,8 @@ export interface FixedRecord {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
+  /** For the partitioner. The application may have reused its own object by then. */
+  readonly message: Message;
 }
 
 /** The records of one call for one partition. As in kafkajs, they are stored together or not at all. */
@@ -23,6 +25,14 @@ export interface Part {
   /** The place of its offsets in the call's result. */
   readonly index: number;
   readonly records: readonly FixedRecord[];
+  /** Its call no longer waits for it. */
+  isFinished: boolean;
+  /** It is not to be sent again, although its call has not failed. */
+  isWithdrawn: boolean;
+}
+
+export function isAbandoned({ call, isWithdrawn }: Part): boolean {
+  return isWithdrawn || call.hasFailed;
 }
 
 export class SendCall {
@@ -34,7 +44,7 @@ export class SendCall {
   hasFailed = false;
   readonly #offsets: RecordMetadata[] = [];
   #partCount = 0;
-  /** The parts that are not stored yet, and one more until all parts exist. */
+  /** The parts that are not finished, and one more until all parts exist. */
   #open = 1;
   #resolve!: (offsets: RecordMetadata[]) => void;
   #reject!: (error: Error) => void;
@@ -46,6 +56,7 @@ export class SendCall {
     this.compression = compression;
     this.codec = compression ? load('protocol/message/compression').lookupCodec(compression) : null;
     const invalid = (text: string): Error => new errors.KafkaJSNonRetriableError(`Invalid ${text}`);
+    if (![-1, 0, 1].includes(this.acks)) throw invalid(`acks ${acks}. Use -1, 0 or 1`);
     if (Math.abs(this.timeoutMs) > TIMEOUT_MS_MAX) throw invalid(`timeout ${timeout}. Use at most ${TIMEOUT_MS_MAX}`);
     if (compression && !this.codec) throw invalid(`compression ${compression}. Use one of CompressionTypes`);
     this.result = new Promise((resolve, reject) => {
@@ -54,13 +65,9 @@ export class SendCall {
     });
   }
 
-  canShareRequestWith({ acks, timeoutMs }: SendCall): boolean {
-    return acks === this.acks && timeoutMs === this.timeoutMs;
-  }
-
   newPart(records: readonly FixedRecord[]): Part {
     this.#open++;
-    return { call: this, index: this.#partCount++, records };
+    return { call: this, index: this.#partCount++, records, isFinished: false, isWithdrawn: false };
   }
 
   /** Call once, after the last `newPart`. */
@@ -68,9 +75,16 @@ export class SendCall {
     this.#countDown();
   }
 
-  stored({ index }: Part, offsets: RecordMetadata): void {
-    this.#offsets[index] = offsets;
+  finish(part: Part, offsets?: RecordMetadata): void {
+    if (part.isFinished) return;
+    part.isFinished = true;
+    if (offsets !== undefined && this.acks !== 0) this.#offsets[part.index] = offsets;
     this.#countDown();
+  }
+
+  withdraw(part: Part): void {
+    part.isWithdrawn = true;
+    this.finish(part);
   }
 
   fail(error: Error): void {
@@ -81,7 +95,7 @@ export class SendCall {
   }
 
   #countDown(): void {
-    if (--this.#open === 0) this.#resolve(this.#offsets);
+    if (--this.#open === 0) this.#resolve(this.#offsets.filter(Boolean));
   }
 }
 
@@ -93,17 +107,30 @@ export function withSend(sendBatch: Producer['sendBatch']): Pick<Producer, 'send
   };
 }
 
-export function fixedRecord({ key, value, headers, timestamp }: Message, wallMs: number): FixedRecord {
+export function fixedRecord(message: Message, wallMs: number): FixedRecord {
+  const { headers, timestamp } = message;
   const time = Number(timestamp || wallMs);
   // The difference between two timestamps of a batch must be exact too.
   if (!Number.isInteger(time) || Math.abs(time) > 2 ** 51)
     throw new RangeError(`Invalid timestamp ${timestamp}. Use whole milliseconds since 1970`);
+  const [key, value] = [copyOf(message.key, 'key'), copyOf(message.value, 'value')];
   return {
     timestamp: time,
-    key: copyOf(key, 'key'),
-    value: copyOf(value, 'value'),
+    key,
+    value,
     headers: headers ? headersOf(headers) : NO_HEADERS,
+    message: snapshotOf(message, key, value),
   };
+}
+
+/** The fields may be getters of a class, which a spread leaves out. */
+function snapshotOf(message: Message, key: Buffer | null, value: Buffer | null): Message {
+  const copy = { ...message };
+  if (message.key !== undefined) copy.key = typeof message.key === 'string' ? message.key : key;
+  if (message.partition !== undefined) copy.partition = message.partition;
+  if (message.headers) copy.headers = { ...message.headers };
+  copy.value = typeof message.value === 'string' ? message.value : value;
+  return copy;
 }
 
 function headersOf(headers: NonNullable<Message['headers']>): RecordHeader[] {

@@ -5,24 +5,22 @@
  * Here the calls that arrive during a request share the next one, and each partition is retried by itself.
  */
 import type { ProducerBatch, RecordMetadata } from 'kafkajs';
-import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import { groupBy } from '../../std/group-by.ts';
-import type { Broker } from '../internals.ts';
-import { type Attempt, PartitionSends, type ProducerKind, SHARED_BYTES_MAX } from './partition-sends.ts';
+import { Lane } from './lane.ts';
+import { PartitionSends, type ProducerKind } from './partition-sends.ts';
 import { Partitioning } from './partitioning.ts';
+import { ProduceRequest } from './produce-request.ts';
 import type { ProducerKit } from './producer-kit.ts';
 import { clearTimeout, nowMs, setImmediate, setTimeout } from './real-time.ts';
 import { type Part, SendCall } from './send-call.ts';
 import { type Leader, type Lookup, type Topic, TopicLeaders } from './topic-leaders.ts';
 
-const TICK_MS = 20;
+const TICK_MS = 10;
 /** A partition may have another leader if a response takes longer. */
 const LATE_MS = 500;
 /** The partitioner avoids a partition without a leader, so no send would notice its return. */
 const OFFLINE_RECHECK_MS = 3000;
-/** The rest of a backlog waits here, where it cannot time out. */
-const BURST_BYTES = 4 * SHARED_BYTES_MAX;
 
 /** Gives partitions their producer id, and adds them to the transaction. */
 export interface Admission {
@@ -42,8 +40,8 @@ export class SharedRequests {
   /** The partitions with waiting records. */
   readonly #active = new Set<PartitionSends>();
   readonly #inAdmission = new Set<PartitionSends>();
-  /** The start times of the requests in flight, by the name of their broker. */
-  readonly #inFlight = new Map<string, number[]>();
+  /** By the name of their broker. */
+  readonly #lanes = new Map<string, Lane>();
   #onIdle: (() => void)[] = [];
   #isAwake = false;
   #timer: NodeJS.Timeout | undefined;
@@ -71,6 +69,17 @@ export class SharedRequests {
     return new Promise((resolve) => this.#onIdle.push(resolve));
   }
 
+  /** Fails all calls. Requests that are under way may still be stored. */
+  cancel(error: Error): void {
+    this.#partitioning.cancel(error);
+    for (const sends of this.#active) sends.cancel(error);
+    this.#wake();
+  }
+
+  forgetMetadata(): void {
+    this.#leaders.forgetAll();
+  }
+
   #add(topic: Topic, partition: number, part: Part): void {
     const ofTopic = entryOf(this.#partitions, topic, () => new Map<number, PartitionSends>());
     const sends = entryOf(
@@ -83,7 +92,8 @@ export class SharedRequests {
   }
 
   #lookedUp(lookup: Lookup): void {
-    for (const sends of this.#active) if (lookup.has(sends.topic)) sends.lookedUp(lookup.get(sends.topic));
+    for (const sends of [...this.#active])
+      if (lookup.has(sends.topic)) sends.lookedUp(lookup.get(sends.topic), this.#partitioning);
     this.#partitioning.lookedUp(lookup);
     this.#wake();
   }
@@ -99,54 +109,70 @@ export class SharedRequests {
     this.#isAwake = false;
     const atMs = nowMs();
     const doubtful = new Set(this.#partitioning.awaitedTopics);
-    const ready: PartitionSends[] = [];
+    const ready: { sends: PartitionSends; leader: Leader }[] = [];
     const newcomers: PartitionSends[] = [];
     for (const sends of this.#active) {
       if (this.#inAdmission.has(sends)) continue;
       const { outbox, leader, topic } = sends;
       outbox.review(atMs);
-      if (outbox.isEmpty) {
+      if (sends.isIdle) {
         this.#active.delete(sends);
         continue;
       }
       if (this.#mayHaveMoved(topic, leader, atMs)) doubtful.add(topic);
       if (leader === undefined || !this.#canSend(sends, leader, atMs)) continue;
-      if (this.#admission.isAdmitted(sends)) ready.push(sends);
+      if (this.#admission.isAdmitted(sends)) ready.push({ sends, leader });
       else newcomers.push(sends);
     }
-    for (const request of requestsOf(this.#begin(ready))) void this.#request(request);
+    for (const ofBroker of groupBy(ready, ({ leader }) => leader.name).values())
+      this.#sendTo(
+        ofBroker[0]!.leader,
+        ofBroker.map(({ sends }) => sends),
+      );
     if (newcomers.length > 0) void this.#admit(newcomers);
     this.#leaders.refresh([...doubtful]);
     this.#rest();
   }
 
-  /** A partition that gets its turn goes to the back. */
-  #begin(ready: readonly PartitionSends[]): Attempt[] {
-    const bytesByBroker = new Map<string, number>();
-    return ready.flatMap((sends) => {
-      const leader = sends.leader!;
-      const bytes = bytesByBroker.get(leader.name) ?? 0;
-      if (bytes >= BURST_BYTES) return [];
-      const attempt = sends.begin(leader);
-      bytesByBroker.set(leader.name, bytes + attempt.batch.sizeBytes);
-      this.#active.delete(sends);
-      this.#active.add(sends);
-      return attempt;
-    });
+  /** Each round takes one batch of each partition. A partition that gets its turn goes to the back. */
+  #sendTo(leader: Leader, ready: readonly PartitionSends[]): void {
+    const lane = this.#laneTo(leader);
+    for (let round = ready; round.length > 0 && lane.roomBytes > 0; ) {
+      const requests: ProduceRequest[] = [];
+      for (const sends of round) {
+        const attempt = lane.roomBytes > 0 ? sends.begin(leader, lane) : undefined;
+        if (attempt === undefined) continue;
+        const open = requests.findLast((request) => request.canTake(attempt));
+        if (open === undefined) requests.push(new ProduceRequest(this.#kit, lane, attempt));
+        else open.add(attempt);
+        this.#active.delete(sends);
+        this.#active.add(sends);
+      }
+      for (const request of requests) void request.send(this.#admission.transactionalId).then(() => this.#wake());
+      round = round.filter((sends) => sends.canFollow(leader));
+    }
+  }
+
+  #laneTo({ name }: Leader): Lane {
+    return entryOf(this.#lanes, name, () => new Lane(this.#kit.links.limits.requestTimeoutMs));
   }
 
   #mayHaveMoved({ learnedMs, hasOffline }: Topic, leader: Leader | undefined, atMs: number): boolean {
     if (leader === undefined || (hasOffline && atMs - learnedMs > OFFLINE_RECHECK_MS)) return true;
-    return atMs - (this.#inFlight.get(leader.name)?.[0] ?? atMs) > LATE_MS;
+    return atMs - (this.#laneTo(leader).oldestMs ?? atMs) > LATE_MS;
   }
 
   /**
-   * A busy broker gets nothing more, because fewer and larger requests are faster. A former leader is awaited until it
-   * is late.
+   * Fewer and larger requests are faster, so a busy broker gets nothing more. Without sequences that holds only for a
+   * tick, because kafkajs would not wait at all. A former leader is awaited until it is late.
    */
-  #canSend({ attempt }: PartitionSends, leader: Leader, atMs: number): boolean {
-    if (attempt && (attempt.leader.name === leader.name || atMs - attempt.startMs < LATE_MS)) return false;
-    return !this.#inFlight.get(leader.name)?.length;
+  #canSend(sends: PartitionSends, leader: Leader, atMs: number): boolean {
+    const attempt = sends.oldestAttempt;
+    if (attempt?.leader.name === leader.name ? !sends.canFollow(leader) : attempt && atMs - attempt.startMs < LATE_MS)
+      return false;
+    const { oldestMs, newestMs } = this.#laneTo(leader);
+    if (oldestMs === undefined) return true;
+    return this.#admission.kind === 'plain' && (sends.isHurried || atMs - newestMs >= TICK_MS);
   }
 
   #rest(): void {
@@ -165,67 +191,4 @@ export class SharedRequests {
     for (const sends of partitions) this.#inAdmission.delete(sends);
     this.#wake();
   }
-
-  async #request(attempts: readonly Attempt[]): Promise<void> {
-    const { leader, startMs } = attempts[0]!;
-    const starts = entryOf(this.#inFlight, leader.name, () => []);
-    starts.push(startMs);
-    const encoded = new Map<Attempt, Uint8Array>();
-    const encode = (attempt: Attempt): Promise<unknown> =>
-      attempt.batch.bytes.then(
-        (bytes) => encoded.set(attempt, bytes),
-        (error: Error) => attempt.sends.failed(attempt, error),
-      );
-    await Promise.all(attempts.map(encode));
-    try {
-      await this.#kit.links.use(leader, (broker) => this.#produce(broker, encoded));
-    } catch (error) {
-      for (const attempt of attempts) attempt.sends.failed(attempt, error as Error);
-    }
-    starts.splice(starts.indexOf(startMs), 1);
-    this.#wake();
-  }
-
-  async #produce(broker: Broker, encoded: ReadonlyMap<Attempt, Uint8Array>): Promise<void> {
-    // Some may have gone to another leader while this one was connecting.
-    const attempts = [...encoded.keys()].filter((attempt) => attempt === attempt.sends.attempt);
-    if (attempts.length === 0) return;
-    const { acks, timeoutMs } = attempts[0]!.batch.call;
-    const topicData = Array.from(
-      groupBy(attempts, ({ sends }) => sends.topic.name),
-      ([name, ofTopic]) => ({
-        name,
-        partitionData: ofTopic.map((attempt) => ({ index: attempt.sends.partition, records: encoded.get(attempt)! })),
-      }),
-    );
-    for (const attempt of attempts) attempt.sends.sent(attempt);
-    const body = { transactionalId: this.#admission.transactionalId, acks, timeoutMs, topicData };
-    const response = await this.#kit.links.send(broker, produceApi, body);
-    const byTopic = new Map(response.responses.map((each) => [each.name, each.partitionResponses]));
-    for (const attempt of attempts) {
-      const { topic, partition } = attempt.sends;
-      const result = byTopic.get(topic.name)?.find(({ index }) => index === partition);
-      if (result === undefined)
-        throw new this.#kit.errors.KafkaJSError(`The response lacks ${topic.name}-${partition}`);
-      attempt.sends.responded(attempt, result);
-    }
-  }
-}
-
-function requestsOf(attempts: readonly Attempt[]): Attempt[][] {
-  const requests: { readonly attempts: Attempt[]; sizeBytes: number }[] = [];
-  for (const attempt of attempts) {
-    const { leader, batch } = attempt;
-    const open = requests.findLast(
-      ({ attempts: [first] }) =>
-        first!.leader.name === leader.name && first!.batch.call.canShareRequestWith(batch.call),
-    );
-    if (open === undefined || open.sizeBytes + batch.sizeBytes > SHARED_BYTES_MAX) {
-      requests.push({ attempts: [attempt], sizeBytes: batch.sizeBytes });
-    } else {
-      open.attempts.push(attempt);
-      open.sizeBytes += batch.sizeBytes;
-    }
-  }
-  return requests.map((request) => request.attempts);
 }

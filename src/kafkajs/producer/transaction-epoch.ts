@@ -4,21 +4,31 @@
  *
  * Here requests follow their coordinator, and an epoch serves further transactions only while every outcome is known.
  */
-import type { Offsets } from 'kafkajs';
 import type { Endpoint } from '../../client/kafka-client.ts';
 import type { Identity } from '../../client/produce-requests.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { addPartitionsToTxnApi } from '../../kafka-protocol/messages/add-partitions-to-txn.ts';
 import { initProducerIdApi } from '../../kafka-protocol/messages/init-producer-id.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { exchange, protocolError, versionFor } from '../exchange.ts';
 import type { Broker, KafkajsError } from '../internals.ts';
 import type { PartitionSends } from './partition-sends.ts';
 import { initProducerId } from './producer-ids.ts';
 import type { ProducerKit } from './producer-kit.ts';
 import { withRetries } from './retry-budget.ts';
 import { type Admission, SharedRequests } from './shared-requests.ts';
+import { commitOffsets, type SourcedOffset } from './transaction-offsets.ts';
 
 const COORDINATOR_TYPE = { group: 0, transaction: 1 } as const;
 /** From this version, InitProducerId names the previous epoch, so that a fenced producer cannot fence its successor. */
 const RENEWAL_VERSION = 3;
+/** Any other result of AddPartitionsToTxn is about the whole transaction. */
+const ABOUT_A_PARTITION: readonly number[] = [
+  ErrorCode.NONE,
+  ErrorCode.OPERATION_NOT_ATTEMPTED,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+];
 
 export interface TransactionSettings {
   readonly transactionalId: string;
@@ -34,8 +44,10 @@ export class TransactionEpoch implements Admission {
   /** The partitions of the open transaction. */
   readonly #added = new Set<PartitionSends>();
   #identity!: Identity;
-  #hasOffsets = false;
+  /** The coordinator has an open transaction, or may have one. */
+  #isOpen = false;
   #isInDoubt = false;
+  #cancellation: Error | undefined;
 
   /** Returns `previous` if that can serve another transaction. A new epoch aborts whatever it has left open. */
   static async after(
@@ -44,9 +56,11 @@ export class TransactionEpoch implements Admission {
     settings: TransactionSettings,
   ): Promise<TransactionEpoch> {
     if (previous !== undefined && !previous.#isInDoubt) return previous;
+    // Kafka can fence a producer that renews its epoch during a transaction.
+    await previous?.abort();
     const epoch = new TransactionEpoch(kit, settings.transactionalId);
     epoch.#identity = await epoch.#ask((broker) => {
-      if (previous && broker.versions[initProducerIdApi.key]!.maxVersion < RENEWAL_VERSION)
+      if (previous && versionFor(broker, initProducerIdApi) < RENEWAL_VERSION)
         throw new kit.errors.KafkaJSNonRetriableError(
           'A request of the previous transaction has failed. Create a new producer',
         );
@@ -72,54 +86,115 @@ export class TransactionEpoch implements Admission {
   }
 
   async admit(partitions: readonly PartitionSends[]): Promise<void> {
-    const byTopic = groupBy(partitions, ({ topic }) => topic.name);
-    const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
-      topic,
-      partitions: ofTopic.map(({ partition }) => partition),
-    }));
     try {
       if (this.hasLostSequence)
         throw new this.#kit.errors.KafkaJSNonRetriableError(
           'The transaction cannot continue after a failed send. Abort it, and start another',
         );
-      await this.#ask((broker) => broker.addPartitionsToTxn({ ...this.#sender, topics }));
+      const codes = await this.#extend((broker) => this.#addPartitions(broker, partitions));
+      for (const [at, sends] of partitions.entries()) this.#admitted(sends, codes[at]!);
     } catch (error) {
-      // One denied topic fails the whole request.
-      if (byTopic.size > 1 && (error as Error).name === 'KafkaJSProtocolError')
-        await Promise.all(Array.from(byTopic.values(), (ofTopic) => this.admit(ofTopic)));
-      else for (const { outbox } of partitions) outbox.failAll(error as Error);
-      return;
-    }
-    for (const sends of partitions) {
-      sends.outbox.identity = this.#identity;
-      this.#added.add(sends);
+      for (const { outbox } of partitions) outbox.failAll(error as Error);
     }
   }
 
-  async sendOffsets(groupId: string, topics: Offsets['topics']): Promise<void> {
-    await this.#ask((broker) => broker.addOffsetsToTxn({ ...this.#sender, groupId }));
-    this.#hasOffsets = true;
-    await this.#ask((broker) => broker.txnOffsetCommit({ ...this.#sender, groupId, topics }), 'group', groupId);
+  async sendOffsets(groupId: string, offsets: readonly SourcedOffset[]): Promise<void> {
+    await this.#extend((broker) => broker.addOffsetsToTxn({ ...this.#sender, groupId }));
+    this.#isOpen = true;
+    for (const alike of groupBy(offsets, ({ source }) => source?.generation).values())
+      await this.#extend((broker) => commitOffsets(this.#kit, broker, { ...this.#sender, groupId }, alike), groupId);
   }
 
-  async end(isCommit: boolean): Promise<void> {
-    const isOpen = this.#added.size > 0 || this.#hasOffsets;
-    this.#isInDoubt ||= this.hasLostSequence;
-    this.#added.clear();
-    this.#hasOffsets = false;
-    if (isOpen) await this.#ask((broker) => broker.endTxn({ ...this.#sender, transactionResult: isCommit }));
+  /** Ends all calls. Their requests may still arrive, so the next transaction gets a new epoch. */
+  cancel(error: Error): void {
+    this.#cancellation = error;
+    this.#isInDoubt = true;
+    this.#isOpen = true;
+    this.requests.cancel(error);
   }
 
-  get #sender(): object {
+  async commit(): Promise<void> {
+    await this.#end(true);
+  }
+
+  /** Never rejects. If the coordinator has not heard of it, a later abort, a new epoch or the timeout ends the transaction. */
+  async abort(): Promise<void> {
+    await this.#end(false).catch((error: KafkajsError) => {
+      if (error.name === 'KafkaJSProtocolError') this.#isOpen = false;
+      else this.#kit.logger.warn(`The transaction stays open for now: ${error.message}`);
+    });
+  }
+
+  forgetMetadata(): void {
+    this.#coordinators.clear();
+    this.requests.forgetMetadata();
+  }
+
+  get #sender(): Identity & { transactionalId: string } {
     return { transactionalId: this.transactionalId, ...this.#identity };
   }
 
+  async #end(isCommit: boolean): Promise<void> {
+    this.#isInDoubt ||= this.hasLostSequence;
+    this.#added.clear();
+    if (this.#isOpen) await this.#ask((broker) => broker.endTxn({ ...this.#sender, transactionResult: isCommit }));
+    this.#isOpen = false;
+  }
+
+  /** Returns the error code of each partition. */
+  async #addPartitions(broker: Broker, partitions: readonly PartitionSends[]): Promise<number[]> {
+    const { load } = this.#kit;
+    const response = await exchange(load, broker, addPartitionsToTxnApi, {
+      v3AndBelowTransactionalId: this.transactionalId,
+      v3AndBelowProducerId: this.#identity.producerId,
+      v3AndBelowProducerEpoch: this.#identity.producerEpoch,
+      v3AndBelowTopics: Array.from(
+        groupBy(partitions, ({ topic }) => topic.name),
+        ([name, ofTopic]) => ({ name, partitions: ofTopic.map(({ partition }) => partition) }),
+      ),
+    });
+    const results = new Map(
+      response.resultsByTopicV3AndBelow.flatMap(({ name, resultsByPartition }) =>
+        resultsByPartition.map((each) => [`${name}/${each.partitionIndex}`, each.partitionErrorCode]),
+      ),
+    );
+    const codes = partitions.map(
+      ({ topic, partition }) => results.get(`${topic.name}/${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+    );
+    const failure = codes.find((code) => !ABOUT_A_PARTITION.includes(code));
+    if (failure !== undefined) throw protocolError(load, failure);
+    return codes;
+  }
+
+  /** A partition that was not attempted, because of another, is part of the next request. */
+  #admitted(sends: PartitionSends, code: number): void {
+    if (code === ErrorCode.NONE) {
+      sends.outbox.identity = this.#identity;
+      this.#added.add(sends);
+      this.#isOpen = true;
+    } else if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      sends.doubt(protocolError(this.#kit.load, code));
+    } else if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+      sends.outbox.failAll(protocolError(this.#kit.load, code));
+    }
+  }
+
+  /** For a request that adds to the transaction. */
+  #extend<T>(request: (coordinator: Broker) => Promise<T>, groupId?: string): Promise<T> {
+    return this.#ask(request, groupId, () => this.#cancellation).catch((error: Error) => {
+      this.#isOpen ||= error.name === 'KafkaJSNumberOfRetriesExceeded';
+      throw error;
+    });
+  }
+
+  /** Asks the coordinator of the transaction, or that of a group. */
   #ask<T>(
     request: (coordinator: Broker) => Promise<T>,
-    type: keyof typeof COORDINATOR_TYPE = 'transaction',
-    key = this.transactionalId,
+    groupId?: string,
+    cancellation?: () => Error | undefined,
   ): Promise<T> {
     const { links, newBudget } = this.#kit;
+    const [type, key] = [groupId === undefined ? 'transaction' : 'group', groupId ?? this.transactionalId] as const;
     const name = `${type} ${key}`;
     const find = async (broker: Broker): Promise<Endpoint> =>
       (await broker.findGroupCoordinator({ groupId: key, coordinatorType: COORDINATOR_TYPE[type] })).coordinator;
@@ -129,6 +204,7 @@ export class TransactionEpoch implements Admission {
         throw error;
       });
     const attempt = async (isRetry: boolean): Promise<T> => {
+      if (cancellation?.()) throw cancellation();
       const coordinator = this.#coordinators.get(name) ?? (await links.use(await links.anyBroker(isRetry), find));
       this.#coordinators.set(name, coordinator);
       return links.use(coordinator, send).catch((error: KafkajsError) => {

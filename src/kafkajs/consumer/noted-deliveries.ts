@@ -1,0 +1,103 @@
+/** Notes what a consumer gives to its handler, so that transactions can be fenced. See ../deliveries.ts. */
+import type { Batch, Consumer } from 'kafkajs';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { entryOf } from '../../std/entry-of.ts';
+import { clients, type Delivery, type Generation, type Reader } from '../deliveries.ts';
+import { protocolError } from '../exchange.ts';
+import type { Load } from '../internals.ts';
+import { wrap } from '../wrap.ts';
+import type { ConsumerCluster, ConsumerGroup, OffsetManager, Runner } from './internals.ts';
+
+/** For each partition. An application may commit a batch after its handler has ended. */
+const GENERATIONS_KEPT = 4;
+
+/** Returns the repair for each of the consumer's runners. */
+export function noteDeliveries(
+  consumer: Consumer,
+  cluster: ConsumerCluster,
+  groupId: string,
+  load: Load,
+): (runner: Runner) => void {
+  const byPartition = new Map<string, Delivery[]>();
+  const generations = new WeakMap<OffsetManager, Generation>();
+  const reader = {
+    groupId,
+    clusterId: undefined as Reader['clusterId'],
+    deliveriesOf: (topic: string, partition: number): Delivery[] => byPartition.get(`${topic}/${partition}`) ?? [],
+  };
+
+  function deliveryOf(batch: Batch, group: ConsumerGroup, origin: OffsetManager): Delivery {
+    const { memberId, generationId } = origin;
+    const generation = entryOf(generations, origin, () => ({ memberId, generationId, isVoid: false }));
+    const deliveries = entryOf(byPartition, `${batch.topic}/${batch.partition}`, () => []);
+    if (deliveries[0]?.generation !== generation) deliveries.unshift(newDelivery(batch, generation, group, origin));
+    deliveries.splice(GENERATIONS_KEPT);
+    const delivery = deliveries[0]!;
+    delivery.firstOffset = Math.min(delivery.firstOffset, Number(batch.firstOffset()));
+    delivery.endOffset = Math.max(delivery.endOffset, Number(batch.lastOffset()) + 1);
+    return delivery;
+  }
+
+  // Afterwards the application commits as an outsider, as it can without the repairs.
+  for (const name of ['stop', 'disconnect'] as const) {
+    wrap(consumer, name, (end) =>
+      end().finally(() => {
+        clients.readers.delete(reader);
+        byPartition.clear();
+      }),
+    );
+  }
+
+  return (runner) => {
+    const group = runner.consumerGroup;
+    const origins = new WeakMap<Batch, OffsetManager>();
+    wrap(runner, 'fetch', async (fetch, nodeId) => {
+      const origin = group.offsetManager;
+      const batches = await fetch(nodeId);
+      for (const batch of batches) origins.set(batch, origin);
+      return batches;
+    });
+    wrap(runner, 'handleBatch', (handle, batch) => {
+      if (batch.isEmpty() || !runner.running) return handle(batch);
+      reader.clusterId = cluster.brokerPool.metadata?.clusterId ?? reader.clusterId;
+      clients.readers.add(reader);
+      const delivery = deliveryOf(batch, group, origins.get(batch)!);
+      delivery.isOpen = true;
+      delivery.beganMs = performance.now();
+      // Before Node 24, an async context slows down every promise of the process.
+      const handled = clients.writers.size > 0 ? clients.handling.run(delivery, handle, batch) : handle(batch);
+      return handled.finally(() => {
+        delivery.isOpen = false;
+      });
+    });
+    wrap(group, 'heartbeat', (heartbeat, options) =>
+      generations.get(group.offsetManager)?.isVoid
+        ? Promise.reject(protocolError(load, ErrorCode.ILLEGAL_GENERATION))
+        : heartbeat(options),
+    );
+  };
+}
+
+function newDelivery(
+  { topic, partition }: Batch,
+  generation: Generation,
+  group: ConsumerGroup,
+  origin: OffsetManager,
+): Delivery {
+  return {
+    generation,
+    firstOffset: Number.POSITIVE_INFINITY,
+    endOffset: 0,
+    isOpen: false,
+    beganMs: 0,
+    committedOffset: undefined,
+    committed(offset: number): void {
+      this.committedOffset = offset;
+      if (group.offsetManager !== origin) return;
+      group.cluster.markOffsetAsCommitted({ groupId: group.groupId, topic, partition, offset: `${offset}` });
+      // If the handler fails after its commit, it must not get these records again.
+      if (this.isOpen && offset > Number(origin.resolvedOffsets[topic]?.[partition]))
+        origin.resolveOffset({ topic, partition, offset: `${offset - 1}` });
+    },
+  };
+}
