@@ -79,7 +79,7 @@ export class PartitionSends {
         return packBatch(parts, this.#limits, options, kit.load);
       },
       isAbandoned,
-      fail: (part, _outcome, error) => error && !isAbandoned(part) && part.call.fail(error),
+      fail: (part, _outcome, error) => error && part.call.giveUp(part, error),
     });
   }
 
@@ -128,6 +128,7 @@ export class PartitionSends {
 
   sent(attempt: Attempt, bytes: Uint8Array): void {
     attempt.isSent = true;
+    for (const part of attempt.batch.parts) part.isSent = true;
     attempt.batch.demands.bytes = bytes.length;
     if (this.#kind !== 'plain') attempt.batch.doubts++;
   }
@@ -159,7 +160,7 @@ export class PartitionSends {
     if (TOO_LARGE.includes(code)) this.#bytesMax = Math.min(this.#bytesMax, batch.sizeBytes / 2);
     if (this.#kind === 'plain' && batch.entryCount === 1 && BAD_BATCH.includes(code)) {
       this.#end(attempt);
-      return batch.parts[0]!.call.fail(error);
+      return batch.parts[0]!.call.giveUp(batch.parts[0]!, error);
     }
     this.#recall(this.#attempts.indexOf(attempt), code === ErrorCode.NETWORK_EXCEPTION, batch);
     if (this.outbox.recover(code, error)) return;
@@ -252,7 +253,7 @@ export class PartitionSends {
       if (isAbandoned(part)) continue;
       const budget = entryOf(this.#budgets, part, this.#kit.newBudget);
       const error = budget.spend(failure);
-      if (error !== undefined) part.call.fail(error);
+      if (error !== undefined) part.call.giveUp(part, error);
       else dueMs = Math.min(dueMs ?? budget.dueMs, budget.dueMs);
     }
     this.outbox.dropIfAbandoned();

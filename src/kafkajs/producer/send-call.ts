@@ -25,6 +25,7 @@ export interface Part {
   /** The place of its offsets in the call's result. */
   readonly index: number;
   readonly records: readonly FixedRecord[];
+  isSent: boolean;
   /** Its call no longer waits for it. */
   isFinished: boolean;
   /** It is not to be sent again, although its call has not failed. */
@@ -67,7 +68,7 @@ export class SendCall {
 
   newPart(records: readonly FixedRecord[]): Part {
     this.#open++;
-    return { call: this, index: this.#partCount++, records, isFinished: false, isWithdrawn: false };
+    return { call: this, index: this.#partCount++, records, isSent: false, isFinished: false, isWithdrawn: false };
   }
 
   /** Call once, after the last `newPart`. */
@@ -85,6 +86,13 @@ export class SendCall {
   withdraw(part: Part): void {
     part.isWithdrawn = true;
     this.finish(part);
+  }
+
+  /** With `acks: 0`, nothing that happens to a part after it was sent concerns the call. */
+  giveUp(part: Part, error: Error): void {
+    if (part.isWithdrawn) return;
+    if (this.acks === 0 && part.isSent) this.withdraw(part);
+    else this.fail(error);
   }
 
   fail(error: Error): void {
