@@ -13,7 +13,7 @@ export const PROJECTS = {
   package: ['test/package*', 'test/{interfaces,stored-data}/**/*'],
   /** Real processes, threads, sockets and disks. */
   cluster: [
-    'test/compat/**/*',
+    'test/{compat,differential}/**/*',
     'test/chaos/cascade',
     'test/chaos/faults/*',
     'src/{kafkajs,queue,raft/grpc,testing}/**/*',
