@@ -1,6 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../support/build.ts';
+import { ROOT } from './build.ts';
 
 /** Gives the application in `directory` this work tree as `flotilla`, and the same copy of kafkajs, as npm would. */
 export function linkPackage(directory: string): void {

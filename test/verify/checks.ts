@@ -217,7 +217,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['opentelemetry/opentelemetry.verify.ts'],
     programs: { 'opentelemetry-modules': 'test/verify/opentelemetry/install.sh' },
   },
-  'web-service': { minutes: 1, needs: [], tests: ['web-service.verify.ts'], programs: {} },
+  examples: { minutes: 2, needs: [], tests: ['examples.verify.ts'], programs: {} },
   runbooks: {
     minutes: 15,
     needs: ['curl', 'java', 'mvn', 'python3'],

@@ -1,10 +1,7 @@
-/** Runs examples/web-service with the command of its `npm start`, while brokers are killed. */
-import { cpSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Runs the web service and two instances of the exactly-once example by their `npm start`, while brokers are killed. */
 import { expect, test } from 'vitest';
-import { ROOT } from '../support/build.ts';
+import { type Example, installExample } from '../support/example.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
-import { linkPackage } from './link-package.ts';
 import { RunningProgram } from './running-program.ts';
 
 const PARTITIONS = 12;
@@ -12,20 +9,16 @@ const CALLERS = 100;
 const ORDERS_PER_STEP = 2_000;
 const cluster = new KillableCluster();
 
-async function startService(): Promise<{ service: RunningProgram; url: string }> {
-  const cwd = join(cluster.directory, 'web-service');
-  for (const file of ['package.json', 'server.js']) cpSync(join(ROOT, 'examples/web-service', file), join(cwd, file));
-  linkPackage(cwd);
-  const { scripts } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8'));
-  // Under NODE_ENV=test, kafkajs has other retry settings.
-  const env = { ...process.env, NODE_ENV: 'production', BROKERS: cluster.bootstrap, PORT: '0' };
-  const service = new RunningProgram('sh', ['-c', `exec ${scripts.start}`], { cwd, env });
-  return { service, url: (await service.nextLine()).replace('Listening on ', '') };
+function start({ cwd, args, env }: Example, variables: NodeJS.ProcessEnv): RunningProgram {
+  return new RunningProgram('sh', args, { cwd, env: { ...env, ...variables } });
 }
 
-test('100 concurrent requests succeed and are each stored once, while each broker is killed in turn', async () => {
-  await cluster.createTopics(PARTITIONS, 'orders');
-  const { service, url } = await startService();
+test('100 concurrent orders are each stored and billed once, while each broker is killed, and then all', async () => {
+  await cluster.createTopics(PARTITIONS, 'orders', 'bills');
+  const service = start(installExample('web-service', cluster.directory, cluster.bootstrap), { PORT: '0' });
+  const url = (await service.nextLine()).replace('Listening on ', '');
+  const billing = installExample('exactly-once', cluster.directory, cluster.bootstrap);
+  const instances = ['1', '2'].map((INSTANCE) => start(billing, { INSTANCE }));
   const accepted = new Map<string, number>();
   const errors: string[] = [];
   let isOrdering = true;
@@ -38,25 +31,36 @@ test('100 concurrent requests succeed and are each stored once, while each broke
       else errors.push(text);
     }
   });
-  const untilMoreAccepted = (): Promise<void> =>
-    expect.poll(() => accepted.size, PATIENTLY).toBeGreaterThan(accepted.size + ORDERS_PER_STEP);
+  const untilMoreAreBilled = async (): Promise<void> => {
+    await expect.poll(() => accepted.size, PATIENTLY).toBeGreaterThan(accepted.size + ORDERS_PER_STEP);
+    await cluster.untilGrown('bills', PARTITIONS);
+  };
 
-  await untilMoreAccepted();
+  await untilMoreAreBilled();
   for (const broker of [1, 2, 3]) {
-    await cluster.crash([broker], untilMoreAccepted);
-    await untilMoreAccepted();
+    await cluster.crash([broker], untilMoreAreBilled);
+    await untilMoreAreBilled();
   }
+  expect(errors).toEqual([]);
+  // An order may be rejected if the restart outlasts its retries.
+  await cluster.crash([1, 2, 3]);
+  await untilMoreAreBilled();
   isOrdering = false;
   await Promise.all(callers);
   await service.kill('SIGTERM');
 
   const records = await cluster.read('orders', PARTITIONS);
-  const stored = new Map(records.map(([offset, , value]) => [value, offset]));
+  const billCount = async (): Promise<number> => (await cluster.values('bills', PARTITIONS)).length;
+  await expect.poll(billCount, PATIENTLY).toBeGreaterThanOrEqual(records.length);
+  await Promise.all(instances.map((instance) => instance.kill('SIGTERM')));
+  const bills = await cluster.values('bills', PARTITIONS);
+  const [stored, billed] = [new Map(records.map(([offset, , value]) => [value, offset])), new Set(bills)];
   expect({
-    errors: [...new Set(errors)],
     lost: [...accepted.keys()].filter((order) => !stored.has(order)).length,
     storedTwice: records.length - stored.size,
     atAnotherOffset: [...accepted].filter(([order, offset]) => stored.get(order) !== offset).length,
-  }).toEqual({ errors: [], lost: 0, storedTwice: 0, atAnotherOffset: 0 });
-  console.log(`${accepted.size} orders were accepted, and each was stored once`);
+    notBilled: [...stored.keys()].filter((order) => !billed.has(`Bill for ${order}`)).length,
+    billedTwice: bills.length - billed.size,
+  }).toEqual({ lost: 0, storedTwice: 0, atAnotherOffset: 0, notBilled: 0, billedTwice: 0 });
+  console.log(`${accepted.size} orders were accepted and ${errors.length} rejected. Each was stored and billed once`);
 });

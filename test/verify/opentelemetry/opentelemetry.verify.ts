@@ -4,7 +4,7 @@ import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { KillableCluster } from '../killable-cluster.ts';
-import { linkPackage } from '../link-package.ts';
+import { linkPackage } from '../../support/link-package.ts';
 import { RunningProgram } from '../running-program.ts';
 
 interface Span {
