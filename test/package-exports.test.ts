@@ -406,6 +406,19 @@ describe('the packed package', () => {
       expect(stderr.match(/@acme\/kafka 2.2.4 gets Flotilla's socket factory/g)).toHaveLength(1);
     });
 
+    it.each([
+      ['kafkajs', '2.2.3'],
+      ['@acme/kafka', '2.2.4'],
+    ])('warns once if the Kafka of flotilla/kafkajs ignores a loaded %s %s', async (name, version) => {
+      installCopy(join(application, 'node_modules/second'), name, version);
+      const program = (copy: string): string => `const { Kafka } = require('flotilla/kafkajs');
+        require('${copy}');
+        for (const clientId of ['a', 'b']) new Kafka({ clientId, brokers: [] });`;
+      const { stderr } = await node('-e', program('second'));
+      expect(stderr.match(/(?<=ignores the codecs and error classes of )\S+ \S+/g)).toEqual([`${name} ${version}`]);
+      expect((await node('-e', program('kafkajs'))).stderr).toBe('');
+    });
+
     it('leaves a package alone that only has files of the same names', async () => {
       const folder = join(application, 'node_modules/unrelated');
       const parts = ['cluster', 'network/socketFactory', 'producer', 'consumer'];

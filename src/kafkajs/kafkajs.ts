@@ -1,5 +1,6 @@
 /** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
 import type { Consumer, KafkaConfig, Producer } from 'kafkajs';
+import { warnOfSecondCopy } from './copies.ts';
 import { Client, loadEntryPoint, loaders, manifest } from './installed-copy.cjs';
 import type { Cluster, Parts } from './internals.ts';
 import { repairsFor } from './repairs.ts';
@@ -36,6 +37,7 @@ export class Kafka extends Client {
   constructor(config: KafkaConfig) {
     // That is the moment at which tracing libraries act.
     loadEntryPoint();
+    warnOfSecondCopy(manifest, loaders.errors());
     super({ ...config, socketFactory: config.socketFactory ?? createSocketFactory() });
     this.#retry = config.retry;
     const key = Object.getOwnPropertySymbols(this).find(({ description }) => description?.endsWith(':createCluster'))!;

@@ -3,38 +3,21 @@
  * kafkajs is CommonJS, so it gets its parts through `require`, even if the application imports it. Tracing libraries
  * wrap its `Kafka` class, and so see the repaired clients.
  */
-import { existsSync, readFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { KafkaConfig } from 'kafkajs';
 import { entryOf } from '../std/entry-of.ts';
-import { type Manifest, type Repairs, repairsFor } from './repairs.ts';
+import { manifestOfClient } from './copies.ts';
+import { type Repairs, repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
 
-/** The module of kafkajs that defines `Kafka`, and how it names the functions that make its parts. */
-const CLIENT_FILE = join('/src', 'index.js');
+/** How the module of kafkajs that defines `Kafka` names the functions that make its parts. */
 const PARTS = new Map<string, keyof Repairs | 'socketFactory' | 'cluster'>([
   ['./cluster', 'cluster'],
   ['./network/socketFactory', 'socketFactory'],
   ['./producer', 'producer'],
   ['./consumer', 'consumer'],
 ]);
-
-/** The name of a private member of `Kafka`. */
-const CLIENT_MARK = 'private:Kafka:createCluster';
-
-/** Undefined for any other file. It goes by the code, because an alias has another folder, and a fork another name. */
-function manifestOfClient(file: string | null | undefined): Manifest | undefined {
-  if (!file?.endsWith(CLIENT_FILE)) return undefined;
-  try {
-    // A bundle that contains kafkajs has the mark too, but not the files.
-    const isClient =
-      existsSync(join(file, '../network/socketFactory.js')) && readFileSync(file, 'utf8').includes(CLIENT_MARK);
-    return isClient ? JSON.parse(readFileSync(join(file, '../../package.json'), 'utf8')) : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 function keepingRetry(Cluster: new (options: KafkaConfig) => object): unknown {
   return class extends Cluster {

@@ -119,7 +119,7 @@ test('publint and attw find nothing', async () => {
   expect(await run(folder, join(TOOLS, '.bin/attw'), '--no-definitely-typed', tarball)).toContain('No problems found');
 });
 
-describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = url, gitFlags = [], gitFiles }) => {
+describe.each(Object.entries(MANAGERS))('%s', (name, { program, runner, gitUrl = url, gitFlags = [], gitFiles }) => {
   test.each(['tarball', 'git URL'])('installs a %s that runs a cluster', async (source) => {
     const isGit = source === 'git URL';
     const project = createProject(isGit ? gitFiles : {});
@@ -148,7 +148,12 @@ describe.each(Object.entries(MANAGERS))('%s', (_, { program, runner, gitUrl = ur
       await manager('add', 'kafkajs@2.2.3');
     }
     writeFileSync(join(project, 'broker.mjs'), OWN_KAFKAJS);
-    expect(await manager('run', 'broker')).toMatch(/kafkajs 2.2.3 gets .*own codec.*own error: true/s);
+    // Bun keeps the copy that it has installed for Flotilla.
+    expect(await manager('run', 'broker')).toMatch(
+      name === 'bun' && order === 'after'
+        ? /ignores the codecs and error classes of kafkajs 2.2.3/
+        : /^kafkajs 2.2.3 gets .*own codec.*own error: true/s,
+    );
   });
 });
 
