@@ -46,7 +46,7 @@ export interface Socket {
 }
 
 export interface ListenerAddress {
-  /** Empty: all interfaces. */
+  /** Empty or `0.0.0.0`: all interfaces, with IPv4 and IPv6. */
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;

@@ -2,6 +2,7 @@
 import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionLimitObserver, ListenerConnections } from '../../std/network.ts';
+import { plainAddress } from '../net/addresses.ts';
 
 interface Connection {
   readonly socket: Socket;
@@ -32,7 +33,7 @@ export class HttpConnections implements ListenerConnections {
   }
 
   #admit(socket: Socket): void {
-    const connection = { socket, host: socket.remoteAddress ?? '', key: keyOf(socket), requests: 0 };
+    const connection = { socket, host: plainAddress(socket.remoteAddress ?? ''), key: keyOf(socket), requests: 0 };
     const former = this.#connections.get(connection.key);
     if (former !== undefined) this.#close(former);
     if (this.#connections.size >= this.max && !this.#makeRoomFor(connection.host)) {

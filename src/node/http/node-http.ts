@@ -8,6 +8,7 @@ import { type Log, SILENT_LOG } from '../../std/log.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { Listener, ListenerAddress } from '../../std/network.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';
+import { bindHost, plainAddress } from '../net/addresses.ts';
 import { subjectOf } from '../tls/distinguished-name.ts';
 import { serverOptions } from '../tls/server-options.ts';
 import { TlsFiles } from '../tls/tls-files.ts';
@@ -42,7 +43,7 @@ export class NodeHttpServer implements HttpServer {
     const connections = new HttpConnections(server, this.#connectionsMax);
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
+      server.listen({ host: bindHost(host), port }, () => {
         server.off('error', reject);
         resolve();
       });
@@ -132,7 +133,7 @@ function toHttpRequest(request: IncomingMessage, method: HttpRequest['method']):
     method,
     path,
     query,
-    clientHost: socket.remoteAddress ?? '',
+    clientHost: plainAddress(socket.remoteAddress ?? ''),
     isLocal: /^(::ffff:)?127\.|^::1$/.test(socket.localAddress ?? ''),
     host: headers.host,
     origin: headers.origin,

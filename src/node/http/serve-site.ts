@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import { getRequestListener } from '@hono/node-server';
+import { bindHost } from '../net/addresses.ts';
 
 const CONNECTIONS_MAX = 1024;
 
@@ -20,6 +21,6 @@ export async function serveSite(
 ): Promise<{ port: number; close(): void }> {
   const server = createServer({ requestTimeout: 30_000, headersTimeout: 10_000 }, getRequestListener(answer));
   server.maxConnections = CONNECTIONS_MAX;
-  await once(server.listen(port, host), 'listening');
+  await once(server.listen(port, bindHost(host)), 'listening');
   return { port: (server.address() as AddressInfo).port, close: () => server.close().closeAllConnections() };
 }

@@ -7,6 +7,7 @@ import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
 import type { Listener, ListenerAddress, Network, Socket } from '../../std/network.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { bindHost } from './addresses.ts';
 import { NodeSocket } from './node-socket.ts';
 
 const BACKLOG = 1024;
@@ -32,7 +33,7 @@ export class NodeNetwork implements Network {
     });
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen({ port, backlog: BACKLOG, ...(host === '' ? {} : { host }) }, () => {
+      server.listen({ host: bindHost(host), port, backlog: BACKLOG }, () => {
         server.off('error', reject);
         resolve();
       });

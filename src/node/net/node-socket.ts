@@ -8,6 +8,7 @@ import type { PeerCertificate, Socket, SocketHandlers } from '../../std/network.
 import type { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { noteBuffered } from '../tuning/buffer-scavenger.ts';
 import { readInto } from '../tuning/read-into.ts';
+import { plainAddress } from './addresses.ts';
 
 const NO_HANDLERS: SocketHandlers = { data() {}, closed() {} };
 /** Shared by all sockets: what was read into it is copied before the next read. */
@@ -28,7 +29,7 @@ export class NodeSocket implements Socket {
 
   private constructor(socket: TcpSocket) {
     this.#socket = socket;
-    this.remoteAddress = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
+    this.remoteAddress = `${plainAddress(socket.remoteAddress ?? 'unknown')}:${socket.remotePort ?? 0}`;
   }
 
   static connected(socket: TcpSocket): NodeSocket {

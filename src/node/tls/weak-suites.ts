@@ -1,6 +1,7 @@
 /** TLS 1.2's suites with CBC or RSA key exchange. Old clients need them, so they are accepted last, and reported. */
 import { DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import type { WeakClient } from '../../std/network.ts';
+import { plainAddress } from '../net/addresses.ts';
 
 const WEAK = /_CBC_|^TLS_RSA_/;
 const REMEMBERED_MS = 3_600_000;
@@ -20,7 +21,7 @@ export class WeakClients implements Iterable<WeakClient> {
     // A socket that is already closed has no cipher.
     const suite = socket.getCipher()?.standardName ?? '';
     if (!WEAK.test(suite)) return;
-    const client = { address: socket.remoteAddress ?? 'an unknown address', suite };
+    const client = { address: plainAddress(socket.remoteAddress ?? 'an unknown address'), suite };
     this.#connected.add(client);
     socket.once('close', () => {
       this.#connected.delete(client);

@@ -5,6 +5,7 @@
  */
 
 import type { AddressInfo, Server, Socket } from 'node:net';
+import { bindHost } from '../../node/net/addresses.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { formatEndpoint } from '../../std/format-endpoint.ts';
 import type { HostPort } from '../transport.ts';
@@ -79,7 +80,7 @@ export class PeerEndpoint {
       this.#server.once('error', (error) =>
         reject(new Error(`Cannot listen on ${formatEndpoint(address)} for peers: ${error.message}`, { cause: error })),
       );
-      this.#server.listen(address.port, address.host, () => {
+      this.#server.listen(address.port, bindHost(address.host), () => {
         resolve((this.#server.address() as AddressInfo).port);
       });
     });

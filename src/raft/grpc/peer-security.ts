@@ -13,6 +13,7 @@ import {
   type TLSSocket,
   connect as tlsConnect,
 } from 'node:tls';
+import { plainAddress } from '../../node/net/addresses.ts';
 import { readInto } from '../../node/tuning/read-into.ts';
 import type { Timers } from '../../std/environment.ts';
 import { isLoopback } from '../../std/is-loopback.ts';
@@ -101,7 +102,7 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
   let lastClosed = 'unknown';
   secured.on('tlsClientError', (error, { remoteAddress = lastClosed, authorizationError }) => {
     const refusal = `${NOT_PROVED}Its certificate is not accepted: ${authorizationError}`;
-    onStranger(remoteAddress, authorizationError ? refusal : problemOf(error));
+    onStranger(plainAddress(remoteAddress), authorizationError ? refusal : problemOf(error));
   });
   let { cert, ca, crl } = tls;
   const refresh = (): void => {
@@ -182,5 +183,5 @@ function keysOf({ ca, cert, key, crl }: PeerTls) {
 }
 
 function addressOf({ remoteAddress }: Socket): string {
-  return remoteAddress ?? 'unknown';
+  return plainAddress(remoteAddress ?? 'unknown');
 }
