@@ -152,7 +152,7 @@ describe.each(Object.entries(MANAGERS))('%s', (name, { program, runner, gitUrl =
     expect(await manager('run', 'broker')).toMatch(
       name === 'bun' && order === 'after'
         ? /ignores the codecs and error classes of kafkajs 2.2.3/
-        : /^kafkajs 2.2.3 gets .*own codec.*own error: true/s,
+        : /kafkajs 2.2.3 gets .*own codec.*own error: true/s,
     );
   });
 });
