@@ -1,13 +1,10 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
-import { compressFrameSync } from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../std/crc32c.ts';
-import { Codec, decompress } from './compression.ts';
+import { Codec } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
 import { type InspectionLimits, inspectBatch } from './inspect-batch.ts';
 import { type BatchOptions, encodeRecordBatch, type NewRecord } from './records.ts';
-import { xxhash32 } from './xxhash32.ts';
 
 const LIMITS: InspectionLimits = {
   produceVersion: 9,
@@ -236,37 +233,5 @@ describe('the time of a delayed job', () => {
     expect(inspectBatch(batchOf('1800000000001'), limits)).toMatchObject({
       message: expect.stringContaining('delayed.delivery.max.ms'),
     });
-  });
-});
-
-describe('an lz4 batch', () => {
-  const CHECKSUMS = { contentChecksum: true, blockChecksums: true };
-  const codeWith = (compress: (bytes: Uint8Array) => Uint8Array, batch = records): number =>
-    codeOf(encodeRecordBatch(batch, { compression: { codec: Codec.lz4, compress } }), { validatesCompressed: true });
-  const flipped = (frame: Buffer, at: number, bit: number): Buffer => {
-    frame.subarray(at)[0]! ^= bit;
-    return frame;
-  };
-  const signed = (frame: Buffer): Buffer => frame.fill(xxhash32(frame.subarray(4, 6)) >>> 8, 6, 7);
-
-  it('is accepted with the checksums of another encoder', () => {
-    const compress = (bytes: Uint8Array): Buffer => compressFrameSync(Buffer.from(bytes), CHECKSUMS);
-    fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 200, size: 'max' }), (value) => {
-        expect(codeWith(compress, [{ timestamp: 1, value }])).toBe(ErrorCode.NONE);
-      }),
-    );
-  });
-
-  it.each<[string, (frame: Buffer) => Buffer]>([
-    ['linked blocks', (frame) => signed(flipped(frame, 4, 0x20))],
-    ['a reserved bit', (frame) => signed(flipped(frame, 5, 0x01))],
-    ['a wrong header checksum', (frame) => flipped(frame, 6, 1)],
-    ['a wrong block checksum', (frame) => flipped(frame, -9, 1)],
-    ['a missing content checksum', (frame) => frame.subarray(0, -4)],
-  ])('with %s is rejected, as Java consumers would stop at it, but a stored one is read', (_, change) => {
-    const compress = (bytes: Uint8Array): Buffer => change(compressFrameSync(Buffer.from(bytes), CHECKSUMS));
-    expect(codeWith(compress)).toBe(ErrorCode.INVALID_RECORD);
-    expect(Buffer.from(decompress(Codec.lz4, compress(Buffer.from('stored')), 100)).toString()).toBe('stored');
   });
 });

@@ -17,7 +17,6 @@
 
 import { Codec, canDecompress, decompress } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
-import { decompressLz4 } from './lz4.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { boundedTime, claimedCodec, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
 import { RECORD_BYTES_MIN, RecordCursor } from './record-cursor.ts';
@@ -180,7 +179,6 @@ export function mayDecompress(records: Uint8Array, limits: InspectionLimits): bo
 function recordsToWalk(batch: RecordBatch, limits: InspectionLimits): Uint8Array | undefined {
   if (!shouldWalk(batch, limits)) return undefined;
   try {
-    if (batch.codec === Codec.lz4) return decompressLz4(batch.records, limits.decompressedBytesMax, true);
     return decompress(batch.codec, batch.records, limits.decompressedBytesMax);
   } catch (error) {
     // Kafka has no such limit, so validation alone must not reject a batch for it.

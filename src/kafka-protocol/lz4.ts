@@ -4,46 +4,40 @@
  *     frame: 04 22 4D 18, FLG, BD, [content size u64], [dictionary id u32], header checksum u8, blocks, end mark 0,
  *            [content checksum u32];  block: u32 size (top bit: stored as is), data, [checksum u32]; little-endian
  *
- * Memory grows with the actual output, up to the limit. Invalid input throws {@link ProtocolError}.
+ * Memory grows with the actual output, up to the limit. Invalid input throws {@link ProtocolError}. The frame's
+ * checksums are not verified, because the enclosing batch has a CRC-32C.
  */
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { copyLiteral, copyWithin } from './snappy.ts';
-import { xxhash32 } from './xxhash32.ts';
 
 const MAGIC = 0x184d2204;
 const MATCH_BYTES_MIN = 4;
 const OUTPUT_BYTES_FIRST_MAX = 256 * 1024;
 
-/**
- * `isStrict` also rejects what Kafka's Java decoder cannot read: linked blocks, reserved bits, and a wrong checksum of
- * the header or a block. That is for new batches, since stored ones must stay readable.
- */
-export function decompressLz4(input: Uint8Array, outputBytesMax: number, isStrict = false): Uint8Array {
-  return new Lz4Decoder(input, outputBytesMax, isStrict).decode();
+export function decompressLz4(input: Uint8Array, outputBytesMax: number): Uint8Array {
+  return new Lz4Decoder(input, outputBytesMax).decode();
 }
 
 class Lz4Decoder {
   readonly #input: Uint8Array;
   readonly #view: DataView;
   readonly #outputBytesMax: number;
-  readonly #isStrict: boolean;
   #from = 0;
   #output: Uint8Array;
   #to = 0;
 
-  constructor(input: Uint8Array, outputBytesMax: number, isStrict: boolean) {
+  constructor(input: Uint8Array, outputBytesMax: number) {
     this.#input = input;
     this.#view = new DataView(input.buffer, input.byteOffset, input.byteLength);
     this.#outputBytesMax = outputBytesMax;
-    this.#isStrict = isStrict;
     this.#output = new Uint8Array(Math.min(outputBytesMax, OUTPUT_BYTES_FIRST_MAX, input.length * 4));
   }
 
   decode(): Uint8Array {
-    const { blockBytesMax, independent, blockChecksum, contentChecksum } = this.#frameHeader();
+    const { blockBytesMax, independent, blockChecksum } = this.#frameHeader();
     for (;;) {
       const word = this.#uint32();
-      if (word === 0) break;
+      if (word === 0) return this.#output.subarray(0, this.#to);
       const size = word & 0x7fff_ffff;
       if (size > blockBytesMax || size > this.#input.length - this.#from) throw malformed(`a block of ${size} bytes`);
       const blockStart = this.#to;
@@ -51,17 +45,11 @@ class Lz4Decoder {
       if (word > 0x7fff_ffff) this.#literal(size);
       else this.#block(end, independent ? blockStart : 0);
       if (this.#to - blockStart > blockBytesMax) throw malformed(`a block that gives ${this.#to - blockStart} bytes`);
-      if (!blockChecksum) continue;
-      const checksum = this.#uint32();
-      if (this.#isStrict && checksum !== xxhash32(this.#input.subarray(end - size, end)))
-        throw malformed('a wrong block checksum');
+      if (blockChecksum) this.#skip(4);
     }
-    // Kafka requires this checksum, but does not verify it.
-    if (this.#isStrict && contentChecksum) this.#skip(4);
-    return this.#output.subarray(0, this.#to);
   }
 
-  #frameHeader(): { blockBytesMax: number; independent: boolean; blockChecksum: boolean; contentChecksum: boolean } {
+  #frameHeader(): { blockBytesMax: number; independent: boolean; blockChecksum: boolean } {
     if (this.#uint32() !== MAGIC) throw malformed('no frame');
     this.#skip(2);
     const flags = this.#input[this.#from - 2]!;
@@ -70,12 +58,10 @@ class Lz4Decoder {
     if (sizeCode < 4) throw malformed(`block size code ${sizeCode}`);
     if ((flags & 0x01) !== 0) throw malformed('a dictionary is needed');
     this.#skip((flags & 0x08) === 0 ? 1 : 9);
-    if (this.#isStrict) checkDescriptor(this.#input.subarray(4, this.#from));
     return {
       blockBytesMax: 1 << (8 + 2 * sizeCode),
       independent: (flags & 0x20) !== 0,
       blockChecksum: (flags & 0x10) !== 0,
-      contentChecksum: (flags & 0x04) !== 0,
     };
   }
 
@@ -137,14 +123,6 @@ class Lz4Decoder {
     if (length > this.#input.length - this.#from) throw malformed('it ends early');
     this.#from += length;
   }
-}
-
-/** From FLG to the header checksum. */
-function checkDescriptor(descriptor: Uint8Array): void {
-  if ((descriptor[0]! & 0x20) === 0) throw malformed('linked blocks, which Java clients cannot read');
-  if ((descriptor[0]! & 0x02) !== 0 || (descriptor[1]! & 0x8f) !== 0) throw malformed('reserved bits');
-  const checksum = (xxhash32(descriptor.subarray(0, -1)) >>> 8) & 0xff;
-  if (descriptor.at(-1) !== checksum) throw malformed('a wrong header checksum');
 }
 
 function malformed(what: string): ProtocolError {
