@@ -71,7 +71,7 @@ test('a codec that fails, or a lack of replicas, fails only the calls that need 
   const { Snappy } = kafkajs.CompressionTypes;
   const former = codecs[Snappy];
   codecs[Snappy] = () => ({ compress: () => Promise.reject(new Error('The codec is broken')) });
-  onTestFinished(() => void (codecs[Snappy] = former));
+  onTestFinished(() => void Object.assign(codecs, { [Snappy]: former }));
   await Promise.allSettled([put('a'), put('b', { compression: Snappy }), put('c')]);
   await cluster.fail({ api: 'Produce', topic: 'unmixed', times: 2 }, 'NOT_ENOUGH_REPLICAS');
   await Promise.allSettled([put('d'), put('e', { acks: 1 })]);
