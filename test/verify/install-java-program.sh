@@ -1,6 +1,7 @@
 #!/bin/sh
 # install-java-program.sh COMMAND FOLDER PROFILE CLASS
 # Makes COMMAND run CLASS with the libraries of PROFILE in FOLDER/pom.xml. FOLDER/CLASS.java is compiled if it exists.
+# With an empty CLASS, the command takes the class as an argument.
 set -e
 command=$1 here=$(cd "$(dirname "$0")/$2" && pwd) profile=$3 class=$4
 there=$TOOLS/$command

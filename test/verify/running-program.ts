@@ -18,6 +18,8 @@ export class RunningProgram {
     this.#child.stderr.on('data', (text) => {
       this.#log = (this.#log + text).slice(-SHOWN_CHARACTERS);
     });
+    // A write to a process that has just ended fails, and `nextLine` reports the end.
+    this.#child.stdin.on('error', () => {});
     onTestFailed(() => console.error(`${command}: ${this.#log}`));
     onTestFinished(() => this.kill());
   }
@@ -30,6 +32,12 @@ export class RunningProgram {
 
   writeLine(line: string): void {
     this.#child.stdin.write(`${line}\n`);
+  }
+
+  /** Resolves when the process has ended, to the end of its standard error. */
+  async finalLog(): Promise<string> {
+    await this.#ended;
+    return this.#log;
   }
 
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {

@@ -17,9 +17,12 @@ const FRUGAL = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
 export class KillableKafka {
   readonly #directory = mkdtempSync(join(tmpdir(), 'flotilla-kafka-'));
   readonly #running = new Map<number, ChildProcess>();
+  readonly #command: string;
   #addresses: string[] = [];
 
-  constructor(properties: readonly string[] = []) {
+  /** `command` runs a class of Kafka, and so selects the version. */
+  constructor(properties: readonly string[] = [], command = 'kafka-class') {
+    this.#command = command;
     beforeAll(async () => {
       const { ports, release } = await claimPorts(2 * IDS.length);
       this.#addresses = ports.map((port) => `127.0.0.1:${port}`);
@@ -73,13 +76,13 @@ export class KillableKafka {
     ];
     writeFileSync(this.#fileOf(id), properties.join('\n'));
     const format = ['kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAAAAAAAAAAAAAAQ', '-c', this.#fileOf(id)];
-    await promisify(execFile)('kafka-class', [...FRUGAL, ...format]);
+    await promisify(execFile)(this.#command, [...FRUGAL, ...format]);
   }
 
   /** Resolves when every partition has all its replicas in sync. */
   async #start(ids: readonly number[]): Promise<void> {
     for (const id of ids) {
-      this.#running.set(id, spawn('kafka-class', [...FRUGAL, 'kafka.Kafka', this.#fileOf(id)], { stdio: 'ignore' }));
+      this.#running.set(id, spawn(this.#command, [...FRUGAL, 'kafka.Kafka', this.#fileOf(id)], { stdio: 'ignore' }));
     }
     const isWhole = async (): Promise<boolean> => {
       const connection = await openConnection(parseEndpoints(this.bootstrap)[ids[0]! - 1]!);
