@@ -7,11 +7,12 @@ import { ClientNetwork } from '../chaos/clients/network.ts';
 import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
 import { compileShim } from '../chaos/faults/compile.ts';
 import { readCommitted, type TextRecord } from '../support/clients/committed-records.ts';
+import type { Endpoint } from '../support/clients/raw-client.ts';
 import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 
 const TIMEOUT_MS = 120_000;
-const FAILOVER_CLOSES = /is stopping|The coordinator has changed|reaches no majority/;
+const FAILOVER_CLOSES = /is stopping|The coordinator has changed|reaches no majority|acks 0 failed with error [56]"/;
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
@@ -92,7 +93,7 @@ export class KillableCluster {
 
   /** Exactly once, whatever happens to the brokers. */
   write(topic: string, partition: number, records: readonly (readonly [key: string, value: string])[]): Promise<void> {
-    return this.#withRouter(async (router) => {
+    return withRouter(this.#brokers.endpoints, async (router) => {
       const options = { transactionalId: `writer-${topic}`, timeoutMs: TIMEOUT_MS, protocol: 1 } as const;
       const producer = new TransactionalProducer(router, options);
       const timestamp = Date.now();
@@ -105,7 +106,7 @@ export class KillableCluster {
 
   /** Leaves a transaction open, with one record in partition 0 of each topic. */
   begin(transactionalId: string, topics: readonly string[]): Promise<void> {
-    return this.#withRouter(async (router) => {
+    return withRouter(this.#brokers.endpoints, async (router) => {
       const producer = new TransactionalProducer(router, { transactionalId, timeoutMs: 5 * TIMEOUT_MS, protocol: 2 });
       await producer.init();
       for (const topic of topics)
@@ -113,12 +114,8 @@ export class KillableCluster {
     });
   }
 
-  /** What is committed, one partition after the other. */
   read(topic: string, partitions = 1): Promise<TextRecord[]> {
-    return this.#withRouter(async (router) => {
-      const reads = Array.from({ length: partitions }, (_, partition) => readCommitted(router, { topic, partition }));
-      return (await Promise.all(reads)).flatMap(({ records }) => records);
-    });
+    return readTopic(this.#brokers.endpoints, topic, partitions);
   }
 
   async values(topic: string, partitions = 1): Promise<(string | null)[]> {
@@ -131,10 +128,20 @@ export class KillableCluster {
     const before = await count();
     await expect.poll(count, PATIENTLY).toBeGreaterThan(before);
   }
+}
 
-  async #withRouter<Result>(use: (router: Router) => Promise<Result>): Promise<Result> {
-    const bootstrap = this.#brokers.endpoints;
-    const router = new Router({ bootstrap, requestTimeoutMs: 30_000, deliveryTimeoutMs: TIMEOUT_MS });
-    return use(router).finally(() => router.close());
-  }
+/** What is committed, one partition after the other. */
+export function readTopic(bootstrap: readonly Endpoint[], topic: string, partitions: number): Promise<TextRecord[]> {
+  return withRouter(bootstrap, async (router) => {
+    const reads = Array.from({ length: partitions }, (_, partition) => readCommitted(router, { topic, partition }));
+    return (await Promise.all(reads)).flatMap(({ records }) => records);
+  });
+}
+
+async function withRouter<Result>(
+  bootstrap: readonly Endpoint[],
+  use: (router: Router) => Promise<Result>,
+): Promise<Result> {
+  const router = new Router({ bootstrap, requestTimeoutMs: 30_000, deliveryTimeoutMs: TIMEOUT_MS });
+  return use(router).finally(() => router.close());
 }
