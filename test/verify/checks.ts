@@ -1,5 +1,6 @@
 /** The checks of `npm run verify`, and how their programs are installed. */
 import { GROUP_LIBRARIES, SHARE_LIBRARIES } from './groups/libraries.ts';
+import { LIBRARIES_TO_INSTALL } from './outages/clients.ts';
 
 export interface Check {
   /** Roughly how long it takes on two cores, once its programs are installed. */
@@ -109,6 +110,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     needs: ['java', 'mvn', 'python3'],
     tests: ['kafkajs/kafkajs.verify.ts'],
     programs: { 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  outages: {
+    minutes: 20,
+    needs: ['java', 'mvn', 'python3', 'go'],
+    tests: ['outages/outages.verify.ts'],
+    programs: { 'kafka-4.4-class': `${JAVA_PROGRAM} kafka-4.4-class outages broker ''` },
+    clients: eachLibrary('outage', 'outages/install.sh', LIBRARIES_TO_INSTALL),
   },
   fetch: {
     minutes: 2,
