@@ -14,6 +14,7 @@ import type { LimitMeter } from '../../limits/limit-meter.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { ClientQuotas } from '../../security/client-quotas.ts';
 import type { ApplyResult } from '../changes/applied.ts';
+import { awaitedVoters } from '../changes/awaited-voters.ts';
 import type { ChangeDefinition } from '../changes/change-definition.ts';
 import { CHANGES } from '../changes/changes.ts';
 import { foundingLevel } from '../changes/feature-level.ts';
@@ -139,6 +140,10 @@ export class ChangeExecutor {
         kind: 'refused',
         reason: `Broker ${change.broker.brokerId} does not support feature level ${featureLevel}`,
       };
+    }
+    const awaited = change.kind === 'createTopics' ? awaitedVoters(context, change.topics) : [];
+    if (awaited.length > 0) {
+      return { kind: 'refused', reason: `The new cluster waits for these brokers to register: ${awaited.join(', ')}` };
     }
     const plan = planChange(context, change);
     if (plan.command === undefined) {

@@ -39,6 +39,30 @@ describe('ClusterController.createTopics()', () => {
     }
   });
 
+  test.each([
+    ['a replication factor', {}],
+    ['the default replication factor', { replicationFactor: -1 }],
+    ['an assignment', { partitionCount: -1, replicationFactor: -1, assignments: [{ partition: 0, brokerIds: [3] }] }],
+  ])('in a new cluster, waits for the voter that %s needs', async (_, changes) => {
+    const cluster = await FakeMetadataCluster.start({ absent: 3 });
+    const created = cluster.broker(2).controller.createTopics([newTopic('orders', changes)], OPTIONS);
+    await cluster.time.runFor(1_000);
+    cluster.network.setLive(brokerId(3), true);
+    await cluster.register(cluster.broker(3));
+    expect(await cluster.time.settle(created)).toMatchObject([{ errorCode: ErrorCode.NONE }]);
+  });
+
+  test('in a new cluster, names a voter that stays away, and does not wait if that cannot help', async () => {
+    const cluster = await FakeMetadataCluster.start({ absent: 3 });
+    expect(await codes(cluster, [newTopic('pair', { replicationFactor: 2 })])).toEqual([ErrorCode.NONE]);
+    expect(await codes(cluster, [newTopic('wide', { replicationFactor: 4 })])).toEqual([
+      ErrorCode.INVALID_REPLICATION_FACTOR,
+    ]);
+    expect(await create(cluster, [newTopic('orders')])).toMatchObject([
+      { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: expect.stringContaining('brokers to register: 3') },
+    ]);
+  });
+
   test('of two concurrent creations of one name, exactly one succeeds', async () => {
     const cluster = await FakeMetadataCluster.start();
     const results = await cluster.time.settle(
