@@ -170,6 +170,7 @@ export class BrokerInstance {
     await driver.transferAll(config['shutdown.transfer.timeout.ms']);
     await services.controller.routes.depart();
     await front.close();
+    services.close();
     // The next start writes any checkpoint that finds no space now.
     machine.disk.giveUp();
     walVolume?.disk.giveUp();

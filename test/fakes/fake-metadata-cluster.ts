@@ -128,6 +128,7 @@ export class FakeMetadataCluster {
   /** The broker's store is lost; it comes back with an empty one. */
   replaceStore(id: number, storeId: string): FakeBroker {
     this.broker(id).services.stop();
+    this.broker(id).services.close();
     this.network.setLive(brokerId(id), false);
     this.network.forget(brokerId(id));
     const broker = this.#add(id, storeId);

@@ -226,8 +226,12 @@ export class ClusterServices {
     for (const task of this.#tasks) task.start();
   }
 
+  /** Ends the background work. Clients' changes continue until {@link close}. */
   stop(): void {
     for (const task of this.#tasks) task.stop();
+  }
+
+  close(): void {
     this.registry.close();
     this.controller.close();
   }

@@ -76,6 +76,7 @@ import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
+import { OUTAGE_STORIES } from './outages/outage-stories.ts';
 import { recoveredRetention, restoredRetention, restoredTieredRetention } from './outdated-retention.ts';
 import { oversizedSegment } from './oversized-segment.ts';
 import { overtakenRead } from './overtaken-read.ts';
@@ -134,6 +135,7 @@ import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
   ...CUT_STORIES,
+  ...OUTAGE_STORIES,
   shortPauses,
   disksInTurn,
   diskReplacedAtOnce,
