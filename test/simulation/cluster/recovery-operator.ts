@@ -54,7 +54,7 @@ export async function loseWal(node: SimulatedNode): Promise<SalvagedDirectory> {
 
 /** One broker's findings. Empty if it does not respond. */
 export async function findingsOf(client: VirtualClient, port: number): Promise<readonly Finding[]> {
-  const connection = await client.connect(port);
+  const connection = await client.asTool().connect(port);
   const request = { command: 'problems', options: Buffer.from('{}') };
   const answer = await connection?.request(doctorApi, 0, request, ANSWER_MS).catch(() => undefined);
   connection?.close();
@@ -63,11 +63,12 @@ export async function findingsOf(client: VirtualClient, port: number): Promise<r
 }
 
 async function ask<Result>(client: VirtualClient, api: CommandApi, command: string, options: object): Promise<Result> {
+  const tool = client.asTool();
   for (;;) {
-    const answer = await client.ask(api, 0, { command, options: Buffer.from(JSON.stringify(options)) }, ANSWER_MS);
+    const answer = await tool.ask(api, 0, { command, options: Buffer.from(JSON.stringify(options)) }, ANSWER_MS);
+    tool.switchBroker();
     if (answer?.errorCode === ErrorCode.NONE) return JSON.parse(Buffer.from(answer.result).toString()) as Result;
     if (answer?.errorCode === ErrorCode.INVALID_REQUEST) throw new Violation(`${command}: ${answer.errorMessage}`);
-    client.switchBroker();
     await client.sleep(PAUSE_MS);
   }
 }

@@ -9,6 +9,7 @@ import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src
 import { apiVersionsApi } from '../../../src/kafka-protocol/messages/api-versions.ts';
 import { findCoordinatorApi } from '../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
+import { TOOL_CLIENT_ID } from '../../../src/kafka-protocol/tool-client-id.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedClientNetwork } from './simulated-client-network.ts';
@@ -29,6 +30,7 @@ export interface VirtualClientOptions {
   readonly requestTimeoutMs: number;
   /** Default: the workload's user. */
   readonly user?: string;
+  readonly clientId?: string;
   readonly tempo: Tempo;
   /** Called when a broker sends an invalid response. */
   readonly broken: (error: unknown) => void;
@@ -55,10 +57,10 @@ export class VirtualClient {
   }
 
   async connect(port: number): Promise<Connection | undefined> {
-    const { network, time, broken, user } = this.options;
+    const { network, time, broken, user, clientId = 'simulated' } = this.options;
     const socket = await network.connect(port, user).catch(() => undefined);
     if (socket === undefined) return undefined;
-    const connection = new Connection(socket, { timers: time, clientId: 'simulated', broken });
+    const connection = new Connection(socket, { timers: time, clientId, broken });
     // As Java and librdkafka do. Without it brokers take the client for kafkajs.
     connection.request(apiVersionsApi, 3, SOFTWARE).catch(() => undefined);
     return network.login === undefined ? connection : this.#logIn(connection, network.login);
@@ -75,6 +77,11 @@ export class VirtualClient {
       if (error instanceof RequestError) broken(error);
       return undefined;
     }
+  }
+
+  /** A client like this one that brokers take for the command line. */
+  asTool(): VirtualClient {
+    return new VirtualClient({ ...this.options, clientId: TOOL_CLIENT_ID });
   }
 
   /** Asks any broker, once. Undefined without a response. */

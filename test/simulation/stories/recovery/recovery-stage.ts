@@ -4,6 +4,7 @@ import { RECOVERY, type RecoveryPlan } from '../../../../src/admin-api/recovery.
 import { runCommand } from '../../../../src/client/admin/run-command.ts';
 import { KafkaClient } from '../../../../src/client/kafka-client.ts';
 import { type RecoveryOutcome, recoverCluster } from '../../../../src/client/operations/recover-cluster.ts';
+import { TOOL_CLIENT_ID } from '../../../../src/kafka-protocol/tool-client-id.ts';
 import { readCommitted } from '../../cluster/combined/read-committed.ts';
 import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { Violation } from '../../raft-oracle.ts';
@@ -20,7 +21,7 @@ export function clientOf({ nodes, clients, time }: StoryCluster): KafkaClient {
     connect: ({ port }) => clients.connect(port),
     timers: time,
     clock: time,
-    clientId: 'cli',
+    clientId: TOOL_CLIENT_ID,
     timeoutMs: 30_000,
   });
 }
