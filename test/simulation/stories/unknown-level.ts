@@ -1,6 +1,6 @@
 /**
- * A broker returns with a new disk, and does not have the metadata yet. To its former clients, it must not claim that the
- * cluster's feature level is too low, because they would stop for good.
+ * A broker returns with a new disk, and does not have the metadata yet. It must not claim that the cluster's feature
+ * level is too low, because clients would stop for good. Only the command line gets responses from it.
  */
 import { errorName, isRetriable } from '../../../src/kafka-protocol/error-codes.ts';
 import { consumerGroupDescribeApi } from '../../../src/kafka-protocol/messages/consumer-group-describe.ts';
@@ -27,7 +27,7 @@ export async function unknownLevel(seed: number): Promise<void> {
   while (replaced.driver === undefined) await cluster.time.runFor(0.1);
   cluster.isolate(replaced);
   await cluster.until(() => replaced.state === 'running', STEP_MS, 'The replaced broker does not start');
-  const connection = (await cluster.step(cluster.client.connect(cluster.client.options.bootstrap[0]!)))!;
+  const connection = (await cluster.step(cluster.client.asTool().connect(cluster.client.options.bootstrap[0]!)))!;
   const transactionalId = 'writer';
   const records = encodeRecordBatch([{ timestamp: 0, value: Buffer.from('value') }]);
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];

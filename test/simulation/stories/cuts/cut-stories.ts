@@ -85,7 +85,7 @@ async function cutController(seed: number): Promise<void> {
   await cluster.retry(async () => (await probe()) || undefined, BOUNDS.sendMs, 'A producer gets no id');
 }
 
-/** A broker restarts in isolation, and gets one link back. Then the broker behind the remaining cut dies. */
+/** A broker is isolated, and restarts with one link back. Then the broker behind the remaining cut dies. */
 async function listedBrokers(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { random, network, nodes, time } = cluster;
@@ -93,10 +93,11 @@ async function listedBrokers(seed: number): Promise<void> {
   await cluster.createTopic('flushed');
   const [asked, far, middle] = random.shuffle(nodes) as [SimulatedNode, SimulatedNode, SimulatedNode];
   cluster.isolate(asked);
+  await time.runFor(2 * LISTING_MS);
+  await expectListed(cluster, asked, nodes);
   asked.crash(random, false);
   asked.start();
   await cluster.until(() => asked.state === 'running', cluster.stepMs, 'An isolated broker does not start');
-  await expectListed(cluster, asked, nodes);
   network.heal();
   cluster.cut(asked, far);
   await time.runFor(2 * LISTING_MS);
